@@ -1,4 +1,4 @@
-import type { NodeAbilities } from '../services/ecs/keeper-contract.ts';
+import type { NodeCapabilities } from '../services/ecs/keeper-contract.ts';
 import { createPlanBuild } from './ace/plan-build.ts';
 import { createPlanCron } from './ace/plan-cron.ts';
 import { createMeasureBuild, createRegisterBuild } from './ace/register-build.ts';
@@ -139,7 +139,7 @@ export interface NodeActivities {
   prepareDatabaseNode: ReturnType<typeof createPrepareDatabaseNode>;
   rejectedDatabaseParameters: ReturnType<typeof createRejectedDatabaseParameters>;
   /** Detects which kinds of ECS guests this node can run. */
-  probeMachineNode(): Promise<NodeAbilities>;
+  probeMachineNode(): Promise<NodeCapabilities>;
   /** Deletes logs that have not been written to for `olderThanMs`. @returns the number of bytes deleted */
   cleanLogs(request: { olderThanMs: number }): Promise<number>;
 }

@@ -6,7 +6,7 @@ import { refuse } from './fuxi/failures.ts';
 
 export type SignatureGuard = Pick<Guard, 'admit' | 'refused' | 'allowed'>;
 
-export interface Wanted {
+export interface RequiredPermission {
   operation: string;
   resource: string;
 }
@@ -33,7 +33,7 @@ export async function signerOf(
 }
 
 /** Checks that a signer has all the `wanted` permissions. `method` is recorded in the audit log. Failure: PermissionDenied. */
-export function assertMay(guard: SignatureGuard, signer: Caller, method: string, wanted: readonly Wanted[]): void {
+export function assertPermitted(guard: SignatureGuard, signer: Caller, method: string, wanted: readonly RequiredPermission[]): void {
   for (const { operation, resource } of wanted) {
     const reason = signer.refusal(operation, resource);
     if (reason === undefined) {

@@ -2,12 +2,12 @@ import { Context } from '@temporalio/activity';
 import { ApplicationFailure } from '@temporalio/common';
 import { hasCode } from '../services/base/errors.ts';
 import type { WorkStep } from '../services/base/stepped-state.ts';
-import { beating } from './beating.ts';
+import { withHeartbeats } from './heartbeats.ts';
 
 /** Duration of one piece of a step. Cancellation is checked between pieces. */
 const PIECE_MS = 1_000;
 /** Added to the timeout of a piece, because a single large object can take far longer than `PIECE_MS`. */
-const LONGER_MS = 20 * 3_600_000;
+const OVERRUN_MS_MAX = 20 * 3_600_000;
 
 /**
  * Runs one step of long work as a series of short calls to a service. If the activity is cancelled, it stops after the current call and returns the
@@ -24,10 +24,10 @@ export async function stepInPieces<Request extends { cursor?: string | undefined
   let done: WorkStep | undefined;
   const doPiece = async (): Promise<WorkStep> => {
     const piece = { ...request, cursor: done ? done.cursor : request.cursor, stepMs: Math.min(request.stepMs, PIECE_MS) };
-    const { objects, bytes, ...rest } = await step(piece, { timeoutMs: PIECE_MS + LONGER_MS });
+    const { objects, bytes, ...rest } = await step(piece, { timeoutMs: PIECE_MS + OVERRUN_MS_MAX });
     return { objects: objects + (done?.objects ?? 0), bytes: bytes + (done?.bytes ?? 0), ...rest };
   };
-  return await beating(async () => {
+  return await withHeartbeats(async () => {
     try {
       do done = await doPiece();
       while (!done.done && done.obstacle === undefined && !cancellationSignal.aborted && performance.now() < untilMs);

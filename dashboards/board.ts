@@ -51,14 +51,14 @@ export function board(uid: string, title: string, description: string, settings:
           .tooltip('The other dashboards'),
       ),
     );
-  for (const choice of choices) dashboard.withVariable(choice);
+  for (const labelVariable of choices) dashboard.withVariable(labelVariable);
   for (const link of links) dashboard.link(withoutPlacement(webLink(link)));
   for (const panel of panels) panel instanceof RowBuilder ? dashboard.withRow(panel) : dashboard.withPanel(panel);
   return dashboard.build();
 }
 
 /** A dashboard variable that offers the current values of a label, by default all. Queries use it with `like('$<name>')`. */
-export function choice(name: string, label: string, metric: Metric): QueryVariableBuilder {
+export function labelVariable(name: string, label: string, metric: Metric): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(label)
     .description(`Show only this ${label}`)

@@ -1,15 +1,15 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import type { ClientService, ClientServiceMetrics, QuotaShareMetric, ServiceWithQuotas } from '../services/base/client-service.ts';
 import type { Alert, AlertGroup } from './alerts/alert.ts';
-import { board, choice, type Settings } from './board.ts';
+import { board, labelVariable, type Settings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 
 type Graph = ReturnType<typeof graph>;
 
-const HERE = { action: like('$action') };
+const SELECTED = { action: like('$action') };
 
-const capital = (text: string): string => text[0]!.toUpperCase() + text.slice(1);
+const capitalize = (text: string): string => text[0]!.toUpperCase() + text.slice(1);
 
 /**
  * Dashboard of a service with external clients (OSS, OTS): its requests and stored data. `more` are extra panels, which can use the variables
@@ -24,24 +24,24 @@ export function clientServiceDashboard(
   const { name, title, about, clients, thing, contents, counted } = service;
   const chosen = { [thing]: like(`$${thing}`) };
   const things = `${thing}s`;
-  return board(name, title, `${capital(about)}: requests of ${clients}, and what is in the ${things}.`, settings, {
-    choices: [choice('action', 'action', metrics.requests), choice(thing, thing, metrics.bytes)],
+  return board(name, title, `${capitalize(about)}: requests of ${clients}, and what is in the ${things}.`, settings, {
+    choices: [labelVariable('action', 'action', metrics.requests), labelVariable(thing, thing, metrics.bytes)],
     panels: [
       stat({
         title: 'Requests',
         description: `Requests of ${clients} per second.`,
         unit: 'reqps',
-        expression: orZero(sum(rate(metrics.requests, HERE))),
+        expression: orZero(sum(rate(metrics.requests, SELECTED))),
       }).span(6),
       stat({
         title: 'Errors of the service',
         description: 'Requests per second that the service could not answer (status 5xx). Clients repeat them.',
         unit: 'reqps',
-        expression: orZero(sum(rate(metrics.requests, { ...HERE, status: '5xx' }))),
+        expression: orZero(sum(rate(metrics.requests, { ...SELECTED, status: '5xx' }))),
       }).span(6),
       stat({
-        title: capital(contents),
-        description: `${capital(contents)} in the ${things}; ${counted}.`,
+        title: capitalize(contents),
+        description: `${capitalize(contents)} in the ${things}; ${counted}.`,
         unit: 'short',
         expression: sum(max(series(metrics.contents, chosen), thing)),
       }).span(6),
@@ -55,20 +55,20 @@ export function clientServiceDashboard(
         title: 'Requests by action',
         description: 'Requests per second, for the ten most frequent actions.',
         unit: 'reqps',
-        queries: [{ expression: top(10, sum(rate(metrics.requests, HERE), 'action')), legend: '{{action}}' }],
+        queries: [{ expression: top(10, sum(rate(metrics.requests, SELECTED), 'action')), legend: '{{action}}' }],
       }),
       graph({
         title: 'Requests by status',
         description:
           'Requests per second by the class of their status. 4xx are refusals, such as for missing rights or a condition that does not hold. `cut` are responses that the client did not read to the end.',
         unit: 'reqps',
-        queries: [{ expression: sum(rate(metrics.requests, HERE), 'status'), legend: '{{status}}' }],
+        queries: [{ expression: sum(rate(metrics.requests, SELECTED), 'status'), legend: '{{status}}' }],
       }),
       graph({
         title: 'Time of a request, 99th percentile',
         description: 'Time from the headers of a request to the end of its answer, for the ten slowest actions. Large transfers take long.',
         unit: 's',
-        queries: [{ expression: top(10, quantile(0.99, metrics.requestSeconds, ['action'], HERE)), legend: '{{action}}' }],
+        queries: [{ expression: top(10, quantile(0.99, metrics.requestSeconds, ['action'], SELECTED)), legend: '{{action}}' }],
       }),
       graph({
         title: 'Transfer',
@@ -128,7 +128,7 @@ export function quotaAlert({ thing, contents, whenFull, almostFullAlert }: Servi
     expression: `${max(series(quotaShare), thing)} > ${QUOTA_SHARE}`,
     for: '2m',
     severity: 'warning',
-    summary: `${capital(thing)} {{ $labels.${thing} }} uses {{ $value | humanizePercentage }} of its quota`,
+    summary: `${capitalize(thing)} {{ $labels.${thing} }} uses {{ $value | humanizePercentage }} of its quota`,
     description: `At 100 %, it takes no new ${contents}: ${whenFull}.`,
   };
 }

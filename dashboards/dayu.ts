@@ -1,24 +1,24 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS, ROLLOUT_METRICS } from '../services/dayu/metrics.ts';
-import { board, choice, type Settings, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
+import { board, labelVariable, type Settings, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
 import { graph, stat, table } from './panels.ts';
 import { count, like, type Matchers, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 import { requestPanels } from './router.ts';
 import { rolloutsRunning } from './running.ts';
 
-const HERE = { application: like('$application') };
+const SELECTED = { application: like('$application') };
 const ROLLOUTS = workflowList('rollouts in the Web UI', 'dayuRollout');
 
 /** Counts each instance once. After an agent has restarted, its old and new target both exist for some seconds. */
-const instancesOnce = (matchers: Matchers<typeof DAYU_AGENT_METRICS.instances>): string =>
+const distinctInstances = (matchers: Matchers<typeof DAYU_AGENT_METRICS.instances>): string =>
   max(series(DAYU_AGENT_METRICS.instances, matchers), 'application', 'service', 'version', 'state', 'node');
 
 /** Services: the versions on each node and their health, and rollouts. */
 export function dayuDashboard(settings: Settings): Dashboard {
-  const age = max(series(DAYU_MASTER_METRICS.rolloutSeconds, HERE), 'application', 'version', 'workflow_id');
-  const instances = (state: string) => orZero(sum(instancesOnce({ ...HERE, state })));
+  const age = max(series(DAYU_MASTER_METRICS.rolloutSeconds, SELECTED), 'application', 'version', 'workflow_id');
+  const instances = (state: string) => orZero(sum(distinctInstances({ ...SELECTED, state })));
   return board('dayu', 'Dayu', 'Services: the versions on each node, rollouts and requests.', settings, {
-    choices: [choice('application', 'application', DAYU_MASTER_METRICS.placements)],
+    choices: [labelVariable('application', 'application', DAYU_MASTER_METRICS.placements)],
     links: [ROLLOUTS],
     panels: [
       rolloutsRunning(),
@@ -53,7 +53,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         title: 'Nodes with services',
         description: 'Nodes that should run at least one application.',
         unit: 'short',
-        expression: orZero(count(max(series(DAYU_MASTER_METRICS.placements, HERE), 'node'))),
+        expression: orZero(count(max(series(DAYU_MASTER_METRICS.placements, SELECTED), 'node'))),
       }),
       table({
         title: 'Rollouts under way',
@@ -79,7 +79,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         unit: 'short',
         link: ROLLOUTS,
         queries: [
-          { expression: sum(series(ROLLOUT_METRICS.rollouts, HERE), 'application', 'outcome'), legend: '{{application}} {{outcome}}' },
+          { expression: sum(series(ROLLOUT_METRICS.rollouts, SELECTED), 'application', 'outcome'), legend: '{{application}} {{outcome}}' },
         ],
       }),
       graph({
@@ -88,7 +88,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         unit: 'short',
         queries: [
           {
-            expression: sum(instancesOnce({ ...HERE, state: like('healthy|unhealthy|starting') }), 'application', 'version'),
+            expression: sum(distinctInstances({ ...SELECTED, state: like('healthy|unhealthy|starting') }), 'application', 'version'),
             legend: '{{application}} {{version}}',
           },
         ],
@@ -97,14 +97,14 @@ export function dayuDashboard(settings: Settings): Dashboard {
         title: 'Instances by state',
         description: 'Instances by state. Only `healthy` instances receive requests.',
         unit: 'short',
-        queries: [{ expression: sum(instancesOnce(HERE), 'application', 'state'), legend: '{{application}} {{state}}' }],
+        queries: [{ expression: sum(distinctInstances(SELECTED), 'application', 'state'), legend: '{{application}} {{state}}' }],
       }),
       graph({
         title: 'Restarts',
         description: 'Restarts of instances that ended by themselves, since the agents were started. A continuous rise means a crash loop.',
         unit: 'short',
         queries: [
-          { expression: sum(series(DAYU_AGENT_METRICS.restarts, HERE), 'application', 'node'), legend: '{{application}} {{node}}' },
+          { expression: sum(series(DAYU_AGENT_METRICS.restarts, SELECTED), 'application', 'node'), legend: '{{application}} {{node}}' },
         ],
       }),
       graph({
@@ -113,7 +113,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         unit: 'short',
         queries: [
           {
-            expression: top(10, sum(rate(DAYU_AGENT_METRICS.processorSeconds, HERE), 'application', 'service')),
+            expression: top(10, sum(rate(DAYU_AGENT_METRICS.processorSeconds, SELECTED), 'application', 'service')),
             legend: '{{application}} {{service}}',
           },
         ],
@@ -124,7 +124,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         unit: 'bytes',
         queries: [
           {
-            expression: top(10, sum(series(DAYU_AGENT_METRICS.memoryBytes, HERE), 'application', 'service')),
+            expression: top(10, sum(series(DAYU_AGENT_METRICS.memoryBytes, SELECTED), 'application', 'service')),
             legend: '{{application}} {{service}}',
           },
         ],
@@ -135,7 +135,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         unit: 's',
         queries: [
           {
-            expression: quantile(0.95, DAYU_AGENT_METRICS.deploySeconds, ['application', 'outcome'], HERE),
+            expression: quantile(0.95, DAYU_AGENT_METRICS.deploySeconds, ['application', 'outcome'], SELECTED),
             legend: '{{application}} {{outcome}}',
           },
         ],
@@ -144,7 +144,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         title: 'Placements',
         description: 'The version that each node should run. Two versions of an application mean that a rollout is running or was stopped.',
         unit: 'short',
-        expression: max(series(DAYU_MASTER_METRICS.placements, HERE), 'application', 'version', 'node'),
+        expression: max(series(DAYU_MASTER_METRICS.placements, SELECTED), 'application', 'version', 'node'),
         columns: { application: 'Application', version: 'Version', node: 'Node' },
         value: 'Placed',
       }),
@@ -156,7 +156,7 @@ export function dayuDashboard(settings: Settings): Dashboard {
         limits: { red: 1 },
         queries: [
           {
-            expression: sum(series(DAYU_AGENT_METRICS.volumeCopyFailed, HERE), 'application', 'service'),
+            expression: sum(series(DAYU_AGENT_METRICS.volumeCopyFailed, SELECTED), 'application', 'service'),
             legend: '{{application}} {{service}}',
           },
         ],

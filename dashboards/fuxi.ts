@@ -1,12 +1,12 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, choice, type Settings, workflowList } from './board.ts';
+import { board, labelVariable, type Settings, workflowList } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum } from './promql.ts';
 import { executions, jobsRunning } from './running.ts';
 
-const HERE = { node: like('$node') };
+const SELECTED = { node: like('$node') };
 const MASTER = FUXI_MASTER_METRICS;
 const JOBS = workflowList('jobs in the Web UI', 'fuxiJob');
 const FAILED_JOBS = workflowList('failed jobs in the Web UI', 'fuxiJob', 'Failed');
@@ -26,7 +26,7 @@ const usageGraph = (
 /** Jobs: outcomes, waiting requests, and the nodes where they run. */
 export function fuxiDashboard(settings: Settings): Dashboard {
   return board('fuxi', 'Fuxi jobs', 'Jobs: outcomes, waiting requests, and the nodes where they run.', settings, {
-    choices: [choice('node', 'node', SHENNONG_METRICS.nodeUp)],
+    choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],
     links: [JOBS, FAILED_JOBS],
     panels: [
       jobsRunning(),
@@ -61,7 +61,7 @@ export function fuxiDashboard(settings: Settings): Dashboard {
         title: 'Attempts running',
         description: 'Attempts that are running now, on all nodes.',
         unit: 'short',
-        expression: orZero(sum(series(TUBO_METRICS.attemptsRunning, HERE))),
+        expression: orZero(sum(series(TUBO_METRICS.attemptsRunning, SELECTED))),
       }),
       graph({
         title: 'Jobs and tasks ended',
@@ -86,7 +86,7 @@ export function fuxiDashboard(settings: Settings): Dashboard {
           'Attempts that end per second, by outcome. Killed attempts are backups that finished second, and work of cancelled jobs.',
         unit: 'ops',
         link: FAILED_JOBS,
-        queries: [{ expression: sum(rate(TUBO_METRICS.attempts, HERE), 'outcome'), legend: '{{outcome}}' }],
+        queries: [{ expression: sum(rate(TUBO_METRICS.attempts, SELECTED), 'outcome'), legend: '{{outcome}}' }],
       }),
       graph({
         title: 'Failed attempts by node',
@@ -94,7 +94,7 @@ export function fuxiDashboard(settings: Settings): Dashboard {
           'Attempts that fail per second, by node. If only one node has failures, check the node. If all have, check the program.',
         unit: 'ops',
         link: FAILED_JOBS,
-        queries: [{ expression: sum(rate(TUBO_METRICS.attempts, { ...HERE, outcome: 'failed' }), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: sum(rate(TUBO_METRICS.attempts, { ...SELECTED, outcome: 'failed' }), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Retries and backups',
@@ -112,8 +112,8 @@ export function fuxiDashboard(settings: Settings): Dashboard {
           'Duration of successful attempts. If the 95th percentile is far above the median, there are stragglers, which backup attempts should help.',
         unit: 's',
         queries: [
-          { expression: quantile(0.5, TUBO_METRICS.attemptSeconds, [], HERE), legend: 'median' },
-          { expression: quantile(0.95, TUBO_METRICS.attemptSeconds, [], HERE), legend: '95th percentile' },
+          { expression: quantile(0.5, TUBO_METRICS.attemptSeconds, [], SELECTED), legend: 'median' },
+          { expression: quantile(0.95, TUBO_METRICS.attemptSeconds, [], SELECTED), legend: '95th percentile' },
         ],
       }),
       graph({
@@ -121,19 +121,19 @@ export function fuxiDashboard(settings: Settings): Dashboard {
         description:
           'Attempts that are running now, by node. A node far below the others has few containers, or tasks avoid it after failures.',
         unit: 'short',
-        queries: [{ expression: sum(series(TUBO_METRICS.attemptsRunning, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: sum(series(TUBO_METRICS.attemptsRunning, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Bytes of attempts',
         description: 'Bytes that attempts read and wrote. They are counted when an attempt has succeeded.',
         unit: 'Bps',
-        queries: [{ expression: sum(rate(TUBO_METRICS.bytes, HERE), 'direction'), legend: '{{direction}}' }],
+        queries: [{ expression: sum(rate(TUBO_METRICS.bytes, SELECTED), 'direction'), legend: '{{direction}}' }],
       }),
       graph({
         title: 'Containers by node',
         description: 'Containers granted on each node.',
         unit: 'short',
-        queries: [{ expression: max(series(MASTER.containers, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: max(series(MASTER.containers, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Waiting',
@@ -172,8 +172,8 @@ export function fuxiDashboard(settings: Settings): Dashboard {
         description: 'CPU cores granted to containers on each node, and the total that all nodes offer.',
         unit: 'short',
         queries: [
-          { expression: max(series(MASTER.cpu, { ...HERE, kind: 'used' }), 'node'), legend: '{{node}}' },
-          { expression: sum(max(series(MASTER.cpu, { ...HERE, kind: 'total' }), 'node')), legend: 'offered by all' },
+          { expression: max(series(MASTER.cpu, { ...SELECTED, kind: 'used' }), 'node'), legend: '{{node}}' },
+          { expression: sum(max(series(MASTER.cpu, { ...SELECTED, kind: 'total' }), 'node')), legend: 'offered by all' },
         ],
       }),
       graph({
@@ -181,8 +181,8 @@ export function fuxiDashboard(settings: Settings): Dashboard {
         description: 'Memory granted to containers on each node, and the total that all nodes offer.',
         unit: 'bytes',
         queries: [
-          { expression: max(series(MASTER.memoryBytes, { ...HERE, kind: 'used' }), 'node'), legend: '{{node}}' },
-          { expression: sum(max(series(MASTER.memoryBytes, { ...HERE, kind: 'total' }), 'node')), legend: 'offered by all' },
+          { expression: max(series(MASTER.memoryBytes, { ...SELECTED, kind: 'used' }), 'node'), legend: '{{node}}' },
+          { expression: sum(max(series(MASTER.memoryBytes, { ...SELECTED, kind: 'total' }), 'node')), legend: 'offered by all' },
         ],
       }),
       graph({

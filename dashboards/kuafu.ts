@@ -1,27 +1,27 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { KUAFU_METRICS } from '../services/kuafu/metrics.ts';
-import { board, choice, type Settings } from './board.ts';
+import { board, labelVariable, type Settings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, not, quantile, rate, series, sum, top } from './promql.ts';
 
-const HERE = { role: like('$role') };
+const SELECTED = { role: like('$role') };
 
 /** Calls between processes. */
 export function kuafuDashboard(settings: Settings): Dashboard {
   return board('kuafu', 'Kuafu', 'Calls between processes.', settings, {
-    choices: [choice('role', 'role', KUAFU_METRICS.connections)],
+    choices: [labelVariable('role', 'role', KUAFU_METRICS.connections)],
     panels: [
       stat({
         title: 'Calls',
         description: 'Calls per second, counted by the servers. Long polls are counted when they end.',
         unit: 'reqps',
-        expression: sum(rate(KUAFU_METRICS.calls, { ...HERE, side: 'server' })),
+        expression: sum(rate(KUAFU_METRICS.calls, { ...SELECTED, side: 'server' })),
       }).span(12),
       stat({
         title: 'Open connections',
         description: 'Open connections of clients. If there are far more than processes times services, connections are not reused.',
         unit: 'short',
-        expression: sum(series(KUAFU_METRICS.connections, { ...HERE, side: 'client' })),
+        expression: sum(series(KUAFU_METRICS.connections, { ...SELECTED, side: 'client' })),
       }).span(12),
       graph({
         title: 'Calls by method',
@@ -29,7 +29,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 'reqps',
         queries: [
           {
-            expression: top(10, sum(rate(KUAFU_METRICS.calls, { ...HERE, side: 'server' }), 'service', 'method')),
+            expression: top(10, sum(rate(KUAFU_METRICS.calls, { ...SELECTED, side: 'server' }), 'service', 'method')),
             legend: '{{service}}.{{method}}',
           },
         ],
@@ -40,7 +40,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 'reqps',
         queries: [
           {
-            expression: sum(rate(KUAFU_METRICS.calls, { ...HERE, side: 'client', code: not('OK') }), 'service', 'code'),
+            expression: sum(rate(KUAFU_METRICS.calls, { ...SELECTED, side: 'client', code: not('OK') }), 'service', 'code'),
             legend: '{{service}} {{code}}',
           },
         ],
@@ -52,7 +52,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 'reqps',
         queries: [
           {
-            expression: top(10, sum(rate(KUAFU_METRICS.refused, HERE), 'service', 'method', 'code')),
+            expression: top(10, sum(rate(KUAFU_METRICS.refused, SELECTED), 'service', 'method', 'code')),
             legend: '{{service}}.{{method}} {{code}}',
           },
         ],
@@ -63,7 +63,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 's',
         queries: [
           {
-            expression: top(10, quantile(0.99, KUAFU_METRICS.callSeconds, ['service', 'method'], { ...HERE, side: 'server' })),
+            expression: top(10, quantile(0.99, KUAFU_METRICS.callSeconds, ['service', 'method'], { ...SELECTED, side: 'server' })),
             legend: '{{service}}.{{method}}',
           },
         ],
@@ -75,7 +75,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 's',
         queries: [
           {
-            expression: top(10, quantile(0.99, KUAFU_METRICS.callSeconds, ['service', 'method'], { ...HERE, side: 'client' })),
+            expression: top(10, quantile(0.99, KUAFU_METRICS.callSeconds, ['service', 'method'], { ...SELECTED, side: 'client' })),
             legend: '{{service}}.{{method}}',
           },
         ],
@@ -84,19 +84,19 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         title: 'Calls under way',
         description: 'Calls that servers are handling now, by role. If it keeps rising, a server gets more calls than it can handle.',
         unit: 'short',
-        queries: [{ expression: sum(series(KUAFU_METRICS.callsInFlight, HERE), 'role'), legend: '{{role}}' }],
+        queries: [{ expression: sum(series(KUAFU_METRICS.callsInFlight, SELECTED), 'role'), legend: '{{role}}' }],
       }),
       graph({
         title: 'Connections',
         description: 'Open connections by role. Each connection counts twice, at the client and at the server.',
         unit: 'short',
-        queries: [{ expression: sum(series(KUAFU_METRICS.connections, HERE), 'role', 'side'), legend: '{{role}} {{side}}' }],
+        queries: [{ expression: sum(series(KUAFU_METRICS.connections, SELECTED), 'role', 'side'), legend: '{{role}} {{side}}' }],
       }),
       graph({
         title: 'Bytes',
         description: 'Bytes sent and received per second, by role. Chunk servers send data that is read, and receive data that is written.',
         unit: 'Bps',
-        queries: [{ expression: sum(rate(KUAFU_METRICS.bytes, HERE), 'role', 'direction'), legend: '{{role}} {{direction}}' }],
+        queries: [{ expression: sum(rate(KUAFU_METRICS.bytes, SELECTED), 'role', 'direction'), legend: '{{role}} {{direction}}' }],
       }),
       graph({
         title: 'Bytes by method',
@@ -104,7 +104,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 'Bps',
         queries: [
           {
-            expression: top(10, sum(rate(KUAFU_METRICS.methodBytes, { ...HERE, side: 'server' }), 'service', 'method', 'direction')),
+            expression: top(10, sum(rate(KUAFU_METRICS.methodBytes, { ...SELECTED, side: 'server' }), 'service', 'method', 'direction')),
             legend: '{{service}}.{{method}} {{direction}}',
           },
         ],
@@ -115,7 +115,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         unit: 'cps',
         queries: [
           {
-            expression: top(10, sum(rate(KUAFU_METRICS.streamMessages, { ...HERE, side: 'server' }), 'service', 'method', 'direction')),
+            expression: top(10, sum(rate(KUAFU_METRICS.streamMessages, { ...SELECTED, side: 'server' }), 'service', 'method', 'direction')),
             legend: '{{service}}.{{method}} {{direction}}',
           },
         ],
@@ -125,8 +125,8 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         description: 'Streams whose sender must wait for a slower reader, and received bytes that are not read yet.',
         unit: 'short',
         queries: [
-          { expression: sum(series(KUAFU_METRICS.creditWaiting, HERE), 'service', 'method'), legend: '{{service}}.{{method}} wait' },
-          { expression: sum(series(KUAFU_METRICS.unreadBytes, HERE), 'role'), legend: '{{role}} unread bytes' },
+          { expression: sum(series(KUAFU_METRICS.creditWaiting, SELECTED), 'service', 'method'), legend: '{{service}}.{{method}} wait' },
+          { expression: sum(series(KUAFU_METRICS.unreadBytes, SELECTED), 'role'), legend: '{{role}} unread bytes' },
         ],
       }),
       graph({
@@ -134,8 +134,11 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         description: 'Sends per second that had to wait, and the total waiting time per second.',
         unit: 'short',
         queries: [
-          { expression: sum(rate(KUAFU_METRICS.creditWaits, HERE), 'service', 'method'), legend: '{{service}}.{{method}} waits' },
-          { expression: sum(rate(KUAFU_METRICS.creditWaitSeconds, HERE), 'service', 'method'), legend: '{{service}}.{{method}} seconds' },
+          { expression: sum(rate(KUAFU_METRICS.creditWaits, SELECTED), 'service', 'method'), legend: '{{service}}.{{method}} waits' },
+          {
+            expression: sum(rate(KUAFU_METRICS.creditWaitSeconds, SELECTED), 'service', 'method'),
+            legend: '{{service}}.{{method}} seconds',
+          },
         ],
       }),
       graph({
@@ -143,7 +146,7 @@ export function kuafuDashboard(settings: Settings): Dashboard {
         description:
           'How often per second clients stopped calling an instance for a while, because calls to it failed. Some during a restart are normal.',
         unit: 'cps',
-        queries: [{ expression: sum(rate(KUAFU_METRICS.breakersOpened, HERE), 'role'), legend: '{{role}}' }],
+        queries: [{ expression: sum(rate(KUAFU_METRICS.breakersOpened, SELECTED), 'role'), legend: '{{role}}' }],
       }),
     ],
   });

@@ -14,7 +14,7 @@ export function nuwaDashboard(settings: Settings): Dashboard {
           'Whether the group has a leader. Without one no data can be changed, and processes cannot register or find new services.',
         unit: 'short',
         limits: { orange: 1, red: 0.5 },
-        words: { 0: 'none', 1: 'elected' },
+        valueTexts: { 0: 'none', 1: 'elected' },
         expression: orZero(sum(series(NUWA_METRICS.leader))),
       }),
       stat({

@@ -5,7 +5,7 @@ import { clientServiceDashboard } from './client-service.ts';
 import { graph } from './panels.ts';
 import { like, max, rate, series, sum, top } from './promql.ts';
 
-const HERE = { table: like('$table') };
+const SELECTED = { table: like('$table') };
 
 export function otsDashboard(settings: Settings): Dashboard {
   return clientServiceDashboard(OTS, OTS_METRICS, settings, [
@@ -14,7 +14,7 @@ export function otsDashboard(settings: Settings): Dashboard {
       description:
         'Items in the ten tables that have the most. A table with a time to live that only grows may lack the attribute in its items.',
       unit: 'short',
-      queries: [{ expression: top(10, max(series(OTS_METRICS.contents, HERE), 'table')), legend: '{{table}}' }],
+      queries: [{ expression: top(10, max(series(OTS_METRICS.contents, SELECTED), 'table')), legend: '{{table}}' }],
     }),
     graph({
       title: 'Requests refused by limits',
@@ -27,7 +27,7 @@ export function otsDashboard(settings: Settings): Dashboard {
       description: 'Indexes that are being filled, and exports, imports and restores. One that stays for hours may be paused or stuck.',
       unit: 'short',
       queries: [
-        { expression: sum(max(series(OTS_METRICS.unfilled, HERE), 'table', 'index'), 'table'), legend: 'indexes of {{table}}' },
+        { expression: sum(max(series(OTS_METRICS.unfilled, SELECTED), 'table', 'index'), 'table'), legend: 'indexes of {{table}}' },
         { expression: max(series(OTS_METRICS.openTasks), 'kind'), legend: '{{kind}}' },
       ],
     }),
@@ -36,7 +36,7 @@ export function otsDashboard(settings: Settings): Dashboard {
       description:
         'How long ago the oldest item expired that is still in a table. About a minute is normal. A line that keeps rising means that removal is stuck or too slow.',
       unit: 's',
-      queries: [{ expression: `time() - ${max(series(OTS_METRICS.expiredAt, HERE), 'table')}`, legend: '{{table}}' }],
+      queries: [{ expression: `time() - ${max(series(OTS_METRICS.expiredAt, SELECTED), 'table')}`, legend: '{{table}}' }],
     }),
   ]);
 }

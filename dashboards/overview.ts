@@ -7,7 +7,7 @@ import { NUWA_METRICS } from '../services/nuwa/metrics.ts';
 import { PANGU_CHUNK_METRICS, PANGU_MASTER_METRICS } from '../services/pangu/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { board, type Settings, workflowList } from './board.ts';
-import { PROMETHEUS_METRICS } from './foreign.ts';
+import { PROMETHEUS_METRICS } from './external-metrics.ts';
 import { graph, stat, table } from './panels.ts';
 import { count, max, not, orZero, rate, series, sum } from './promql.ts';
 import { jobsRunning, rolloutsRunning } from './running.ts';
@@ -36,7 +36,7 @@ export function overviewDashboard(settings: Settings): Dashboard {
         description: 'Whether the coordination service has a leader. Without one, processes cannot register or find new services.',
         unit: 'short',
         limits: { orange: 1, red: 0.5 },
-        words: { 0: 'no leader', 1: 'leader' },
+        valueTexts: { 0: 'no leader', 1: 'leader' },
         expression: orZero(sum(series(NUWA_METRICS.leader))),
       }),
       stat({
@@ -166,7 +166,7 @@ export function overviewDashboard(settings: Settings): Dashboard {
         description: 'Result of the last backup. If it failed, its workflow shows why.',
         unit: 'short',
         limits: { red: 1 },
-        words: { 0: 'good', 1: 'failed' },
+        valueTexts: { 0: 'good', 1: 'failed' },
         expression: max(series(BACKUP_METRICS.failed)),
       }),
     ],

@@ -26,7 +26,7 @@ import { PanelBuilder as GraphBuilder } from '@grafana/grafana-foundation-sdk/ti
 /** The provisioned Prometheus data source. All dashboards use the same uid. */
 export const DATASOURCE = { type: 'prometheus', uid: 'feitian-prometheus' };
 
-interface Described {
+interface PanelOptions {
   title: string;
   /** One sentence about what it shows, and one about what indicates a problem. */
   description: string;
@@ -44,7 +44,7 @@ export interface Link {
   url: string;
 }
 
-export interface Graph extends Described {
+export interface Graph extends PanelOptions {
   queries: { expression: string; legend: string }[];
 }
 
@@ -60,14 +60,14 @@ export function graph({ title, description, unit, limits, link, queries }: Graph
   return panel;
 }
 
-export interface Stat extends Described {
+export interface Stat extends PanelOptions {
   expression: string;
   /** Texts for certain values, such as `{ 0: 'no leader', 1: 'leader' }`. */
-  words?: Record<string, string>;
+  valueTexts?: Record<string, string>;
 }
 
 /** A panel with the current value as a number, and a sparkline in the background. */
-export function stat({ title, description, unit, limits, link, expression, words }: Stat): StatBuilder {
+export function stat({ title, description, unit, limits, link, expression, valueTexts: words }: Stat): StatBuilder {
   const panel = new StatBuilder().title(title).description(description).unit(unit).span(4).height(4).datasource(DATASOURCE);
   panel.reduceOptions(new ReduceDataOptionsBuilder().calcs(['lastNotNull']));
   panel.colorMode(limits ? BigValueColorMode.Background : BigValueColorMode.Value).graphMode(BigValueGraphMode.Area);
@@ -80,7 +80,7 @@ export function stat({ title, description, unit, limits, link, expression, words
   return panel.withTarget(query(0, expression).range());
 }
 
-export interface Table extends Described {
+export interface Table extends PanelOptions {
   /** A query. Each series in the result is a row. */
   expression: string;
   /** Labels that are shown as columns, in this order, with their titles. The value is the last column. */
@@ -127,7 +127,7 @@ function dataLink({ title, url }: Link): Builder<DashboardLink> {
   return withoutPlacement(new DashboardLinkBuilder(title).url(url).targetBlank(true));
 }
 
-function thresholds(limits: Described['limits']): ThresholdsConfigBuilder {
+function thresholds(limits: PanelOptions['limits']): ThresholdsConfigBuilder {
   return new ThresholdsConfigBuilder().mode(ThresholdsMode.Absolute).steps(limits ? steps(limits) : [{ value: null, color: 'green' }]);
 }
 

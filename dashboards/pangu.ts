@@ -1,11 +1,11 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../services/pangu/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, choice, type Settings } from './board.ts';
+import { board, labelVariable, type Settings } from './board.ts';
 import { graph, stat } from './panels.ts';
-import { like, max, not, part, rate, series, sum } from './promql.ts';
+import { like, max, not, rate, series, shareOf, sum } from './promql.ts';
 
-const HERE = { node: like('$node') };
+const SELECTED = { node: like('$node') };
 const CHUNK = PANGU_CHUNK_METRICS;
 const MASTER = PANGU_MASTER_METRICS;
 const HEALING = PANGU_HEALING_METRICS;
@@ -14,7 +14,7 @@ const SCRUB = PANGU_SCRUB_METRICS;
 /** The file system: replicas of chunks, reads and writes, and the distribution of data. */
 export function panguDashboard(settings: Settings): Dashboard {
   return board('pangu', 'Pangu', 'The file system: replicas, traffic, and the distribution of data.', settings, {
-    choices: [choice('node', 'node', SHENNONG_METRICS.nodeUp)],
+    choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],
     panels: [
       stat({ title: 'Files', description: 'Files in the tree.', unit: 'short', expression: max(series(MASTER.files)) }),
       stat({
@@ -55,13 +55,13 @@ export function panguDashboard(settings: Settings): Dashboard {
         title: 'Read',
         description: 'Bytes read from chunks per second, by node.',
         unit: 'Bps',
-        queries: [{ expression: sum(rate(CHUNK.readBytes, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: sum(rate(CHUNK.readBytes, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Written',
         description: 'Bytes written to chunks per second, by node. Each replica counts.',
         unit: 'Bps',
-        queries: [{ expression: sum(rate(CHUNK.writtenBytes, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: sum(rate(CHUNK.writtenBytes, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Operations on files',
@@ -79,13 +79,15 @@ export function panguDashboard(settings: Settings): Dashboard {
         title: 'Operations of chunk servers',
         description: 'Requests to chunk servers per second, by operation.',
         unit: 'ops',
-        queries: [{ expression: sum(rate(CHUNK.operations, HERE), 'operation'), legend: '{{operation}}' }],
+        queries: [{ expression: sum(rate(CHUNK.operations, SELECTED), 'operation'), legend: '{{operation}}' }],
       }),
       graph({
         title: 'Failed operations of chunk servers',
         description: 'Operations that ended with a code other than OK, by node. If only one node has failures, check its disk.',
         unit: 'ops',
-        queries: [{ expression: sum(rate(CHUNK.operations, { ...HERE, code: not('OK') }), 'node', 'code'), legend: '{{node}} {{code}}' }],
+        queries: [
+          { expression: sum(rate(CHUNK.operations, { ...SELECTED, code: not('OK') }), 'node', 'code'), legend: '{{node}} {{code}}' },
+        ],
       }),
       graph({
         title: 'Chunks',
@@ -108,7 +110,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         title: 'Replicas',
         description: 'Replicas on each node, as known to the masters. If nodes differ a lot, they are not balanced yet.',
         unit: 'short',
-        queries: [{ expression: max(series(MASTER.replicas, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: max(series(MASTER.replicas, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Disk used',
@@ -117,7 +119,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         limits: { orange: 0.8, red: 0.9 },
         queries: [
           {
-            expression: `1 - ${part(series(CHUNK.diskBytes, { ...HERE, kind: 'free' }), series(CHUNK.diskBytes, { ...HERE, kind: 'total' }), 'kind')}`,
+            expression: `1 - ${shareOf(series(CHUNK.diskBytes, { ...SELECTED, kind: 'free' }), series(CHUNK.diskBytes, { ...SELECTED, kind: 'total' }), 'kind')}`,
             legend: '{{node}} {{disk}}',
           },
         ],
@@ -130,7 +132,7 @@ export function panguDashboard(settings: Settings): Dashboard {
         limits: { red: 1 },
         queries: [
           {
-            expression: sum(series(CHUNK.disks, { ...HERE, state: like('failed|missing|refused') }), 'node', 'state'),
+            expression: sum(series(CHUNK.disks, { ...SELECTED, state: like('failed|missing|refused') }), 'node', 'state'),
             legend: '{{node}} {{state}}',
           },
         ],
@@ -139,40 +141,40 @@ export function panguDashboard(settings: Settings): Dashboard {
         title: 'Queue at the disks',
         description: 'Operations in progress on each disk. If one disk stays far above the others, it is slow and may soon fail.',
         unit: 'short',
-        queries: [{ expression: series(CHUNK.diskQueue, HERE), legend: '{{node}} {{disk}}' }],
+        queries: [{ expression: series(CHUNK.diskQueue, SELECTED), legend: '{{node}} {{disk}}' }],
       }),
       graph({
         title: 'Checks of disks',
         description: 'How long each disk took for its last small synced write. A disk that stays above 2 s is taken out.',
         unit: 's',
         limits: { red: 2 },
-        queries: [{ expression: series(CHUNK.diskCheckSeconds, HERE), legend: '{{node}} {{disk}}' }],
+        queries: [{ expression: series(CHUNK.diskCheckSeconds, SELECTED), legend: '{{node}} {{disk}}' }],
       }),
       graph({
         title: 'Random files',
         description:
           'Disk space that chunks of random files use on each node, and the size of the journal that a restart must replay, which is at most 64 MiB.',
         unit: 'bytes',
-        queries: [{ expression: series(CHUNK.randomBytes, HERE), legend: '{{node}} {{kind}}' }],
+        queries: [{ expression: series(CHUNK.randomBytes, SELECTED), legend: '{{node}} {{kind}}' }],
       }),
       graph({
         title: 'Chunks of random files',
         description: 'Number of chunks of random files on each node.',
         unit: 'short',
-        queries: [{ expression: series(CHUNK.randomChunks, HERE), legend: '{{node}}' }],
+        queries: [{ expression: series(CHUNK.randomChunks, SELECTED), legend: '{{node}}' }],
       }),
       graph({
         title: 'Errors of disks',
         description: 'Disk errors per second. A disk is no longer used after a failed write or sync, or three failed reads.',
         unit: 'ops',
-        queries: [{ expression: rate(CHUNK.diskErrors, HERE), legend: '{{node}} {{disk}}' }],
+        queries: [{ expression: rate(CHUNK.diskErrors, SELECTED), legend: '{{node}} {{disk}}' }],
       }),
       graph({
         title: 'Chunk files',
         description:
           'Files on the disks of chunk servers. If there are more than replicas for a long time, garbage collection has not deleted them yet.',
         unit: 'short',
-        queries: [{ expression: sum(series(CHUNK.chunkFiles, HERE), 'node'), legend: '{{node}}' }],
+        queries: [{ expression: sum(series(CHUNK.chunkFiles, SELECTED), 'node'), legend: '{{node}}' }],
       }),
       graph({
         title: 'Copies',

@@ -41,7 +41,7 @@ export function rate<const M extends Counter>(counter: M, matchers: Matchers<M> 
  * Counters that increased or first appeared within the window. Some counters, such as those with an `outcome`, appear only with their first event. They have
  * no previous value of zero, so `increase` alone would miss that event.
  */
-export function grew<const M extends Counter>(counter: M, matchers: Matchers<M>, window: string): string {
+export function increased<const M extends Counter>(counter: M, matchers: Matchers<M>, window: string): string {
   const now = series(counter, matchers);
   return `increase(${now}[${window}]) > 0 or (${now} unless ${now} offset ${window}) > 0`;
 }
@@ -52,20 +52,20 @@ export function quantile<const M extends Histogram>(q: number, histogram: M, by:
   return `histogram_quantile(${q}, sum by (${['le', ...by].join(', ')}) (${buckets}))`;
 }
 
-export const sum = (expression: string, ...by: string[]): string => over('sum', expression, by);
+export const sum = (expression: string, ...by: string[]): string => aggregate('sum', expression, by);
 /** Use this for metrics that several processes report for the whole cluster. They report the same value, so a sum would be wrong. */
-export const max = (expression: string, ...by: string[]): string => over('max', expression, by);
-export const min = (expression: string, ...by: string[]): string => over('min', expression, by);
-export const count = (expression: string, ...by: string[]): string => over('count', expression, by);
+export const max = (expression: string, ...by: string[]): string => aggregate('max', expression, by);
+export const min = (expression: string, ...by: string[]): string => aggregate('min', expression, by);
+export const count = (expression: string, ...by: string[]): string => aggregate('count', expression, by);
 export const top = (n: number, expression: string): string => `topk(${n}, ${expression})`;
 
 /** Returns 0 if there is no series, so that a panel does not show "No data". */
 export const orZero = (expression: string): string => `${expression} or vector(0)`;
 
 /** The share of one label value in the total, such as free bytes of all bytes. */
-export const part = (of: string, whole: string, label: string): string => `${of} / ignoring(${label}) ${whole}`;
+export const shareOf = (of: string, whole: string, label: string): string => `${of} / ignoring(${label}) ${whole}`;
 
-function over(aggregation: string, expression: string, by: readonly string[]): string {
+function aggregate(aggregation: string, expression: string, by: readonly string[]): string {
   return `${aggregation}${by.length > 0 ? ` by (${by.join(', ')})` : ''} (${expression})`;
 }
 

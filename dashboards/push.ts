@@ -3,7 +3,7 @@ import { DATASOURCE } from './panels.ts';
 import { dataSource, FOLDER } from './write.ts';
 
 /** URL and credentials of a running Grafana: the token of a service account, or a name and a password. */
-export interface GrafanaPlace {
+export interface GrafanaEndpoint {
   url: string;
   token?: string;
   /** `name:password` */
@@ -16,29 +16,34 @@ export interface GrafanaPlace {
  *
  * @returns the URLs of the dashboards. Errors: one sentence with the reason and what to do.
  */
-export async function pushDashboards(grafana: GrafanaPlace, dashboards: readonly Dashboard[], prometheusUrl: string): Promise<string[]> {
-  const ask = (method: string, path: string, body?: object) => askGrafana(grafana, method, path, body);
+export async function pushDashboards(grafana: GrafanaEndpoint, dashboards: readonly Dashboard[], prometheusUrl: string): Promise<string[]> {
+  const request = (method: string, path: string, body?: object) => requestGrafana(grafana, method, path, body);
 
-  if (!(await ask('GET', `/api/folders/${FOLDER.uid}`))) await ask('POST', '/api/folders', FOLDER);
+  if (!(await request('GET', `/api/folders/${FOLDER.uid}`))) await request('POST', '/api/folders', FOLDER);
   const source = `/api/datasources/uid/${DATASOURCE.uid}`;
-  const known = (await ask('GET', source)) as { isDefault?: boolean } | undefined;
+  const known = (await request('GET', source)) as { isDefault?: boolean } | undefined;
   // Keep the user's choice of the default data source.
   const wanted = { ...dataSource(prometheusUrl), isDefault: known?.isDefault ?? false };
-  await (known ? ask('PUT', source, wanted) : ask('POST', '/api/datasources', wanted));
+  await (known ? request('PUT', source, wanted) : request('POST', '/api/datasources', wanted));
   const addresses: string[] = [];
   for (const dashboard of dashboards) {
     const body = { dashboard: { ...dashboard, id: null }, folderUid: FOLDER.uid, overwrite: true, message: 'feitian dashboards --push' };
-    const { url = '' } = (await ask('POST', '/api/dashboards/db', body)) as { url?: string };
+    const { url = '' } = (await request('POST', '/api/dashboards/db', body)) as { url?: string };
     addresses.push(new URL(url, grafana.url).href);
   }
   return addresses;
 }
 
 /** Timeout of a request. A healthy Grafana responds much sooner. */
-const ANSWER_MS_MAX = 15_000;
+const REQUEST_TIMEOUT_MS = 15_000;
 
 /** @returns the response body; undefined if a GET returns 404. */
-async function askGrafana({ url, token, user }: GrafanaPlace, method: string, path: string, body?: object): Promise<object | undefined> {
+async function requestGrafana(
+  { url, token, user }: GrafanaEndpoint,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<object | undefined> {
   const what = `${method} ${path}`;
   const authorization = token ? `Bearer ${token}` : user ? `Basic ${Buffer.from(user).toString('base64')}` : undefined;
   const response = await fetch(`${url.replace(/\/+$/, '')}${path}`, {
@@ -49,7 +54,7 @@ async function askGrafana({ url, token, user }: GrafanaPlace, method: string, pa
       ...(authorization ? { authorization } : {}),
     },
     ...(body ? { body: JSON.stringify(body) } : {}),
-    signal: AbortSignal.timeout(ANSWER_MS_MAX),
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
   }).catch((error: Error) => {
     const { cause } = error as { cause?: { code?: string; message?: string } };
     throw new Error(`Grafana does not answer at ${url}: ${cause?.code ?? cause?.message ?? error.message}`, { cause: error });
@@ -58,11 +63,11 @@ async function askGrafana({ url, token, user }: GrafanaPlace, method: string, pa
   if (!response.headers.get('content-type')?.includes('json'))
     throw new Error(`the server at ${url} is not Grafana's HTTP API: ${what} gave ${response.status} ${response.statusText}`);
   if (method === 'GET' && response.status === 404) return undefined;
-  if (!response.ok) throw new Error(`${refusal(response.status)} (${what}: ${response.status} ${messageIn(text)})`);
+  if (!response.ok) throw new Error(`${describeFailure(response.status)} (${what}: ${response.status} ${messageIn(text)})`);
   return JSON.parse(text) as object;
 }
 
-function refusal(status: number): string {
+function describeFailure(status: number): string {
   switch (status) {
     case 401:
       return 'Grafana needs a login: use --token with the token of a service account, or --user name:password';

@@ -2,7 +2,7 @@ import { ROUTER_METRICS } from '../services/router/metrics.ts';
 import { graph } from './panels.ts';
 import { like, quantile, rate, series, sum, top } from './promql.ts';
 
-const HERE = { application: like('$application') };
+const SELECTED = { application: like('$application') };
 
 /** Panels about the requests that the router proxied, for the Dayu dashboard. */
 export const requestPanels = () => [
@@ -11,7 +11,10 @@ export const requestPanels = () => [
     description: 'Requests per second that came through the router, by service.',
     unit: 'reqps',
     queries: [
-      { expression: top(10, sum(rate(ROUTER_METRICS.requests, HERE), 'application', 'service')), legend: '{{application}} {{service}}' },
+      {
+        expression: top(10, sum(rate(ROUTER_METRICS.requests, SELECTED), 'application', 'service')),
+        legend: '{{application}} {{service}}',
+      },
     ],
   }),
   graph({
@@ -20,7 +23,10 @@ export const requestPanels = () => [
       'Requests per second by the version that answered them. While requests are split, the lines show the share of each version.',
     unit: 'reqps',
     queries: [
-      { expression: top(10, sum(rate(ROUTER_METRICS.requests, HERE), 'application', 'version')), legend: '{{application}} {{version}}' },
+      {
+        expression: top(10, sum(rate(ROUTER_METRICS.requests, SELECTED), 'application', 'version')),
+        legend: '{{application}} {{version}}',
+      },
     ],
   }),
   graph({
@@ -30,7 +36,7 @@ export const requestPanels = () => [
     unit: 'reqps',
     queries: [
       {
-        expression: sum(rate(ROUTER_METRICS.requests, { ...HERE, status: like('5xx|cut') }), 'application', 'version', 'status'),
+        expression: sum(rate(ROUTER_METRICS.requests, { ...SELECTED, status: like('5xx|cut') }), 'application', 'version', 'status'),
         legend: '{{application}} {{version}} {{status}}',
       },
     ],
@@ -42,7 +48,7 @@ export const requestPanels = () => [
     unit: 's',
     queries: [
       {
-        expression: top(10, quantile(0.99, ROUTER_METRICS.requestSeconds, ['application', 'service'], HERE)),
+        expression: top(10, quantile(0.99, ROUTER_METRICS.requestSeconds, ['application', 'service'], SELECTED)),
         legend: '{{application}} {{service}}',
       },
     ],
@@ -53,8 +59,8 @@ export const requestPanels = () => [
       'Requests and WebSockets that instances are handling, and retries per second on another instance. If the first keeps rising, a service is too slow for its requests.',
     unit: 'short',
     queries: [
-      { expression: sum(series(ROUTER_METRICS.underWay, HERE), 'application'), legend: '{{application}} under way' },
-      { expression: sum(rate(ROUTER_METRICS.retries, HERE), 'application'), legend: '{{application}} retries' },
+      { expression: sum(series(ROUTER_METRICS.underWay, SELECTED), 'application'), legend: '{{application}} under way' },
+      { expression: sum(rate(ROUTER_METRICS.retries, SELECTED), 'application'), legend: '{{application}} retries' },
     ],
   }),
 ];

@@ -1,7 +1,7 @@
 import { type Dashboard, RowBuilder } from '@grafana/grafana-foundation-sdk/dashboard';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
 import { board, type Settings, workflowList } from './board.ts';
-import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER } from './foreign.ts';
+import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER } from './external-metrics.ts';
 import { graph } from './panels.ts';
 import { max, not, quantile, rate, series, sum, top, unlike } from './promql.ts';
 

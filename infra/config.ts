@@ -59,8 +59,8 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     problems.push('zhongkui must run in its own process, because it has the key of the certificate authority');
   const security = securityOf(common, problems);
   // With --insecure, the schemes of the group's addresses do not matter, for example when a group is restored.
-  const answers = [given, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
-  problems.push(...schemeProblems({ answers: [...new Set(answers)], nuwa, certified: scheme === 'tls', insecure }));
+  const listenAddresses = [given, insecure ? undefined : ownAddress(nuwaServer)].filter((each) => each !== undefined);
+  problems.push(...schemeProblems({ answers: [...new Set(listenAddresses)], nuwa, certified: scheme === 'tls', insecure }));
   if (common.requireSubmitter && insecure)
     problems.push(
       `${nameOf(COMMON_SETTINGS.requireSubmitter)} requires keys, so it cannot be combined with ${nameOf(COMMON_SETTINGS.insecure)}`,
@@ -97,7 +97,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
 function readSetting(setting: Setting, flags: RoleFlags, env: Environment, problems: string[]): unknown {
   const key = longFlag(setting)
     .slice(2)
-    .replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+    .replaceAll(/-(.)/g, (_, character: string) => character.toUpperCase());
   const { data, error } = setting.schema.safeParse(flags[key] ?? (env[setting.variable] || undefined));
   for (const { message } of error?.issues ?? []) problems.push(`${nameOf(setting)} ${message}`);
   return data;
@@ -140,7 +140,7 @@ function certificateOf(certificate: string | undefined, key: string | undefined,
 
 /** Reports addresses that need a certificate when there is none, and plain addresses when there is one. */
 function schemeProblems({
-  answers,
+  answers: listenAddresses,
   nuwa,
   certified,
   insecure,
@@ -150,14 +150,14 @@ function schemeProblems({
   certified: boolean;
   insecure: boolean;
 }): string[] {
-  const needing = [...answers, ...nuwa].find((address) => address.startsWith('tls://'));
+  const needing = [...listenAddresses, ...nuwa].find((address) => address.startsWith('tls://'));
   const { tlsCertificate, tlsKey } = COMMON_SETTINGS;
   if (!certified)
     return needing === undefined
       ? []
       : [`${needing} needs ${nameOf(tlsCertificate)} and ${nameOf(tlsKey)}: this host's certificate (\`feitian key join\`)`];
   if (insecure) return [];
-  return answers
+  return listenAddresses
     .filter((address) => address.startsWith('tcp://') && !isLoopback(address))
     .map((address) => `${address} would be unencrypted although there is a certificate; use ${address.replace('tcp:', 'tls:')}`);
 }

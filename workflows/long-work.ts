@@ -28,7 +28,7 @@ import {
 } from '@temporalio/workflow';
 import type { LongState } from '../services/base/long-state.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './fuxi/search-attributes.ts';
-import { explained, rootOf } from './root-of.ts';
+import { rootCauseOf, rootFailureOf } from './root-cause.ts';
 
 export const progressQuery = defineQuery<unknown>('progress');
 const planQuery = defineQuery<unknown>('plan');
@@ -53,7 +53,7 @@ type State<Phase extends string> = Pick<LongState<Phase | 'failed' | 'cancelled'
   plan?: unknown;
 };
 
-export interface Shape {
+export interface LongWorkOptions {
   user: string;
   /** The text that the Temporal Web UI shows. */
   details(): string;
@@ -69,7 +69,7 @@ export interface Shape {
   recordsRate?: boolean;
 }
 
-export interface Ending {
+export interface EndingOptions {
   /** Rolls back the work if it fails or is cancelled. */
   undo?: (error: unknown) => Promise<void>;
   /** The message shown if the work is cancelled. */
@@ -78,11 +78,11 @@ export interface Ending {
 
 export class LongWork<Phase extends string> {
   readonly #state: State<Phase>;
-  readonly #shape: Shape;
+  readonly #shape: LongWorkOptions;
   readonly #steps = new Set<CancellationScope>();
   #child: ChildWorkflowHandle<Workflow> | undefined;
 
-  constructor(state: State<Phase>, shape: Shape) {
+  constructor(state: State<Phase>, shape: LongWorkOptions) {
     this.#state = state;
     this.#shape = shape;
     const { unit, rateMax = Number.MAX_SAFE_INTEGER, withoutRate = 'no limit' } = shape;
@@ -105,7 +105,7 @@ export class LongWork<Phase extends string> {
   }
 
   /** Runs `body`, and records why if it fails or is cancelled. */
-  async main<T>(body: () => Promise<T>, { undo, cancelled = 'cancelled; what was done stays done' }: Ending = {}): Promise<T> {
+  async main<T>(body: () => Promise<T>, { undo, cancelled = 'cancelled; what was done stays done' }: EndingOptions = {}): Promise<T> {
     try {
       return await body();
     } catch (error) {
@@ -113,10 +113,10 @@ export class LongWork<Phase extends string> {
       await CancellationScope.nonCancellable(async () => {
         await undo?.(error);
         if (isCancellation(error)) this.end('cancelled', cancelled);
-        else this.end('failed', rootOf(error).message);
+        else this.end('failed', rootCauseOf(error).message);
         await this.report();
       });
-      throw explained(error);
+      throw rootFailureOf(error);
     }
   }
 
@@ -175,7 +175,7 @@ export class LongWork<Phase extends string> {
     this.#child = child;
     try {
       // The pace may have changed while the child was being started.
-      if (this.#state.paused || this.#state.rate !== rate) this.#lead();
+      if (this.#state.paused || this.#state.rate !== rate) this.#signalChild();
       await child.result();
     } finally {
       this.#child = undefined;
@@ -208,14 +208,14 @@ export class LongWork<Phase extends string> {
   #pause(paused: boolean): void {
     this.#state.paused = paused;
     if (paused) this.#endSteps();
-    this.#lead();
+    this.#signalChild();
     this.record();
   }
 
   #setRate(rate: number | null): void {
     this.#state.rate = rate ?? undefined;
     this.#endSteps();
-    this.#lead();
+    this.#signalChild();
     if (this.#shape.recordsRate ?? true) this.record();
   }
 
@@ -224,7 +224,7 @@ export class LongWork<Phase extends string> {
     for (const scope of this.#steps) scope.cancel();
   }
 
-  #lead(): void {
+  #signalChild(): void {
     const pace: Pace = { paused: this.#state.paused, rate: this.#state.rate ?? null };
     this.#child?.signal(followSignal, pace).catch(() => {}); // the child has just ended
   }

@@ -5,14 +5,14 @@ import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import type { Challenge, Identity } from '../../services/kuafu/guard-contract.ts';
 import { wholeOf } from '../../services/kuafu/resource-contract.ts';
 import { refuse } from '../fuxi/failures.ts';
-import { assertMay, signerOf, type Wanted } from '../signed-by.ts';
+import { assertPermitted, type RequiredPermission, signerOf } from '../signed-by.ts';
 import type { AceServices } from './services.ts';
 
 /** Domain separation: jobs and connections use other bindings, so their signatures are not valid for a push. */
 const BINDING = createHash('sha256').update('feitian push 1').digest();
 
-function challengeOf(cluster: string, { pusher: _, ...meant }: Push, expires: number): Challenge {
-  const text = JSON.stringify([pushId(meant.app), expires, meant]);
+function challengeOf(cluster: string, { pusher: _, ...signedFields }: Push, expires: number): Challenge {
+  const text = JSON.stringify([pushId(signedFields.app), expires, signedFields]);
   return { cluster, nonce: createHash('sha256').update(text).digest(), binding: BINDING };
 }
 
@@ -30,14 +30,14 @@ export function signedPush(identity: Pick<Identity, 'present'>, push: Push): Pus
 export async function checkPusher(
   { pushers, jobSigner }: Pick<AceServices, 'pushers' | 'jobSigner'>,
   push: Push,
-  ...more: readonly Wanted[]
+  ...more: readonly RequiredPermission[]
 ): Promise<void> {
   if (!pushers) return;
   const { guard, cluster } = pushers;
   const { pusher } = push;
   if (!pusher) throw refuse('SubmitterUnknown', 'this cluster has keys, so a push must be signed; "feitian app push" does that');
   const signer = await signerOf(guard, pusher, challengeOf(cluster, push, pusher.expires), { what: 'push', nowMs: Date.now() });
-  assertMay(guard, signer, 'ace.push', [
+  assertPermitted(guard, signer, 'ace.push', [
     { operation: 'write', resource: wholeOf('dayu')(undefined, cluster) },
     ...(jobSigner ? [{ operation: 'run', resource: quotaResource('default', cluster) }] : []),
     ...more,

@@ -8,9 +8,9 @@ import { formatBytes } from '../../services/base/units.ts';
 import { PACKAGES_DIRECTORY, packagePath } from '../../services/dayu/contract.ts';
 import { PACKAGE_BYTES_MAX } from '../../services/dayu/core/archive.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { beating } from '../beating.ts';
 import { explainDayu } from '../dayu/failures.ts';
 import { explainPangu } from '../fuxi/failures.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 
@@ -18,7 +18,7 @@ const builtFile = (push: Push): string => `${builtDirectory(push)}/part-00000`;
 
 export function createMeasureBuild({ pangu }: Pick<AceServices, 'pangu'>) {
   return async function measureBuild(push: Push): Promise<BuiltPackage> {
-    return await beating(async ({ check }) => {
+    return await withHeartbeats(async ({ check }) => {
       const hash = createHash('sha256');
       let bytes = 0;
       for await (const piece of pangu.createReadStream(builtFile(push))) {

@@ -12,8 +12,8 @@ import { messageOf } from '../../services/base/errors.ts';
 import { packagePath } from '../../services/dayu/contract.ts';
 import { instanceName } from '../../services/dayu/core/instances.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
-import { beating } from '../beating.ts';
 import { explainDayu } from '../dayu/failures.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { instanceForRelease } from './instance-for-release.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
@@ -29,7 +29,7 @@ interface Released {
 export type ReleasePlan = { job: object } | { instance: string; node: string };
 
 /** A node that does not list its instances in this time is skipped. */
-const ASK_MS = 3_000;
+const AGENT_TIMEOUT_MS = 3_000;
 
 /** Decides where the release command runs. Failure: ReleaseFailed, if no instance has the newest secrets. */
 export function createPlanRelease(services: AceServices) {
@@ -37,21 +37,21 @@ export function createPlanRelease(services: AceServices) {
     await checkPusher(services, push);
     const { app, cluster, version, user } = push;
     const command = push.release!;
-    const now = await services.dayuMaster.application({ application: app }).catch((error) => {
+    const current = await services.dayuMaster.application({ application: app }).catch((error) => {
       throw explainDayu(error);
     });
-    const askNodes = async () => {
-      const nodes = now.placements.map(({ node }) => services.dayuAgent(node).instances({}, { timeoutMs: ASK_MS }));
+    const listInstances = async () => {
+      const nodes = current.placements.map(({ node }) => services.dayuAgent(node).instances({}, { timeoutMs: AGENT_TIMEOUT_MS }));
       const answers = await Promise.allSettled(nodes);
       const instances = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value.instances : []));
       return instances.filter(({ application }) => application === app);
     };
-    const instance = await instanceForRelease(now, command, askNodes).catch((error) => {
+    const instance = await instanceForRelease(current, command, listInstances).catch((error) => {
       throw failure(messageOf(error));
     });
     if (instance) return { instance: instanceName(instance), node: instance.node };
-    const { descriptor } = now.releases.find((release) => release.version === version)!;
-    const variables = { ...descriptor.roles[APP_ROLE]!.environment, ...now.configuration.values };
+    const { descriptor } = current.releases.find((release) => release.version === version)!;
+    const variables = { ...descriptor.roles[APP_ROLE]!.environment, ...current.configuration.values };
     const job = releaseJob({ app, version, command, package: `pangu://${cluster}${packagePath(digest)}`, variables, user });
     return { job: signedIfNeeded(services, push, releaseId(push), job) };
   };
@@ -74,7 +74,7 @@ export function createReleaseBeside(services: AceServices) {
       for await (const piece of services.pangu.createReadStream(packagePath(digest))) await call.send({}, piece as Buffer);
       call.end();
     };
-    const code = await beating(async () => {
+    const code = await withHeartbeats(async () => {
       sendPackage().catch(() => {}); // the command has ended
       let output = Buffer.alloc(0);
       for await (const { attachment } of call) output = Buffer.concat([output.subarray(-OUTPUT_BYTES_MAX), attachment]);

@@ -2,24 +2,24 @@ import { Context } from '@temporalio/activity';
 import {
   BackupError,
   type Begun,
+  claimStore,
   findSets,
   type LastBackup,
   openStore,
-  ownStore,
   readLastBackup,
   removeSet,
   writeJson,
 } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import { begunFile, OWNER_FILE } from '../../services/backup/core/sets.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { takeRunLock } from '../run-lock.ts';
 import { explainBegin } from './failures.ts';
 import type { BackupServices } from './services.ts';
 
 /** Nuwa node that names the workflow run that is making a backup. */
 const LOCK_PATH = '/pangu/backup/running';
-const ASK_AGAIN_MS = 1_000;
+const LOCK_RETRY_MS = 1_000;
 
 /**
  * Opens the store and starts the backup set of one workflow run. Only one backup of a cluster runs at a time: the chunks of an unfinished set are not
@@ -28,15 +28,15 @@ const ASK_AGAIN_MS = 1_000;
 export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServices) {
   return async function beginBackup({ to, set, takeOver }: { to: string; set: string; takeOver?: boolean }): Promise<void> {
     const { workflowId, runId } = Context.current().info.workflowExecution!;
-    await beating(async (beat) => {
+    await withHeartbeats(async (beat) => {
       try {
         while (await takeRunLock({ nuwa, isRunning }, LOCK_PATH, { workflowId, runId })) {
-          await beat.sleep(ASK_AGAIN_MS);
+          await beat.sleep(LOCK_RETRY_MS);
           beat.check();
         }
         const store = openStore(to);
         if (!takeOver) await assertMounted(store, to, await readLastBackup(nuwa));
-        await ownStore(store, { cluster: backupSources.cluster, storage: await backupSources.storage() }, takeOver);
+        await claimStore(store, { cluster: backupSources.cluster, storage: await backupSources.storage() }, takeOver);
         await store.clearAbandoned(Date.now());
         for (const { set: other, manifest } of await findSets(store)) if (!manifest && other !== set) await removeSet(store, other);
         await writeJson(store, begunFile(set), { begunAt: new Date().toISOString() } satisfies Begun);
@@ -53,6 +53,6 @@ export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServ
  */
 async function assertMounted(store: BackupStore, to: string, last: LastBackup | undefined): Promise<void> {
   if (last?.goodAtMs === undefined || last.to !== to || (await store.has(OWNER_FILE))) return;
-  const ways = 'Is its disk mounted? If its backups are lost for good, use --take-over to start again';
-  throw new BackupError('BadStore', `${to} had backups, but is empty now. ${ways}`);
+  const hint = 'Is its disk mounted? If its backups are lost for good, use --take-over to start again';
+  throw new BackupError('BadStore', `${to} had backups, but is empty now. ${hint}`);
 }

@@ -11,7 +11,7 @@ import {
   type StoredFile,
 } from '../../services/backup/core/manifest.ts';
 import { isPiece, partFile, setPrefix } from '../../services/backup/core/sets.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { explainBackup } from './failures.ts';
 import { openSet } from './open-set.ts';
 import type { BackupServices } from './services.ts';
@@ -27,7 +27,7 @@ interface EndRequest {
 /** Writes the manifest, which completes the set, and then removes the oldest sets beyond `keep`. */
 export function createEndBackup(services: BackupServices) {
   return async function endBackup({ to, set, files, keep }: EndRequest): Promise<{ removed: string[] }> {
-    return await beating(async (beat) => {
+    return await withHeartbeats(async (beat) => {
       try {
         const store = await openSet(services, to, set);
         if (!(await readManifest(store, set))) {

@@ -1,6 +1,6 @@
 import { ApplicationFailure, CancelledFailure } from '@temporalio/activity';
-import { BackupError, isWrongPlace } from '../../services/backup/client.ts';
-import { MENDABLE } from '../../services/backup/contract.ts';
+import { BackupError, isWrongLocation } from '../../services/backup/client.ts';
+import { FIXABLE } from '../../services/backup/contract.ts';
 import { reasonOf } from '../../services/base/errors.ts';
 
 /**
@@ -11,11 +11,11 @@ export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;
   const isFinal = error instanceof BackupError && error.code !== 'PlaceFailed';
   const message = reasonOf(error);
-  return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : MENDABLE, message, cause: error as Error });
+  return ApplicationFailure.create({ nonRetryable: true, type: isFinal ? error.code : FIXABLE, message, cause: error as Error });
 }
 
 /** Like `explainBackup`, for the first step: nothing is saved yet, so a destination that looks wrong fails the backup without retries. */
 export function explainBegin(error: unknown): unknown {
-  const isWrong = error instanceof BackupError && error.code === 'PlaceFailed' && isWrongPlace(error);
+  const isWrong = error instanceof BackupError && error.code === 'PlaceFailed' && isWrongLocation(error);
   return explainBackup(isWrong ? new BackupError('BadStore', error.reason, { cause: error }) : error);
 }

@@ -14,7 +14,11 @@ export function createHoldDeletions({ panguMaster }: Pick<BackupServices, 'pangu
 }
 
 /** Runs `work`, which may take longer than one hold. Deletions are held from before it starts until `HOLD_MS` after it ends. */
-export async function holding<T>({ panguMaster }: Pick<BackupServices, 'panguMaster'>, set: string, work: () => Promise<T>): Promise<T> {
+export async function withDeletionsHeld<T>(
+  { panguMaster }: Pick<BackupServices, 'panguMaster'>,
+  set: string,
+  work: () => Promise<T>,
+): Promise<T> {
   const hold = () => panguMaster.holdDeletions({ holder: holderOf(set), forMs: HOLD_MS });
   await hold();
   // If a renewal fails, the next one still comes long before the hold ends.

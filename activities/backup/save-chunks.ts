@@ -34,14 +34,14 @@ export function createSaveChunks(services: BackupServices) {
 
         /** Results by index in the list, because chunks finish in any order. */
         const done = new Map<number, StoredChunk | { reason: string }>();
-        const places = new Map<string, number>();
+        const indexOfChunk = new Map<string, number>();
         let next = position;
         async function* wanted(): AsyncIterable<ChunkToSave> {
-          let place = 0;
+          let listIndex = 0;
           for await (const chunk of readLines<ChunkToSave>(store, list.file)) {
-            if (place++ < position) continue;
-            if (!step.more()) return;
-            places.set(chunk.chunk, next++);
+            if (listIndex++ < position) continue;
+            if (!step.canContinue()) return;
+            indexOfChunk.set(chunk.chunk, next++);
             yield chunk;
           }
         }
@@ -52,9 +52,9 @@ export function createSaveChunks(services: BackupServices) {
         try {
           for await (const saved of save(options)) {
             const chunk = saved.outcome === 'failed' ? saved.chunk : saved.stored.chunk;
-            done.set(places.get(chunk)!, saved.outcome === 'failed' ? { reason: saved.reason } : saved.stored);
+            done.set(indexOfChunk.get(chunk)!, saved.outcome === 'failed' ? { reason: saved.reason } : saved.stored);
             if (saved.outcome === 'copied') written += saved.stored.length;
-            step.counted(saved.outcome === 'copied' ? saved.stored.length : 0);
+            step.countCopied(saved.outcome === 'copied' ? saved.stored.length : 0);
           }
         } catch (error) {
           if (!cancellationSignal.aborted) throw error;
@@ -62,9 +62,9 @@ export function createSaveChunks(services: BackupServices) {
 
         let end = position;
         while (done.has(end)) end++;
-        const before = Array.from({ length: end - position }, (_, i) => done.get(position + i)!);
-        const stored = before.filter((each): each is StoredChunk => 'object' in each);
-        const lost = before.flatMap((each) => ('object' in each ? [] : [each.reason]));
+        const finished = Array.from({ length: end - position }, (_, i) => done.get(position + i)!);
+        const stored = finished.filter((each): each is StoredChunk => 'object' in each);
+        const lost = finished.flatMap((each) => ('object' in each ? [] : [each.reason]));
         const piece = piecePart(position);
         const index = await storeLines(store, `${setPrefix(set)}files/${piece}.jsonl.gz`, stored);
         const bytes = stored.reduce((sum, { length }) => sum + length, 0);

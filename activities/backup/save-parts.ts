@@ -2,9 +2,9 @@ import { readJson, writeJson } from '../../services/backup/client.ts';
 import { type BackupStore, SAVE_STEPS, type SavedPart, type SaveStep } from '../../services/backup/contract.ts';
 import { bytesOf, type Parts, partSchemas, summaryOf } from '../../services/backup/core/manifest.ts';
 import { partFile, setPrefix } from '../../services/backup/core/sets.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { explainBackup } from './failures.ts';
-import { holding } from './hold-deletions.ts';
+import { withDeletionsHeld } from './hold-deletions.ts';
 import { openSet } from './open-set.ts';
 import type { BackupServices } from './services.ts';
 
@@ -21,7 +21,7 @@ type SavedParts = { [Part in keyof Parts]?: SavedPart };
 /** Saves the parts of a set that belong to one step, and records them. Parts that are already recorded are not saved again. */
 export function createSaveParts(services: BackupServices) {
   return async function saveParts({ to, set, step, files }: SaveRequest): Promise<SavedParts> {
-    return await beating(async () => {
+    return await withHeartbeats(async () => {
       try {
         const store = await openSet(services, to, set);
         const known = await readParts(store, set, SAVE_STEPS[step]);
@@ -31,7 +31,7 @@ export function createSaveParts(services: BackupServices) {
         const namesChunks = step === 'databases' && files;
         if (namesChunks) await services.flushDatabaseLogs();
         // Hold deletions from before the tables are read until their chunks are copied.
-        const saved = await (namesChunks ? holding(services, set, () => services.withClonedDisks(set, save)) : save());
+        const saved = await (namesChunks ? withDeletionsHeld(services, set, () => services.withClonedDisks(set, save)) : save());
         for (const [part, each] of Object.entries(saved)) await writeJson(store, partFile(set, part), each);
         return summaries(saved);
       } catch (error) {

@@ -1,9 +1,9 @@
 import type { Application } from '../../services/dayu/contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { NodeServices } from './node-services.ts';
 import type { DayuServices } from './services.ts';
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 interface Request {
   node: string;
@@ -21,20 +21,20 @@ export function createApplicationsOn({ dayuMaster, isRunning }: Pick<DayuService
   const isHeld = async ({ rollout }: Application): Promise<boolean> =>
     rollout?.state === 'running' && (await isRunning(rollout.workflowId, rollout.runId));
   const readFree = (node: string): Promise<Application[]> =>
-    beating(async ({ check, tell, sleep }) => {
+    withHeartbeats(async ({ check, report: tell, sleep }) => {
       for (;;) {
-        const there = await read(node);
-        const held = await Promise.all(there.map(isHeld));
-        if (!held.every(Boolean) || there.length === 0) return there;
+        const onNode = await read(node);
+        const held = await Promise.all(onNode.map(isHeld));
+        if (!held.every(Boolean) || onNode.length === 0) return onNode;
         check();
-        tell({ waitsFor: there.map(({ rollout }) => rollout?.workflowId) });
-        await sleep(LOOK_MS);
+        tell({ waitsFor: onNode.map(({ rollout }) => rollout?.workflowId) });
+        await sleep(POLL_MS);
       }
     });
 
   return async function applicationsOn({ node, untilFree }: Request): Promise<{ application: string; configuration: number }[]> {
-    const there = untilFree ? await readFree(node) : await read(node);
-    return there.flatMap(({ application, placements }) =>
+    const onNode = untilFree ? await readFree(node) : await read(node);
+    return onNode.flatMap(({ application, placements }) =>
       placements.filter((placement) => placement.node === node).map(({ configuration }) => ({ application, configuration })),
     );
   };

@@ -2,15 +2,15 @@ import { hasCode } from '../../services/base/errors.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
 import { type NuwaClient, SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { CHUNK_SERVICE } from '../../services/pangu/chunk-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { NodeServices } from './node-services.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** Waits, without a time limit, until all services of a node are registered. The node is unusable until then. */
 export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa' | 'panguMaster'>) {
   return async function awaitNode({ id }: { id: string }): Promise<void> {
-    await beating(async ({ tell, check, sleep }) => {
+    await withHeartbeats(async ({ report: tell, check, sleep }) => {
       for (;;) {
         const missing = await missingOn(nuwa, id);
         // Pangu's masters notice a new server slightly later.
@@ -18,7 +18,7 @@ export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa'
         if (known) return;
         check();
         tell({ missing });
-        await sleep(LOOK_MS);
+        await sleep(POLL_MS);
       }
     });
   };
@@ -27,13 +27,13 @@ export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa'
 /** Waits until no service of the node is registered. */
 export function createAwaitNodeGone({ nuwa }: Pick<NodeServices, 'nuwa'>) {
   return async function awaitNodeGone({ id }: { id: string }): Promise<void> {
-    await beating(async ({ tell, check, sleep }) => {
+    await withHeartbeats(async ({ report: tell, check, sleep }) => {
       for (;;) {
-        const there = await registeredOn(nuwa, id);
-        if (there.length === 0) return;
+        const registered = await registeredOn(nuwa, id);
+        if (registered.length === 0) return;
         check();
-        tell({ there });
-        await sleep(LOOK_MS);
+        tell({ there: registered });
+        await sleep(POLL_MS);
       }
     });
   };
@@ -43,14 +43,14 @@ const NODE_SERVICES = [CHUNK_SERVICE, TUBO_SERVICE];
 
 /** The services of a node that are registered. */
 async function registeredOn(nuwa: NuwaClient, node: string): Promise<string[]> {
-  const there = await Promise.all(NODE_SERVICES.map((service) => isRegistered(nuwa, service, node)));
-  return NODE_SERVICES.filter((_, i) => there[i]);
+  const registered = await Promise.all(NODE_SERVICES.map((service) => isRegistered(nuwa, service, node)));
+  return NODE_SERVICES.filter((_, i) => registered[i]);
 }
 
 /** The services of a node that are not registered. */
 async function missingOn(nuwa: NuwaClient, node: string): Promise<string[]> {
-  const there = await registeredOn(nuwa, node);
-  return NODE_SERVICES.filter((service) => !there.includes(service));
+  const registered = await registeredOn(nuwa, node);
+  return NODE_SERVICES.filter((service) => !registered.includes(service));
 }
 
 async function isRegistered(nuwa: NuwaClient, service: string, node: string): Promise<boolean> {

@@ -56,7 +56,7 @@ async function assign(
 }
 
 /** A node that does not answer in this time is assumed to run what is assigned to it. */
-const ASK_MS = 2_000;
+const AGENT_TIMEOUT_MS = 2_000;
 
 /** Adds to each placement how much of it actually runs: a node may have lost its disk, or a process may have exited. */
 async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgent: DayuServices['dayuAgent']): Promise<Placement[]> {
@@ -66,7 +66,7 @@ async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgen
       const release = earlier.find((each) => each.release.version === version)?.release;
       if (!release || !nodes.some(({ id }) => id === node)) return placement;
       const reply = await dayuAgent(node)
-        .instances({}, { timeoutMs: ASK_MS })
+        .instances({}, { timeoutMs: AGENT_TIMEOUT_MS })
         .catch(() => undefined);
       const here = reply?.instances.filter(({ application }) => application === release.application);
       return here ? { ...placement, found: foundOf(placement, release.descriptor, here) } : placement;

@@ -1,6 +1,6 @@
 import { shrinkProblems } from '../../services/dayu/core/nodes-checks.ts';
 import { SHRINK_LOCK_PATH, type Shrink, type ShrinkFacts } from '../../services/dayu/nodes-contract.ts';
-import { Machines } from '../../services/ecs/client.ts';
+import { Guests } from '../../services/ecs/client.ts';
 import { Records } from '../../services/rds/client.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { readClusterFacts } from './cluster-facts.ts';
@@ -15,7 +15,7 @@ export function createBeginShrink(services: NodeServices) {
     const facts = {
       ...(await readClusterFacts(services)),
       databases: await new Records(services.nuwa).list(),
-      machines: await new Machines(services.nuwa).list(),
+      machines: await new Guests(services.nuwa).list(),
     };
     const problems = shrinkProblems(document, facts, other?.workflowId);
     if (problems.length > 0) {

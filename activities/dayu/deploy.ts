@@ -1,5 +1,5 @@
 import type { DayuAgent, Deployment, DeployOptions, Instance } from '../../services/dayu/contract.ts';
-import { runOrder } from './run-order.ts';
+import { runAgentRequest } from './run-agent-request.ts';
 
 /**
  * Runs a deployment on this node. Does nothing if it is already running and healthy. Task queue `tubo:<node>`.
@@ -7,6 +7,6 @@ import { runOrder } from './run-order.ts';
  */
 export function createDeploy(agent: DayuAgent) {
   return async function deploy({ deployment, ...options }: DeployOptions & { deployment: Deployment }): Promise<Instance[]> {
-    return await runOrder((control) => agent.deploy(deployment, { ...control, ...options }));
+    return await runAgentRequest((control) => agent.deploy(deployment, { ...control, ...options }));
   };
 }

@@ -1,6 +1,6 @@
 import { inParallel } from '../../services/base/in-parallel.ts';
-import type { MendStep } from '../../services/dayu/nodes-contract.ts';
-import { beating } from '../beating.ts';
+import type { RepairStep } from '../../services/dayu/nodes-contract.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { MOVE_TIMEOUT_MS } from '../pangu/stepping.ts';
 import type { NodeServices } from './node-services.ts';
 
@@ -9,11 +9,11 @@ const PAGE = 200;
 
 /** One step of re-replicating under-replicated chunks. A retry continues with the replicas that are still missing. */
 export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMaster'>) {
-  return async function mendReplicas({ stepMs }: { stepMs: number }): Promise<MendStep> {
+  return async function mendReplicas({ stepMs }: { stepMs: number }): Promise<RepairStep> {
     const untilMs = Date.now() + stepMs;
     const inTime = (): boolean => Date.now() < untilMs;
-    const step: MendStep = { made: 0, left: 0, reason: '' };
-    return beating(async ({ tell, check }) => {
+    const step: RepairStep = { made: 0, left: 0, reason: '' };
+    return withHeartbeats(async ({ report: tell, check }) => {
       for (let after: string | undefined, more = true; more; ) {
         const page = await panguMaster.underReplicated({ limit: PAGE, ...(after === undefined ? {} : { after }) });
         let done = 0;

@@ -1,10 +1,10 @@
 /** Activities for the disk files of guests in Pangu. */
 import { hasCode, unless } from '../../services/base/errors.ts';
-import { cloneDisk, layoutOf, listImages, Machines } from '../../services/ecs/client.ts';
-import { EcsError, imagePath, type Machine, snapshotPath } from '../../services/ecs/contract.ts';
+import { cloneDisk, Guests, layoutOf, listImages } from '../../services/ecs/client.ts';
+import { EcsError, type Guest, imagePath, snapshotPath } from '../../services/ecs/contract.ts';
 import type { DiskLayout } from '../../services/ecs/core/disk-layout.ts';
 import type { Create } from '../../services/ecs/work-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { EcsServices } from './services.ts';
 
 /** Source of a disk clone: a closed file, or the disk of the guest with this name. */
@@ -16,20 +16,20 @@ export interface Origin extends DiskLayout {
   source: DiskSource;
   bytes: number;
   /** The guest that owns the source disk or snapshot. */
-  machine?: Machine;
+  machine?: Guest;
 }
 
 /** Retries while the disk is busy: a crashed keeper leaves it open for some seconds. */
-const BUSY = { pauseMs: 500, triesMax: 60 };
+const BUSY_RETRY = { pauseMs: 500, triesMax: 60 };
 
 export function createDiskActivities(services: EcsServices) {
   const { pangu } = services;
-  const machines = new Machines(services.nuwa);
+  const guests = new Guests(services.nuwa);
 
   const cloneOnce = async (source: DiskSource, to: string): Promise<string | undefined> =>
     'path' in source
       ? void (await pangu.clone(source.path, to, { parents: true }))
-      : await cloneDisk(services, await machines.get(source.machine), to);
+      : await cloneDisk(services, await guests.get(source.machine), to);
 
   return {
     /** Failures: UnknownImage, UnknownMachine, UnknownSnapshot, BadImage, NotPossible. */
@@ -42,28 +42,27 @@ export function createDiskActivities(services: EcsServices) {
         const advice = known ? `the images are ${known}` : 'make one with: feitian ecs image build debian';
         throw new EcsError('UnknownImage', `there is no image ${image}; ${advice}`);
       }
-      const machine = await machines.get(from.machine);
-      if (machine.phase) throw new EcsError('NotPossible', `${machine.name} is being made or removed`);
+      const guest = await guests.get(from.machine);
+      if (guest.phase) throw new EcsError('NotPossible', `${guest.name} is being made or removed`);
       const { snapshot } = from;
       // A clone has the same kind (VM or container) as its source, so there is no need to read the layout of a disk that is in use.
-      const layout = machine.engine === 'container' ? { isBootable: false, root: { offset: 0, bytes: 0 } } : { isBootable: true };
+      const layout = guest.engine === 'container' ? { isBootable: false, root: { offset: 0, bytes: 0 } } : { isBootable: true };
       if (snapshot === undefined)
-        return { ...layout, name: machine.name, source: { machine: machine.name }, bytes: machine.diskBytes, machine };
-      const found = machine.snapshots.find(({ name }) => name === snapshot);
-      if (!found)
-        throw new EcsError('UnknownSnapshot', `${machine.name} has no snapshot ${snapshot}; see: feitian ecs status ${machine.name}`);
+        return { ...layout, name: guest.name, source: { machine: guest.name }, bytes: guest.diskBytes, machine: guest };
+      const found = guest.snapshots.find(({ name }) => name === snapshot);
+      if (!found) throw new EcsError('UnknownSnapshot', `${guest.name} has no snapshot ${snapshot}; see: feitian ecs status ${guest.name}`);
       return {
         ...layout,
-        name: `${machine.name}@${snapshot}`,
-        source: { path: snapshotPath(machine, snapshot) },
+        name: `${guest.name}@${snapshot}`,
+        source: { path: snapshotPath(guest, snapshot) },
         bytes: found.bytes,
-        machine,
+        machine: guest,
       };
     },
 
     /** Does nothing if `to` exists. @returns why a running guest could not sync before the clone, or null. Failures: NotPossible. */
     cloneMachineDisk: ({ source, to, bytesMax }: { source: DiskSource; to: string; bytesMax: number }): Promise<string | null> =>
-      beating(async ({ sleep }) => {
+      withHeartbeats(async ({ sleep }) => {
         for (let tries = 1; ; tries++) {
           try {
             const unsynced = (await cloneOnce(source, to).catch(unless('EEXIST'))) ?? null;
@@ -71,7 +70,7 @@ export function createDiskActivities(services: EcsServices) {
               throw new EcsError('NotPossible', 'the disk has grown while it was cloned; try again');
             return unsynced;
           } catch (error) {
-            if (hasCode(error, 'EBUSY') && tries < BUSY.triesMax) await sleep(BUSY.pauseMs);
+            if (hasCode(error, 'EBUSY') && tries < BUSY_RETRY.triesMax) await sleep(BUSY_RETRY.pauseMs);
             else if (hasCode(error, 'EBUSY', 'ENOENT', 'EDQUOT', 'ENOSPC'))
               throw new EcsError('NotPossible', `the disk was not cloned: ${error.message}`);
             else throw error;

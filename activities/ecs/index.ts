@@ -1,12 +1,12 @@
 import { DayuError } from '../../services/dayu/contract.ts';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { withRefusals } from '../refusals.ts';
-import { createAwaitMachine } from './await-machine.ts';
+import { createAwaitGuest } from './await-guest.ts';
 import { createDiskActivities } from './disks.ts';
-import { createGuestActivities } from './guest.ts';
+import { createGuestActivities } from './keeper-calls.ts';
 import { createNodeActivities } from './nodes.ts';
 import { createRecordActivities } from './record.ts';
-import { createChangeMachineRule } from './rules.ts';
+import { createChangeGuestRule } from './rules.ts';
 import type { EcsServices } from './services.ts';
 
 /** The ECS activities on the task queue `feitian`. */
@@ -16,7 +16,7 @@ export function createEcsActivities(services: EcsServices) {
     ...createNodeActivities(services),
     ...createDiskActivities(services),
     ...createGuestActivities(services),
-    awaitMachine: createAwaitMachine(services),
-    changeMachineRule: createChangeMachineRule(services),
+    awaitMachine: createAwaitGuest(services),
+    changeMachineRule: createChangeGuestRule(services),
   });
 }

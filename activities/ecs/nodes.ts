@@ -1,16 +1,16 @@
 /** Activities for the placement of a guest: its nodes, and its service in Dayu. */
 import { unless } from '../../services/base/errors.ts';
 import { packDescriptor, Routes, uploadPackage } from '../../services/dayu/client.ts';
-import { careFacts, Keepers, Machines } from '../../services/ecs/client.ts';
-import { applicationOf, type Machine } from '../../services/ecs/contract.ts';
-import type { CareFacts } from '../../services/ecs/core/care.ts';
-import type { Candidate, Wanted } from '../../services/ecs/core/placement.ts';
+import { Guests, Keepers, readMaintenanceFacts } from '../../services/ecs/client.ts';
+import { applicationOf, type Guest } from '../../services/ecs/contract.ts';
+import type { MaintenanceFacts } from '../../services/ecs/core/maintenance.ts';
+import type { Candidate, PlacementRequest } from '../../services/ecs/core/placement.ts';
 import { descriptorOf, KEEPER_ROLE, OVERHEAD_MIB, routesOf } from '../../services/ecs/core/service.ts';
 import type { KeeperStatus } from '../../services/ecs/keeper-contract.ts';
 import type { Holder } from '../run-lock.ts';
 import type { EcsServices } from './services.ts';
 
-export interface MachineFacts extends CareFacts {
+export interface GuestFacts extends MaintenanceFacts {
   /** Nodes on which Dayu runs the guest's service. */
   placed: string[];
   /** Status of the keeper on the guest's node, if it answers. */
@@ -19,9 +19,9 @@ export interface MachineFacts extends CareFacts {
   closedPorts: string[];
 }
 
-export interface RoomRequest extends Pick<Wanted, 'count' | 'cpu' | 'memoryMiB'> {
+export interface CapacityRequest extends Pick<PlacementRequest, 'count' | 'cpu' | 'memoryMiB'> {
   /** The existing guest that is being placed again, if any. The resources that it holds on its node count as free. */
-  machine?: Machine | undefined;
+  machine?: Guest | undefined;
 }
 
 export function createNodeActivities(services: EcsServices) {
@@ -29,15 +29,20 @@ export function createNodeActivities(services: EcsServices) {
   const applicationIfAny = (name: string) =>
     dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
-    async findMachineRoom({ count, cpu, memoryMiB, machine }: RoomRequest): Promise<{ nodes: Candidate[]; siblings: Wanted['siblings'] }> {
-      const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), machine?.group ? new Machines(nuwa).list() : []]);
-      const own = machine && { counts: { [KEEPER_ROLE]: 1 }, cpu: machine.cpu, memoryMiB: machine.memoryMiB + OVERHEAD_MIB };
+    async findMachineRoom({
+      count,
+      cpu,
+      memoryMiB,
+      machine: guest,
+    }: CapacityRequest): Promise<{ nodes: Candidate[]; siblings: PlacementRequest['siblings'] }> {
+      const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), guest?.group ? new Guests(nuwa).list() : []]);
+      const own = guest && { counts: { [KEEPER_ROLE]: 1 }, cpu: guest.cpu, memoryMiB: guest.memoryMiB + OVERHEAD_MIB };
       // Requesting more instances than needed reveals every node with free capacity.
       const { nodes: room } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: count * nodes.length, cpu, memoryMiB: memoryMiB + OVERHEAD_MIB, onePerNode: count === 1 }],
-        present: own && machine.node ? { [machine.node]: own } : {},
+        present: own && guest.node ? { [guest.node]: own } : {},
       });
-      const siblings = all.filter(({ id, group }) => id !== machine?.id && group === machine?.group);
+      const siblings = all.filter(({ id, group }) => id !== guest?.id && group === guest?.group);
       return {
         nodes: nodes.map(({ id, rack, services, problem }) => ({
           ...{ id, rack, problem },
@@ -47,14 +52,14 @@ export function createNodeActivities(services: EcsServices) {
       };
     },
 
-    async lookAtMachine(machine: Machine): Promise<MachineFacts> {
+    async lookAtMachine(guest: Guest): Promise<GuestFacts> {
       const [factsOf, application, status] = await Promise.all([
-        careFacts(services),
-        applicationIfAny(machine.name),
-        new Keepers(services).status(machine),
+        readMaintenanceFacts(services),
+        applicationIfAny(guest.name),
+        new Keepers(services).status(guest),
       ]);
       return {
-        ...factsOf(machine),
+        ...factsOf(guest),
         placed: application?.placements.map(({ node }) => node) ?? [],
         status,
         closedPorts: (application?.closedPorts ?? []).map(
@@ -64,14 +69,14 @@ export function createNodeActivities(services: EcsServices) {
     },
 
     /** Registers a Dayu release for the guest's current size, and opens its router ports. @returns the version of the release */
-    async registerMachine(machine: Machine): Promise<string> {
-      const descriptor = descriptorOf(machine);
-      if (!(await applicationIfAny(machine.name))?.releases.some(({ version }) => version === descriptor.version)) {
+    async registerMachine(guest: Guest): Promise<string> {
+      const descriptor = descriptorOf(guest);
+      if (!(await applicationIfAny(guest.name))?.releases.some(({ version }) => version === descriptor.version)) {
         const packed = await packDescriptor(descriptor);
         await uploadPackage(pangu, packed);
         await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes });
       }
-      await new Routes(nuwa).setPorts(descriptor.name, routesOf(machine));
+      await new Routes(nuwa).setPorts(descriptor.name, routesOf(guest));
       return descriptor.version;
     },
 

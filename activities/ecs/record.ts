@@ -1,42 +1,42 @@
 /** Activities that lock a guest, and create, change and delete its record in Nuwa. */
 import { unless } from '../../services/base/errors.ts';
 import { Routes } from '../../services/dayu/client.ts';
-import { Machines } from '../../services/ecs/client.ts';
+import { Guests } from '../../services/ecs/client.ts';
 import {
   applicationOf,
   directoryOf,
   diskPath,
   EcsError,
+  type Guest,
+  type GuestRef,
   lockPath,
-  type Machine,
-  type Named,
   SSH_PORT,
 } from '../../services/ecs/contract.ts';
 import { freeAddress } from '../../services/ecs/core/addresses.ts';
-import { isCalled, withoutNames } from '../../services/ecs/core/rules.ts';
+import { hasNameOrGroup, withoutNames } from '../../services/ecs/core/rules.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
 
 /** A new guest's record, without the fields that are assigned when it is added, such as its address and ports. */
-export type Draft = Omit<Machine, 'revision' | 'address' | 'ports' | 'reaches' | 'phase' | 'wanted' | 'snapshots' | 'createdAtMs'>;
+export type Draft = Omit<Guest, 'revision' | 'address' | 'ports' | 'reaches' | 'phase' | 'wanted' | 'snapshots' | 'createdAtMs'>;
 /** Null removes a field. */
-export type MachineChange = { [Field in keyof Machine]?: Machine[Field] | null };
+export type GuestChange = { [Field in keyof Guest]?: Guest[Field] | null };
 
 export function createRecordActivities(services: EcsServices) {
   const { nuwa, pangu } = services;
-  const machines = new Machines(nuwa);
-  const withoutNulls = (change: MachineChange): Partial<Machine> =>
+  const guests = new Guests(nuwa);
+  const withoutNulls = (change: GuestChange): Partial<Guest> =>
     Object.fromEntries(Object.entries(change).map(([field, value]) => [field, value ?? undefined]));
   return {
     /** @returns the records of the named guests that exist. Failures: MachineBusy. */
-    async lockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<Machine[]> {
+    async lockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<Guest[]> {
       for (const name of names) {
         const other = await takeRunLock(services, lockPath(name), holder);
         if (other) throw new EcsError('MachineBusy', `the workflow ${other.workflowId} is changing ${name}; wait until it has ended`);
       }
-      return (await Promise.all(names.map((name) => machines.find(name)))).filter((each) => each !== undefined);
+      return (await Promise.all(names.map((name) => guests.find(name)))).filter((each) => each !== undefined);
     },
 
     async unlockMachines({ names, holder }: { names: string[]; holder: Holder }): Promise<void> {
@@ -44,20 +44,22 @@ export function createRecordActivities(services: EcsServices) {
     },
 
     /** Adds all the records atomically. Failures: MachineExists, QuotaExceeded, NoRoom. */
-    async addMachines({ drafts }: { drafts: Draft[] }): Promise<Machine[]> {
+    async addMachines({ drafts }: { drafts: Draft[] }): Promise<Guest[]> {
       await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, name)));
       await assertQuotaGroup(services, drafts[0]!.quotaGroup);
-      return await machines.admit(async (all) => {
+      return await guests.admit(async (all) => {
         const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
         if (earlier.length > 0) return drafts.map(({ id }) => earlier.find((each) => each.id === id)!);
-        const taken = drafts.flatMap(({ name, group }) => [name, group ?? name]).find((name) => all.some((each) => isCalled(each, name)));
+        const taken = drafts
+          .flatMap(({ name, group }) => [name, group ?? name])
+          .find((name) => all.some((each) => hasNameOrGroup(each, name)));
         if (taken) throw new EcsError('MachineExists', `there is a guest or a group ${taken} already; choose another name`);
         const [ports, addresses] = [await RouterPorts.read(services, all), new Set(all.map(({ address }) => address))];
-        const added: Machine[] = [];
+        const added: Guest[] = [];
         for (const draft of drafts) {
           const address = freeAddress(addresses);
           addresses.add(address);
-          const ssh = { port: SSH_PORT, from: [], routerPort: await ports.take(draft) };
+          const ssh = { port: SSH_PORT, from: [], routerPort: await ports.allocate(draft) };
           const state = { revision: 0, phase: 'creating', wanted: 'running', createdAtMs: Date.now() } as const;
           added.push({ ...draft, ...state, address, ports: [ssh], reaches: [], snapshots: [] });
         }
@@ -65,27 +67,33 @@ export function createRecordActivities(services: EcsServices) {
       });
     },
 
-    changeMachine: ({ machine, change }: { machine: Named; change: MachineChange }): Promise<Machine> =>
-      machines.update(machine, () => withoutNulls(change)),
+    changeMachine: ({ machine: guest, change }: { machine: GuestRef; change: GuestChange }): Promise<Guest> =>
+      guests.update(guest, () => withoutNulls(change)),
 
     /** Applies a change that counts against the quota. Failures: QuotaExceeded. */
-    async enlargeMachine({ machine, change }: { machine: Named; change: Partial<Machine> }): Promise<Machine> {
-      return (await machines.admit((all) => [{ ...all.find(({ id }) => id === machine.id)!, ...change }]))[0]!;
+    async enlargeMachine({ machine: guest, change }: { machine: GuestRef; change: Partial<Guest> }): Promise<Guest> {
+      return (await guests.admit((all) => [{ ...all.find(({ id }) => id === guest.id)!, ...change }]))[0]!;
     },
 
     /**
      * Deletes the guest's routes, disks and record, once its keepers have stopped. `keepsDisks` moves the disks to the trash instead. @returns the
      * disk's path in the trash, and its retention time
      */
-    async endMachine({ machine, keepsDisks }: { machine: Machine; keepsDisks: boolean }): Promise<{ path: string; keptMs: number } | null> {
-      await new Routes(nuwa).setPorts(applicationOf(machine.name), {});
-      await pangu.rm(directoryOf(machine), { recursive: true, force: true, skipTrash: !keepsDisks });
-      const others = (await machines.list()).filter(({ id }) => id !== machine.id);
-      const gone = [machine.name, machine.group ?? machine.name].filter((name) => !others.some((each) => isCalled(each, name)));
-      for (const other of others.filter(({ ports }) => ports.some(({ from }) => from.some((name) => gone.includes(name)))))
-        await machines.update(other, ({ ports }) => ({ ports: withoutNames(ports, gone) })).catch(unless('UnknownMachine'));
-      await machines.remove(machine);
-      const [kept] = keepsDisks ? await pangu.glob(`/.trash/*/*${diskPath(machine)}`) : [];
+    async endMachine({
+      machine: guest,
+      keepsDisks,
+    }: {
+      machine: Guest;
+      keepsDisks: boolean;
+    }): Promise<{ path: string; keptMs: number } | null> {
+      await new Routes(nuwa).setPorts(applicationOf(guest.name), {});
+      await pangu.rm(directoryOf(guest), { recursive: true, force: true, skipTrash: !keepsDisks });
+      const others = (await guests.list()).filter(({ id }) => id !== guest.id);
+      const unusedNames = [guest.name, guest.group ?? guest.name].filter((name) => !others.some((each) => hasNameOrGroup(each, name)));
+      for (const other of others.filter(({ ports }) => ports.some(({ from }) => from.some((name) => unusedNames.includes(name)))))
+        await guests.update(other, ({ ports }) => ({ ports: withoutNames(ports, unusedNames) })).catch(unless('UnknownMachine'));
+      await guests.remove(guest);
+      const [kept] = keepsDisks ? await pangu.glob(`/.trash/*/*${diskPath(guest)}`) : [];
       return kept ? { path: `pangu://${pangu.cluster}${kept.path}`, keptMs: await pangu.trashRetentionMs() } : null;
     },
   };
@@ -94,7 +102,7 @@ export function createRecordActivities(services: EcsServices) {
 /** A mistyped group name must not bypass the quotas. */
 async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string): Promise<void> {
   if (name === DEFAULT_GROUP) return;
-  const known = [...Object.keys(await new Machines(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];
+  const known = [...Object.keys(await new Guests(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];
   if (!known.some((group) => name === group || name.startsWith(`${group}/`)))
     throw new EcsError('InvalidMachine', `there is no quota group ${name}; see: feitian ecs quota`);
 }

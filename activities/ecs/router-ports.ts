@@ -1,5 +1,5 @@
 import { isPortFree } from '../../services/base/listen-at.ts';
-import { EcsError, type Machine, type Named } from '../../services/ecs/contract.ts';
+import { EcsError, type Guest, type GuestRef } from '../../services/ecs/contract.ts';
 import { candidatePorts, routesOf } from '../../services/ecs/core/service.ts';
 import type { EcsServices } from './services.ts';
 
@@ -11,17 +11,17 @@ export class RouterPorts {
     this.#used = used;
   }
 
-  static async read({ dayuMaster }: EcsServices, machines: readonly Machine[]): Promise<RouterPorts> {
+  static async read({ dayuMaster }: EcsServices, guests: readonly Guest[]): Promise<RouterPorts> {
     const { applications } = await dayuMaster.applications({});
     const owners = [
       ...applications.map(({ application, routerPorts = {} }) => ({ name: application, ports: routerPorts })),
-      ...machines.map((machine) => ({ name: machine.name, ports: routesOf(machine) })),
+      ...guests.map((guest) => ({ name: guest.name, ports: routesOf(guest) })),
     ];
     return new RouterPorts(new Map(owners.flatMap(({ name, ports }) => Object.values(ports).map((port) => [port, name] as const))));
   }
 
   /** Errors: NoRoom. */
-  async take({ name, id }: Named, wanted?: number): Promise<number> {
+  async allocate({ name, id }: GuestRef, wanted?: number): Promise<number> {
     if (wanted !== undefined && this.#used.has(wanted))
       throw new EcsError('NoRoom', `port ${wanted} of the router leads to ${this.#used.get(wanted)}; choose another one`);
     if (wanted !== undefined) return wanted;

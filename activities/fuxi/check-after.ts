@@ -21,7 +21,7 @@ export function createCheckAfter(services: FuxiServices) {
     const { jobs, files } = job.after!;
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
     const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
-    const found = await Promise.all(files.map((pattern) => isThere(services, pattern)));
+    const found = await Promise.all(files.map((pattern) => hasMatchingFile(services, pattern)));
     const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeEarlier(jobs[i]!)}${why ? `, but ${why}` : ''}`));
     const missing = [...unmet, ...files.filter((_, i) => !found[i])];
     if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
@@ -29,7 +29,7 @@ export function createCheckAfter(services: FuxiServices) {
   };
 }
 
-async function isThere({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
+async function hasMatchingFile({ pangu, sharedFiles, ossFiles }: FuxiServices, pattern: string): Promise<boolean> {
   try {
     const isHidden = hiddenFor(pattern);
     const files: FileFinder = isShared(pattern) ? sharedFiles : pangu;

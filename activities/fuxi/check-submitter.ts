@@ -1,14 +1,14 @@
 import { messageOf } from '../../services/base/errors.ts';
-import { jobChallenge } from '../../services/fuxi/client.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
 import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { isShared, pathOnNode } from '../../services/datasets/core/shared-path.ts';
-import { touchedBy } from '../../services/fuxi/core/submission.ts';
+import { jobChallenge } from '../../services/fuxi/client.ts';
+import type { Job } from '../../services/fuxi/core/document.ts';
+import { fileAccessesOf } from '../../services/fuxi/core/submission.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';
 import { keyResource } from '../../services/oss/files-contract.ts';
 import { pathResource } from '../../services/pangu/client.ts';
-import { assertMay, type SignatureGuard, signerOf, type Wanted } from '../signed-by.ts';
+import { assertPermitted, type RequiredPermission, type SignatureGuard, signerOf } from '../signed-by.ts';
 import { refuse } from './failures.ts';
 
 /** Dependencies of the signature check, in clusters that require signed jobs (`requireSubmitter`). */
@@ -33,9 +33,9 @@ export async function checkSubmitter({ guard, cluster }: Submitters, job: Job, w
     );
   const challenge = jobChallenge(cluster, job, workflowId, submitter.expires);
   const signer = await signerOf(guard, submitter, challenge, { what: 'job', nowMs });
-  const wanted: Wanted[] = [{ operation: 'run', resource: quotaResource(job.quotaGroup, cluster) }];
-  for (const { operation, path } of touchedBy(job)) wanted.push({ operation, resource: resourceAt(path, cluster) });
-  assertMay(guard, signer, METHOD, wanted);
+  const wanted: RequiredPermission[] = [{ operation: 'run', resource: quotaResource(job.quotaGroup, cluster) }];
+  for (const { operation, path } of fileAccessesOf(job)) wanted.push({ operation, resource: resourceAt(path, cluster) });
+  assertPermitted(guard, signer, METHOD, wanted);
 }
 
 function resourceAt(path: string, cluster: string): string {

@@ -7,7 +7,7 @@ import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { namedAfter, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';
 import type { TaskQuery } from '../../services/fuxi/sql-contract.ts';
 import { PART_BYTES } from '../../services/odps/core/query-size.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { FuxiServices } from './services.ts';
 
 const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
@@ -31,7 +31,7 @@ export async function cutTask(
   const inputs = Object.entries({ input: { format: input.format, splits: planned.splits! }, ...planned.sideInputs });
   const tables = await Promise.all(inputs.map(([name, each]) => tableOf(services, name, each)));
   if (tables.some(({ reading }) => reading.columns.length === 0)) return { notes: [] };
-  const { plan, notes } = await beating(() => services.cutTask({ sql: program.sql, tables, partBytes }));
+  const { plan, notes } = await withHeartbeats(() => services.cutTask({ sql: program.sql, tables, partBytes }));
   if (!plan) return { notes };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
   const named = namedAfter(task.name, plan);

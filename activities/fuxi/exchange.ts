@@ -1,4 +1,4 @@
-import { type AttemptPlace, attemptTokenParts } from '../../services/fuxi/attempt-contract.ts';
+import { type AttemptId, attemptTokenParts } from '../../services/fuxi/attempt-contract.ts';
 import type { Exchange, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import { revoke, tokenIdOf } from '../../services/zhongkui/client.ts';
 import type { FuxiServices } from './services.ts';
@@ -12,11 +12,11 @@ const REVOKED_MS = 3_600_000;
  * node. Their tokens are revoked first, so that they can't write any more.
  */
 export function createExchange({ fuxiMaster, nuwa }: Pick<FuxiServices, 'fuxiMaster' | 'nuwa'>) {
-  return async function exchange(words: Exchange, givenUp: AttemptPlace[] = []): Promise<{ never?: string; grant?: GrantSignal }> {
+  return async function exchange(request: Exchange, givenUp: AttemptId[] = []): Promise<{ never?: string; grant?: GrantSignal }> {
     const expiresAtMs = Date.now() + REVOKED_MS;
     for (const attempt of givenUp)
       await revoke(nuwa, { of: tokenIdOf(...attemptTokenParts(attempt)), reason: 'the attempt was killed', expiresAtMs });
-    const { never, grant } = await fuxiMaster.exchange(words, { timeoutMs: 5_000 });
+    const { never, grant } = await fuxiMaster.exchange(request, { timeoutMs: 5_000 });
     return { ...(never === undefined ? {} : { never }), ...(grant ? { grant } : {}) };
   };
 }

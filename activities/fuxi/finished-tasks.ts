@@ -43,13 +43,13 @@ export async function takeOverFinished(
   pangu: PanguClient,
   { runId, from, digest }: { runId: string; from: string; digest: string },
 ): Promise<FinishedTasks | undefined> {
-  const kept = await describedIn(pangu, failedJobDirectory(from));
+  const kept = await readDescription(pangu, failedJobDirectory(from));
   if (kept?.digest === digest) {
     await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch((error) => {
       if (!hasCode(error, 'ENOENT')) throw error; // a concurrent call has already moved it
     });
   }
-  const taken = await describedIn(pangu, jobDirectory(runId));
+  const taken = await readDescription(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
 }
 
@@ -75,7 +75,7 @@ export async function dropOutdated(services: InputServices, runId: string, job: 
   return valid;
 }
 
-async function describedIn(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {
+async function readDescription(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {
   try {
     return JSON.parse((await pangu.readFile(`${directory}/${DESCRIPTION}`)).toString());
   } catch (error) {

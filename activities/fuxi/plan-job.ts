@@ -44,7 +44,7 @@ export function createPlanJob(services: FuxiServices) {
       const digest = createHash('sha256').update(JSON.stringify(job.tasks)).digest('base64url');
       const taken = job.retryOf === undefined ? undefined : await takeOverFinished(pangu, { runId, from: job.retryOf, digest });
       const finished = taken && (await dropOutdated(services, runId, job, taken));
-      const ofDocument = await planStages(pangu, Object.values(job.tasks));
+      const declaredStages = await planStages(pangu, Object.values(job.tasks));
       for (const name of job.order) await assertDestinationIsFree(services, job, job.tasks[name]!);
       const tasks: Record<string, PlannedTask> = {};
       const stages: Record<string, Task[]> = {};
@@ -57,7 +57,7 @@ export function createPlanJob(services: FuxiServices) {
         await makeDirectories(pangu, runId, task);
         const found = await findTaskInputs(services, task);
         const sideInputs = await planSideInputs(services, runId, task, found.sideInputs);
-        const stage = ofDocument.get(name);
+        const stage = declaredStages.get(name);
         const planned = {
           ...(stage
             ? { ...stage, ...(await keepFacts(pangu, taskDirectory(runId, name), stage)) }
@@ -103,7 +103,8 @@ async function assertQueriesAreValid({ sql }: FuxiServices, job: Job): Promise<v
 }
 
 async function makeDirectories(pangu: PanguClient, runId: string, { name, output }: Task): Promise<void> {
-  for (const place of outputsOf<OneDestination>(output).keys()) await pangu.mkdir(outputDirectory(runId, name, place), { recursive: true });
+  for (const outputIndex of outputsOf<OneDestination>(output).keys())
+    await pangu.mkdir(outputDirectory(runId, name, outputIndex), { recursive: true });
 }
 
 function outdatedNotes(name: string, { outdated = {} }: Pick<FinishedTasks, 'outdated'> = {}): string[] {
@@ -134,7 +135,7 @@ async function planTask(
     if (pair) return { ...none, instances: sameInstances(task, pair, planned[pair.name]!.instances) };
     if (task.instances !== 'auto') return { ...none, instances: task.instances };
     const bytes = sources.reduce((sum, { name }) => sum + planned[name]!.inputBytes, 0);
-    return { ...none, instances: 'operator' in task.program ? rangesOf(bytes) : await containersThatFit(services, task) };
+    return { ...none, instances: 'operator' in task.program ? rangeCountFor(bytes) : await containersThatFit(services, task) };
   }
 
   const { format } = task.input;
@@ -259,7 +260,7 @@ const AUTO_INSTANCES_MAX = 500;
 /** Input bytes that one instance can merge within the memory of a default container. */
 const MERGED_BYTES = 64 << 20;
 
-const rangesOf = (bytes: number): number => Math.min(AUTO_INSTANCES_MAX, Math.max(1, Math.ceil(bytes / MERGED_BYTES)));
+const rangeCountFor = (bytes: number): number => Math.min(AUTO_INSTANCES_MAX, Math.max(1, Math.ceil(bytes / MERGED_BYTES)));
 
 /** The number of instances that could run at the same time, so that a shuffle without a given number of instances uses the whole cluster. */
 async function containersThatFit({ fuxiMaster }: FuxiServices, task: Task): Promise<number> {

@@ -26,12 +26,12 @@ export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task,
   const table = await readTable(services, task, files, input.format, input.table);
   const notes = [
     ...(table ? [describeReading(table, input.format.kind), ...(table.notes ?? [])] : []),
-    ...(isWhole || isRowByRow || instances === 1 ? [] : [PARTS]),
+    ...(isWhole || isRowByRow || instances === 1 ? [] : [PARTIAL_RESULTS_NOTE]),
   ];
   return { instances: isWhole ? 1 : instances, ...(table ? { table } : {}), ...(notes.length > 0 ? { notes: { notes } } : {}) };
 }
 
-const PARTS = 'each instance answers for its own part of the input';
+const PARTIAL_RESULTS_NOTE = 'each instance answers for its own part of the input';
 
 /** Determines the columns and read options of the input files. Undefined unless the task runs SQL on CSV, JSON or Parquet. */
 export async function readTable(

@@ -1,8 +1,8 @@
 import { hasCode } from '../../services/base/errors.ts';
 import { SQL_CODES } from '../../services/odps/contract.ts';
 import type { PlannedQuery, PlanRequest } from '../../services/odps/query-contract.ts';
-import { beating } from '../beating.ts';
 import { refuse } from '../fuxi/failures.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { OdpsServices } from './services.ts';
 
 const PLAN_MS_MAX = 600_000;
@@ -19,7 +19,7 @@ export function createPlanQuery({ odps, submitters }: OdpsServices) {
         'this cluster must know who asks: use "feitian sql" or a Postgres client, which run large queries in the same way',
       );
     try {
-      return await beating(() => odps.plan(request, { timeoutMs: PLAN_MS_MAX }));
+      return await withHeartbeats(() => odps.plan(request, { timeoutMs: PLAN_MS_MAX }));
     } catch (error) {
       if (hasCode(error, ...SQL_CODES)) throw refuse(error.code as never, error.reason, { cause: error });
       throw error;

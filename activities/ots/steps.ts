@@ -1,7 +1,7 @@
 import type { WorkStep } from '../../services/base/stepped-state.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { OtsStepRequest, otsWorkService } from '../../services/ots/work-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { stepInPieces } from '../step-in-pieces.ts';
 
 /** Dependencies of the OTS activities. */
@@ -15,7 +15,7 @@ export function createOtsSteps({ otsWork }: OtsServices) {
     otsStep: (request: OtsStepRequest): Promise<WorkStep> =>
       stepInPieces(request, (piece, options) => otsWork.step(piece, options), ['WorkFailed']),
     otsAbandon: async (request: Parameters<typeof otsWork.abandon>[0]): Promise<void> => {
-      await beating(() => otsWork.abandon(request, { timeoutMs: 600_000 }));
+      await withHeartbeats(() => otsWork.abandon(request, { timeoutMs: 600_000 }));
     },
   };
 }

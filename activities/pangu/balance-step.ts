@@ -23,7 +23,7 @@ interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
  */
 export function createBalanceStep({ panguMaster }: PanguServices) {
   return async function balanceStep(request: BalanceRequest): Promise<WorkStep> {
-    const mayGive = request.givers && new Set(request.givers);
+    const allowedSources = request.givers && new Set(request.givers);
     const bytesPerSecond = request.bytesPerSecond ?? (await panguMaster.healingSettings({})).repairBytesPerSecond;
     /** Paging cursor in each source node's list of replicas; undefined after the last page. */
     const cursors = new Map<string, string | undefined>();
@@ -33,12 +33,12 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
         .filter(({ up, draining }) => up && !draining)
         .map(({ node: id, rack, bytes, freeBytes }) => ({ id, rack, bytes, freeBytes }));
       const targets = targetsOf(nodes, missingBytes);
-      const givers = nodes.filter(({ id, bytes }) => bytes > targets.get(id)! && mayGive?.has(id) !== false).map(({ id }) => id);
-      return { nodes, missingBytes, left: excessBytes(nodes, missingBytes), givers };
+      const sources = nodes.filter(({ id, bytes }) => bytes > targets.get(id)! && allowedSources?.has(id) !== false).map(({ id }) => id);
+      return { nodes, missingBytes, left: excessBytes(nodes, missingBytes), givers: sources };
     };
-    const read = async (givers: readonly string[]) => {
+    const read = async (sources: readonly string[]) => {
       const pages = await Promise.all(
-        givers
+        sources
           .filter((id) => !cursors.has(id) || cursors.get(id) !== undefined)
           .map(async (id) => ({ id, ...(await panguMaster.heldReplicas({ node: id, after: cursors.get(id), limit: PAGE })) })),
       );
@@ -59,25 +59,25 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
         moved.add(chunk);
         if (!(await step.admit(length))) return;
         const { outcome, bytes } = await panguMaster.moveReplica(
-          { chunk, from, to, bytesPerSecond: step.paceOfOne(MOVES_AT_ONCE) },
+          { chunk, from, to, bytesPerSecond: step.ratePerCopy(MOVES_AT_ONCE) },
           { timeoutMs: MOVE_TIMEOUT_MS },
         );
         if (outcome !== 'done') return;
-        step.counted(bytes);
+        step.countCopied(bytes);
         const before = arrived[to] ?? { replicas: 0, bytes: 0 };
         arrived[to] = { replicas: before.replicas + 1, bytes: before.bytes + bytes };
       };
       for (;;) {
-        const { nodes, missingBytes, left, givers } = await nodesNow();
-        const told = { replicasLeft: 0, bytesLeft: left, waiting: '', arrived };
-        if (left === 0) return { ...step.total, ...told, done: true };
-        if (!step.more()) return { ...step.total, ...told, done: false };
-        const { replicas, advance, over } = await read(givers);
+        const { nodes, missingBytes, left, givers: sources } = await nodesNow();
+        const progress = { replicasLeft: 0, bytesLeft: left, waiting: '', arrived };
+        if (left === 0) return { ...step.total, ...progress, done: true };
+        if (!step.canContinue()) return { ...step.total, ...progress, done: false };
+        const { replicas, advance, over } = await read(sources);
         // The remaining difference is less than half a chunk per node, or no other node can take the replicas.
-        if (over) return { ...step.total, ...told, bytesLeft: 0, done: true };
+        if (over) return { ...step.total, ...progress, bytesLeft: 0, done: true };
         const before = step.total.replicas;
-        const moves = planSpread({ nodes, replicas, missingBytes, moved, givers: mayGive, bytesMax: PLAN_BYTES_MAX });
-        await inParallel(moves, MOVES_AT_ONCE, step.more, move);
+        const moves = planSpread({ nodes, replicas, missingBytes, moved, givers: allowedSources, bytesMax: PLAN_BYTES_MAX });
+        await inParallel(moves, MOVES_AT_ONCE, step.canContinue, move);
         if (step.total.replicas === before) advance();
       }
     });

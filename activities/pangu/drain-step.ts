@@ -29,7 +29,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
         const { outcome, bytes, reason } = removed
           ? { outcome: 'open' as const, bytes: 0, reason: 'belong to deleted files and will be deleted soon' }
           : await panguMaster.moveReplica(
-              { chunk, from: node, seal: step.elapsedMs() >= sealAfterMs, bytesPerSecond: step.paceOfOne(MOVES_AT_ONCE) },
+              { chunk, from: node, seal: step.elapsedMs() >= sealAfterMs, bytesPerSecond: step.ratePerCopy(MOVES_AT_ONCE) },
               { timeoutMs: MOVE_TIMEOUT_MS },
             );
         if (outcome === 'done' || outcome === 'gone') moved++;
@@ -37,11 +37,11 @@ export function createDrainStep({ panguMaster }: PanguServices) {
           const why = reason ?? 'being written to';
           waiting.set(why, (waiting.get(why) ?? 0) + 1);
         }
-        if (outcome === 'done') step.counted(bytes);
+        if (outcome === 'done') step.countCopied(bytes);
       };
-      for (let after: string | undefined, more = true; more && step.more(); ) {
+      for (let after: string | undefined, more = true; more && step.canContinue(); ) {
         const page = await panguMaster.heldReplicas({ node, limit: PAGE, ...(after === undefined ? {} : { after }) });
-        await inParallel(page.replicas, MOVES_AT_ONCE, step.more, move);
+        await inParallel(page.replicas, MOVES_AT_ONCE, step.canContinue, move);
         more = page.more;
         after = page.replicas.at(-1)?.chunk;
       }
@@ -54,7 +54,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
         const { servers } = await panguMaster.servers({});
         const { replicas = 0, bytes = 0 } = servers.find((server) => server.node === node) ?? {};
         const done = replicas === 0;
-        if (done || !step.more())
+        if (done || !step.canContinue())
           return { ...step.total, replicasLeft: replicas, bytesLeft: bytes, done, waiting: done ? '' : describeWaiting(waiting) };
         if (moved === 0) await step.sleep(PAUSE_MS);
       }

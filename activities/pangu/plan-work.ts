@@ -6,7 +6,7 @@ import type { WorkKind, WorkNode, WorkPlan } from '../../services/pangu/work-con
 import type { PanguServices } from './services.ts';
 
 /** Maximum number of under-replicated chunks to list. The plan's `byCopies` counts only these. */
-const LOOK = 10_000;
+const LIST_LIMIT = 10_000;
 
 /** Examines the cluster and returns a plan before anything is changed. Refuses work that can't be completed, with the reason. */
 export function createPlanWork({ panguMaster }: PanguServices) {
@@ -14,7 +14,7 @@ export function createPlanWork({ panguMaster }: PanguServices) {
     const { servers, replicasMax, replicasMaxPath } = await panguMaster.servers({});
     switch (kind) {
       case 'repair':
-        return planRepair(await panguMaster.lacking({ limit: LOOK }));
+        return planRepair(await panguMaster.lacking({ limit: LIST_LIMIT }));
       case 'balance':
         return planBalance(servers, (await panguMaster.lacking({ limit: 1 })).bytes);
       case 'drain':
@@ -31,20 +31,24 @@ function planRepair({ lacking, chunks, bytes }: { lacking: { up: number }[]; chu
 }
 
 function planBalance(servers: ChunkServerState[], missingBytes: number): WorkPlan {
-  const taking = servers.filter(({ up, draining }) => up && !draining).map(({ node: id, ...server }) => ({ id, ...server }));
-  const targets = targetsOf(taking, missingBytes);
-  const bytes = excessBytes(taking, missingBytes);
+  const accepting = servers.filter(({ up, draining }) => up && !draining).map(({ node: id, ...server }) => ({ id, ...server }));
+  const targets = targetsOf(accepting, missingBytes);
+  const bytes = excessBytes(accepting, missingBytes);
   return {
     kind: 'balance',
     replicas: 0,
     bytes,
-    nodes: taking.map((node) => toNode({ node: node.id, ...node }, Math.round(targets.get(node.id)!))),
+    nodes: accepting.map((node) => toNode({ node: node.id, ...node }, Math.round(targets.get(node.id)!))),
     byCopies: {},
     steps: ['move replicas from the fullest node to the emptiest, each at most once', 'until all are equally full, each by its size'],
   };
 }
 
-function planDrain(servers: ChunkServerState[], nodes: string[], most: { replicas: number; path?: string | undefined }): WorkPlan {
+function planDrain(
+  servers: ChunkServerState[],
+  nodes: string[],
+  highestReplication: { replicas: number; path?: string | undefined },
+): WorkPlan {
   const leaving = nodes.map((node) => {
     const server = servers.find((each) => each.node === node);
     if (!server) throw refuse(`there is no chunk server ${node}, and no replicas are recorded on one with that name`);
@@ -53,10 +57,10 @@ function planDrain(servers: ChunkServerState[], nodes: string[], most: { replica
   const staying = servers.filter(({ node, up, draining }) => up && !draining && !nodes.includes(node));
   const bytes = leaving.reduce((sum, server) => sum + server.bytes, 0);
   const freeBytes = staying.reduce((sum, server) => sum + server.freeBytes, 0);
-  if (bytes > 0 && staying.length < most.replicas) {
-    const such = most.path === undefined ? '' : `, such as ${most.path} (feitian fs setrep changes that)`;
+  if (bytes > 0 && staying.length < highestReplication.replicas) {
+    const example = highestReplication.path === undefined ? '' : `, such as ${highestReplication.path} (feitian fs setrep changes that)`;
     throw refuse(
-      `${quantity(staying.length, 'chunk server')} would be left, but some files need ${quantity(most.replicas, 'replica')}${such}`,
+      `${quantity(staying.length, 'chunk server')} would be left, but some files need ${quantity(highestReplication.replicas, 'replica')}${example}`,
     );
   }
   if (bytes > freeBytes) throw refuse(`${bytes} bytes must be copied, but the other servers have only ${freeBytes} free`);

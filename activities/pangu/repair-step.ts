@@ -1,14 +1,14 @@
 import { systemRandom } from '../../services/base/random.ts';
-import { type PickedCopy, pickCopy, splitByRoom } from '../../services/pangu/core/pick-copy.ts';
+import { type PickedCopy, pickCopy, splitByFreeSpace } from '../../services/pangu/core/pick-copy.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
 import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
 
 /** Number of under-replicated chunks listed at a time. */
-const LOOK = 1_000;
+const LIST_LIMIT = 1_000;
 /** Duration of the repair claim, during which the masters' control loop copies nothing. It is renewed every 20 s. */
 export const CLAIM_MS = 60_000;
-const CLAIM_AGAIN_MS = 20_000;
+const CLAIM_RENEW_MS = 20_000;
 
 /**
  * One step of re-replicating under-replicated chunks, those with the fewest replicas first. A retry continues with the replicas that are still
@@ -22,11 +22,11 @@ export function createRepairStep({ panguMaster }: PanguServices) {
     const settings = await panguMaster.healingSettings({});
     const { claim } = await panguMaster.claimRepair({ holder, forMs: CLAIM_MS });
     if (claim && claim.holder !== holder) return waitFor(panguMaster, `${claim.holder} is already repairing`);
-    const claiming = setInterval(() => void panguMaster.claimRepair({ holder, forMs: CLAIM_MS }).catch(() => {}), CLAIM_AGAIN_MS);
+    const claiming = setInterval(() => void panguMaster.claimRepair({ holder, forMs: CLAIM_MS }).catch(() => {}), CLAIM_RENEW_MS);
     const waiting = new Map<string, number>();
     try {
       return await stepping({ ...request, bytesPerSecond: request.bytesPerSecond ?? settings.repairBytesPerSecond }, async (step) => {
-        for (let made = 1; made > 0 && step.more(); ) {
+        for (let made = 1; made > 0 && step.canContinue(); ) {
           const before = step.total.replicas;
           waiting.clear();
           await copyAll(step);
@@ -47,26 +47,26 @@ export function createRepairStep({ panguMaster }: PanguServices) {
 
     /** Re-replicates one page of under-replicated chunks. */
     async function copyAll(step: Parameters<Parameters<typeof stepping>[1]>[0]): Promise<void> {
-      const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LOOK }), panguMaster.servers({})]);
+      const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LIST_LIMIT }), panguMaster.servers({})]);
       const nodes = servers.filter(({ up }) => up).map(({ node: id, rack, freeBytes, draining }) => ({ id, rack, freeBytes, draining }));
-      const { fitting: left, short } = splitByRoom(lacking, nodes);
+      const { fitting: left, short } = splitByFreeSpace(lacking, nodes);
       if (short.length > 0) waiting.set('no chunk server has enough space', short.length);
       const atOnce = Math.floor((nodes.length * settings.copiesPerNode) / 2);
       const busy = new Map<string, number>();
-      const work = ({ source, to }: PickedCopy, change: 1 | -1): void => {
+      const countBusy = ({ source, to }: PickedCopy, change: 1 | -1): void => {
         for (const node of [source, to]) busy.set(node, (busy.get(node) ?? 0) + change);
       };
       const running = new Set<Promise<void>>();
       const copy = async ({ chunk, length, source, to }: PickedCopy): Promise<void> => {
         if (!(await step.admit(length))) return;
         const { outcome, reason = outcome } = await panguMaster.replicate(
-          { chunk, source, to, bytesPerSecond: step.paceOfOne(atOnce) },
+          { chunk, source, to, bytesPerSecond: step.ratePerCopy(atOnce) },
           { timeoutMs: MOVE_TIMEOUT_MS },
         );
-        if (outcome === 'done') step.counted(length);
+        if (outcome === 'done') step.countCopied(length);
         else if (outcome !== 'gone') waiting.set(reason, (waiting.get(reason) ?? 0) + 1);
       };
-      while (step.more()) {
+      while (step.canContinue()) {
         const picked = pickCopy(left, nodes, busy, settings.copiesPerNode, systemRandom);
         if (!picked && running.size === 0) break;
         if (!picked) {
@@ -77,9 +77,9 @@ export function createRepairStep({ panguMaster }: PanguServices) {
           left.findIndex(({ chunk }) => chunk === picked.chunk),
           1,
         );
-        work(picked, 1);
+        countBusy(picked, 1);
         const copying = copy(picked).finally(() => {
-          work(picked, -1);
+          countBusy(picked, -1);
           running.delete(copying);
         });
         running.add(copying);

@@ -1,5 +1,5 @@
 import { Context } from '@temporalio/activity';
-import { Pace, paceOfOne } from '../../services/pangu/core/pace.ts';
+import { Pace, ratePerCopy } from '../../services/pangu/core/pace.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 
 /**
@@ -8,15 +8,15 @@ import type { WorkStep } from '../../services/pangu/work-contract.ts';
  */
 export interface Stepping {
   /** Whether the step may start more work: it has time left and is not cancelled. */
-  more(): boolean;
+  canContinue(): boolean;
   /** Waits until the rate limit allows these bytes. Returns false if the step must stop. */
   admit(bytes: number): Promise<boolean>;
-  counted(bytes: number): void;
+  countCopied(bytes: number): void;
   sleep(ms: number): Promise<void>;
   /** Time since the step started. */
   elapsedMs(): number;
   /** The rate limit of each copy when `atOnce` copies run in parallel. */
-  paceOfOne(atOnce: number): number;
+  ratePerCopy(atOnce: number): number;
   readonly total: Pick<WorkStep, 'replicas' | 'bytes'>;
 }
 
@@ -26,7 +26,7 @@ export interface StepRequest {
 }
 
 /** Interval between heartbeats, well below the heartbeat timeout. */
-const BEAT_MS = 2_000;
+const HEARTBEAT_MS = 2_000;
 
 export async function stepping<T>({ stepMs, bytesPerSecond }: StepRequest, work: (step: Stepping) => Promise<T>): Promise<T> {
   const context = Context.current();
@@ -34,21 +34,21 @@ export async function stepping<T>({ stepMs, bytesPerSecond }: StepRequest, work:
   const beganAtMs = performance.now();
   const total = { replicas: 0, bytes: 0 };
   const pace = new Pace(bytesPerSecond);
-  const beat = setInterval(() => context.heartbeat(total), BEAT_MS);
+  const beat = setInterval(() => context.heartbeat(total), HEARTBEAT_MS);
   const more = (): boolean => !cancellationSignal.aborted && performance.now() < beganAtMs + stepMs;
   const sleep = (ms: number): Promise<void> => context.sleep(ms).catch(() => {});
   try {
     return await work({
-      more,
+      canContinue: more,
       sleep,
       total,
-      paceOfOne: (atOnce) => paceOfOne(bytesPerSecond, atOnce),
+      ratePerCopy: (atOnce) => ratePerCopy(bytesPerSecond, atOnce),
       elapsedMs: () => performance.now() - beganAtMs,
       admit: async (bytes) => {
         await sleep(pace.take(bytes, performance.now()));
         return !cancellationSignal.aborted;
       },
-      counted: (bytes) => {
+      countCopied: (bytes) => {
         total.replicas++;
         total.bytes += bytes;
         context.heartbeat(total);

@@ -1,10 +1,10 @@
 import { Keepers, Records } from '../../services/rds/client.ts';
 import { RdsError } from '../../services/rds/contract.ts';
 import { type Goal, waitingFor } from '../../services/rds/core/goals.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { RdsServices } from './services.ts';
 
-const LOOK_MS = 200;
+const POLL_MS = 200;
 /** How long a problem may last before the wait fails. A keeper retries several times within this time. */
 const PROBLEM_MS_MAX = 12_000;
 /** Longer than a failover. Time spent copying or upgrading data does not count. */
@@ -13,21 +13,21 @@ const WAIT_MS_MAX = 120_000;
 /** Polls the keepers until the database reaches `goal`. @returns why the upgrade failed, if the goal is an upgrade. Failures: PostgresFailed. */
 export function createAwaitDatabase(services: RdsServices) {
   return function awaitDatabase({ name, goal }: { name: string; goal: Goal }): Promise<string | null> {
-    return beating(async ({ tell, sleep }) => {
+    return withHeartbeats(async ({ report: tell, sleep }) => {
       const database = await new Records(services.nuwa).get(name);
-      let [workedAtMs, wellAtMs] = [performance.now(), performance.now()];
+      let [workedAtMs, healthyAtMs] = [performance.now(), performance.now()];
       for (;;) {
         const instances = await new Keepers(services).instances(database);
         const waiting = waitingFor(goal, database, instances);
         if (!waiting) return (goal.kind === 'upgraded' && instances.find(({ node }) => node === goal.node)?.problem) || null;
         const nowMs = performance.now();
         if (waiting.isWork) workedAtMs = nowMs;
-        if (!waiting.isProblem) wellAtMs = nowMs;
-        if (nowMs - wellAtMs > PROBLEM_MS_MAX) throw new RdsError('PostgresFailed', waiting.why);
+        if (!waiting.isProblem) healthyAtMs = nowMs;
+        if (nowMs - healthyAtMs > PROBLEM_MS_MAX) throw new RdsError('PostgresFailed', waiting.why);
         if (nowMs - workedAtMs > WAIT_MS_MAX)
           throw new RdsError('PostgresFailed', `${waiting.why}, after ${WAIT_MS_MAX / 1_000} s; see: feitian rds logs ${name}`);
         tell(waiting.why);
-        await sleep(LOOK_MS);
+        await sleep(POLL_MS);
       }
     });
   };

@@ -5,24 +5,24 @@ import { type KeeperClient, Keepers } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
 import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
 import type { Inspection } from '../../services/rds/keeper-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { RdsServices } from './services.ts';
 
 /** How long to wait for a primary: the longest that a failover may take. */
 const PRIMARY_MS_MAX = 30_000;
-const AGAIN_MS = 500;
+const RETRY_MS = 500;
 /** Effectively no timeout, because a backup's duration depends on the data size. The call fails if the keeper dies. */
 const CALL_MS_MAX = 7 * 86_400_000;
 
 const INSPECT_MS_MAX = 120_000;
 
-const patient = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
+const longCallOptions = () => ({ timeoutMs: CALL_MS_MAX, signal: Context.current().cancellationSignal });
 
 /** Calls `use` with the primary's keeper. Retries while there is no primary or the call fails with NotPossible. */
 function withPrimary<T>(services: RdsServices, database: Database, use: (keeper: KeeperClient, node: string) => Promise<T>): Promise<T> {
   const keepers = new Keepers(services);
   const untilMs = performance.now() + PRIMARY_MS_MAX;
-  return beating(async ({ sleep }) => {
+  return withHeartbeats(async ({ sleep }) => {
     for (;;) {
       try {
         const primary = await keepers.primary(database);
@@ -30,7 +30,7 @@ function withPrimary<T>(services: RdsServices, database: Database, use: (keeper:
         return await use(primary.keeper, primary.instance.node);
       } catch (error) {
         if (!hasCode(error, 'NotPossible') || performance.now() > untilMs) throw error;
-        await sleep(AGAIN_MS);
+        await sleep(RETRY_MS);
       }
     }
   });
@@ -46,7 +46,7 @@ export function createKeeperActivities(services: RdsServices) {
 
     /** Inspection results of the keepers that answer, by node. Null for a keeper whose Feitian release lacks this call. */
     inspectDatabase: (database: Database): Promise<Record<string, Inspection | null>> =>
-      beating(async () => {
+      withHeartbeats(async () => {
         const keepers = new Keepers(services);
         const [clients, answering] = [await keepers.of(database), await keepers.instances(database)];
         const inspect = (node: string): Promise<Inspection | null> | undefined =>
@@ -62,7 +62,7 @@ export function createKeeperActivities(services: RdsServices) {
 
     switchDatabase: ({ database, to }: { database: Database; to: string }): Promise<void> =>
       withPrimary(services, database, async (keeper, node) => {
-        if (node !== to) await keeper.switchover({ database: database.name, to }, patient());
+        if (node !== to) await keeper.switchover({ database: database.name, to }, longCallOptions());
       }),
 
     /** `isNew` forces a new base backup even if one exists. @returns why the backup's test restore failed, or null. Failures: BackupFailed. */
@@ -70,16 +70,20 @@ export function createKeeperActivities(services: RdsServices) {
       withPrimary(
         services,
         database,
-        async (keeper) => (await keeper.backUp({ database: database.name, isNew }, patient())).problem ?? null,
+        async (keeper) => (await keeper.backUp({ database: database.name, isNew }, longCallOptions())).problem ?? null,
       ),
 
     /** Failures: PostgresFailed, InvalidParameter, NoRoom. */
     checkDatabaseUpgrade: ({ database, to }: { database: Database; to: number }): Promise<void> =>
-      withPrimary(services, database, async (keeper) => void (await keeper.checkUpgrade({ database: database.name, to }, patient()))),
+      withPrimary(
+        services,
+        database,
+        async (keeper) => void (await keeper.checkUpgrade({ database: database.name, to }, longCallOptions())),
+      ),
 
     restartDatabaseIfNeeded: ({ database, node }: { database: Database; node: string }): Promise<void> =>
-      beating(async () => {
-        await (await new Keepers(services).of(database)).get(node)?.restartIfNeeded({ database: database.name }, patient());
+      withHeartbeats(async () => {
+        await (await new Keepers(services).of(database)).get(node)?.restartIfNeeded({ database: database.name }, longCallOptions());
       }),
   };
 }

@@ -5,10 +5,10 @@ import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../
 import { removedSet, volumeSetsPath } from '../../services/dayu/core/volumes.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
-import { PLACE_PATH, parsePlace } from '../../services/ots/place-contract.ts';
+import { parseTablesLocation, TABLES_LOCATION_PATH } from '../../services/ots/location-contract.ts';
 import { Keepers, zookeeperAddresses } from '../../services/rds/client.ts';
 import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
-import { chooseNodes, type Wanted } from '../../services/rds/core/choose-nodes.ts';
+import { chooseNodes, type NodeRequest } from '../../services/rds/core/choose-nodes.ts';
 import { primaryOf } from '../../services/rds/core/goals.ts';
 import { descriptorOf, KEEPER_ROLE, ROUTES } from '../../services/rds/core/service.ts';
 import type { Holder } from '../run-lock.ts';
@@ -40,18 +40,18 @@ export function createNodeActivities(services: RdsServices) {
     dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
     /** `before`: the resources of each current instance. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
-    async chooseDatabaseNodes({ before, ...wanted }: Wanted & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
+    async chooseDatabaseNodes({ before, ...wanted }: NodeRequest & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
       const { staying, leaving, cpu, memoryMiB } = wanted;
       const { nodes } = await fuxiMaster.nodes({});
       // Requesting one instance per node reveals every node with free capacity.
-      const { nodes: roomy } = await fuxiMaster.placeServices({
+      const { nodes: withCapacity } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: nodes.length, cpu, memoryMiB, onePerNode: true }],
         present: Object.fromEntries(staying.map((node) => [node, { counts: { [KEEPER_ROLE]: 1 }, ...before }])),
       });
       const grows = cpu > before.cpu || memoryMiB > before.memoryMiB;
-      const hasRoom = (id: string): boolean => id in roomy || (staying.includes(id) && !grows);
+      const hasCapacity = (id: string): boolean => id in withCapacity || (staying.includes(id) && !grows);
       const chosen = chooseNodes(
-        nodes.map(({ id, rack, services }) => ({ id, rack, hasRoom: hasRoom(id), usedMiB: services?.memoryMiB ?? 0 })),
+        nodes.map(({ id, rack, services }) => ({ id, rack, hasCapacity: hasCapacity(id), usedMiB: services?.memoryMiB ?? 0 })),
         wanted,
       );
       if (staying.length + leaving.length + chosen.length > 1) await zookeeperAddresses(kuafu, nuwaServers);
@@ -59,11 +59,11 @@ export function createNodeActivities(services: RdsServices) {
     },
 
     async lookAtDatabase(database: Database): Promise<DatabaseFacts> {
-      const [tubos, application, instances, otsPlace] = await Promise.all([
+      const [tubos, application, instances, otsLocation] = await Promise.all([
         childrenOf(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`),
         applicationIfAny(database.name),
         new Keepers(services).instances(database),
-        nuwa.get(PLACE_PATH).catch(unless('NoNode')),
+        nuwa.get(TABLES_LOCATION_PATH).catch(unless('NoNode')),
       ]);
       const primary = primaryOf(instances);
       return {
@@ -76,7 +76,7 @@ export function createNodeActivities(services: RdsServices) {
         needRestart: instances.filter(({ needsRestart }) => needsRestart).map(({ node }) => node),
         revertedSettings: instances.flatMap(({ revertedSettings = [] }) => revertedSettings),
         unloggedTables: primary?.build?.inventory.unloggedTables,
-        ...(otsPlace && parsePlace(otsPlace.value)?.database === database.name ? { hasOtsTables: true } : {}),
+        ...(otsLocation && parseTablesLocation(otsLocation.value)?.database === database.name ? { hasOtsTables: true } : {}),
       };
     },
 

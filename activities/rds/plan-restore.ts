@@ -3,9 +3,9 @@ import { BackupError } from '../../services/backup/client.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { findSpan, Keepers, Records, storeOf } from '../../services/rds/client.ts';
 import { type Database, RdsError } from '../../services/rds/contract.ts';
-import { type Draft, momentOf, restoredDraft, sourceOf } from '../../services/rds/core/new-database.ts';
+import { type Draft, pointInTimeOf, restoredDraft, sourceOf } from '../../services/rds/core/new-database.ts';
 import type { Restore } from '../../services/rds/work-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
@@ -13,19 +13,24 @@ const FLUSH_MS_MAX = 5 * 60_000;
 /** Plans a point-in-time restore. `note` says what the copy will have, and may lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
-    return beating(async () => {
+    return withHeartbeats(async () => {
       const records = new Records(services.nuwa);
-      const moment = momentOf(restore.to);
-      const source = sourceOf([...(await records.removed()), ...(await records.list())], restore.from, moment);
-      const lack = source.removedAtMs === undefined ? await flush(services, source) : undefined;
+      const pointInTime = pointInTimeOf(restore.to);
+      const source = sourceOf([...(await records.removed()), ...(await records.list())], restore.from, pointInTime);
+      const flushProblem = source.removedAtMs === undefined ? await flush(services, source) : undefined;
       const store = storeOf(source, services.pangu);
       try {
-        const span = await findSpan(store, moment);
+        const span = await findSpan(store, pointInTime);
         const { postgres } = await readManifest(store, span);
-        const reached = new Date(moment === 'latest' ? span.toMs : moment).toISOString();
-        const end = moment === 'latest' && lack ? `. Its backups end there, and lack what was committed later, because ${lack}` : '';
+        const reached = new Date(pointInTime === 'latest' ? span.toMs : pointInTime).toISOString();
+        const end =
+          pointInTime === 'latest' && flushProblem
+            ? `. Its backups end there, and lack what was committed later, because ${flushProblem}`
+            : '';
         const gap =
-          moment === 'latest' && span.missing ? `. Later changes can't be restored, because the log file ${span.missing} is missing` : '';
+          pointInTime === 'latest' && span.missing
+            ? `. Later changes can't be restored, because the log file ${span.missing} is missing`
+            : '';
         return {
           draft: restoredDraft(restore, source, Number.parseInt(postgres, 10)),
           note: `${source.name} as it was at ${reached}${end}${gap}`,

@@ -7,10 +7,10 @@ import { ensureSharedKey } from '../../services/nuwa/client.ts';
 import { GUESTS_PATH } from '../../services/nuwa/contract.ts';
 import { deleteTree, purgeDatabase, type RecordChange, Records, readKey } from '../../services/rds/client.ts';
 import { applicationOf, type Database, keyPath, lockPath, RdsError } from '../../services/rds/contract.ts';
-import { type Draft, takesPlaceOf } from '../../services/rds/core/new-database.ts';
+import { type Draft, replacesSource } from '../../services/rds/core/new-database.ts';
 import { scopeOf } from '../../services/rds/core/patroni-settings.ts';
 import { candidatePorts } from '../../services/rds/core/service.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import type { RdsServices } from './services.ts';
 
@@ -33,7 +33,7 @@ export function createRecordActivities(services: RdsServices) {
       if (found) return found; // created by an earlier attempt
       await assertNoOtherService(services, draft.name);
       const port = await choosePort(services, draft, id);
-      if (draft.origin && takesPlaceOf(draft.name, draft.origin)) {
+      if (draft.origin && replacesSource(draft.name, draft.origin)) {
         await deleteTree(nuwa, keyPath(id));
         await nuwa.create(keyPath(id), Buffer.from(await readKey(nuwa, draft.origin.id)), { parents: true });
       } else await ensureSharedKey(nuwa, keyPath(id));
@@ -53,7 +53,7 @@ export function createRecordActivities(services: RdsServices) {
       await new Routes(nuwa).setPorts(applicationOf(database.name), {});
       if ((await records.find(database.name))?.id === database.id) await records.remove(database, Date.now());
       // If the backup store is unreachable, the record stays in the list of removed databases, and the workers retry later.
-      if (!keepsBackups) await beating(() => purgeDatabase({ nuwa, pangu }, database).catch(() => {}));
+      if (!keepsBackups) await withHeartbeats(() => purgeDatabase({ nuwa, pangu }, database).catch(() => {}));
     },
   };
 }
@@ -71,17 +71,17 @@ async function choosePort({ nuwa, dayuMaster }: RdsServices, { port: wanted }: D
   const portsOf = (databases: Database[]) =>
     databases.flatMap(({ name, port, readPort }) => [port, readPort].map((each) => [each, name] as const));
   const { applications } = await dayuMaster.applications({});
-  const ofServices = applications.flatMap(({ application, routerPorts = {} }) =>
+  const servicePorts = applications.flatMap(({ application, routerPorts = {} }) =>
     Object.values(routerPorts).map((port) => [port, application] as const),
   );
-  const used = new Map([...ofServices, ...portsOf(await records.list())]);
+  const used = new Map([...servicePorts, ...portsOf(await records.list())]);
   if (wanted !== undefined) {
     const taken = [wanted, wanted + 1].find((port) => used.has(port));
     if (taken !== undefined) throw new RdsError('NoRoom', `port ${taken} of the router leads to ${used.get(taken)}; choose another --port`);
     return wanted;
   }
-  const kept = new Map(portsOf(await records.removed()));
-  const isUsable = async (port: number): Promise<boolean> => !used.has(port) && !kept.has(port) && (await isPortFree(port));
+  const reserved = new Map(portsOf(await records.removed()));
+  const isUsable = async (port: number): Promise<boolean> => !used.has(port) && !reserved.has(port) && (await isPortFree(port));
   for (const port of candidatePorts(id)) if ((await isUsable(port)) && (await isUsable(port + 1))) return port;
   throw new RdsError('NoRoom', 'no port of the router is free; choose one with --port');
 }

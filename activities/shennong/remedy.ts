@@ -7,7 +7,7 @@ import type { shennongService } from '../../services/shennong/contract.ts';
 import { planRemedy } from '../../services/shennong/core/plan-remedy.ts';
 import { troubleOf } from '../../services/shennong/core/troubles.ts';
 import type { RemedyPlan, Trouble } from '../../services/shennong/remedy-contract.ts';
-import { beating } from '../beating.ts';
+import { withHeartbeats } from '../heartbeats.ts';
 
 export interface RemedyServices {
   shennong: Pick<ServiceClient<typeof shennongService>, 'firing'>;
@@ -17,7 +17,7 @@ export interface RemedyServices {
   supervised: { has(host: string, pid: number): Promise<boolean>; kill(pid: number): Promise<void> };
 }
 
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supervised }: RemedyServices) {
   const troubles = async (): Promise<Trouble[]> => (await shennong.firing({})).events.flatMap((each) => troubleOf(each) ?? []);
@@ -40,8 +40,8 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
     },
 
     awaitAlertEnd: (trouble: Trouble): Promise<void> =>
-      beating(async ({ sleep }) => {
-        while (isAmong(await troubles(), trouble)) await sleep(LOOK_MS);
+      withHeartbeats(async ({ sleep }) => {
+        while (isAmong(await troubles(), trouble)) await sleep(POLL_MS);
       }),
 
     drainSickNode: async (request: { node: string; reason: string }): Promise<void> => void (await fuxiMaster.drain(request)),

@@ -16,13 +16,13 @@ const NOT_HEALTHY = sum(
   'node',
 );
 
-const OF_SERVICES = { application: not('') };
+const HAS_APPLICATION = { application: not('') };
 const byService = (expression: string): string => sum(expression, 'application', 'service');
-const requests = (status: string): string => byService(rate(ROUTER_METRICS.requests, { ...OF_SERVICES, status: like(status) }, '1m'));
+const requests = (status: string): string => byService(rate(ROUTER_METRICS.requests, { ...HAS_APPLICATION, status: like(status) }, '1m'));
 /** Mean request latency by service. `offset` is a PromQL modifier, such as ` offset 10m`. */
 const meanSeconds = (window: string, offset = ''): string =>
   ['_sum', '_count']
-    .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, OF_SERVICES, part)}[${window}]${offset})`))
+    .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, HAS_APPLICATION, part)}[${window}]${offset})`))
     .join(' / ');
 
 export const dayuAlerts: AlertGroup = {

@@ -1,4 +1,4 @@
-import { MACHINE_METRICS, MACHINE_RECORD_METRICS } from '../../services/ecs/metrics.ts';
+import { GUEST_METRICS, GUEST_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { max, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
@@ -7,7 +7,7 @@ export const DISK_WAIT_SECONDS_MAX = 60;
 /** Most boots in 15 minutes that raise no alert. Allows for a few manual restarts. */
 export const BOOTS_MAX = 5;
 
-const BOOTS = series(MACHINE_METRICS.boots);
+const BOOTS = series(GUEST_METRICS.boots);
 const SEEN_BOOTS = `increase(${BOOTS}[15m])`;
 /** A new keeper (the process that runs a guest) may boot the guest before its first scrape, and `increase` misses that boot. */
 const FIRST_BOOT = `(clamp_max(min_over_time(${BOOTS}[15m]), 1) unless ${BOOTS} offset 15m)`;
@@ -20,7 +20,7 @@ export const ecsAlerts: AlertGroup = {
     {
       name: 'MachineDown',
       // Every worker reports `wanted`, and during a move two keepers report `running`.
-      expression: `${max(series(MACHINE_RECORD_METRICS.wanted), 'machine')} == 1 unless ${max(series(MACHINE_METRICS.running), 'machine')} == 1`,
+      expression: `${max(series(GUEST_RECORD_METRICS.wanted), 'machine')} == 1 unless ${max(series(GUEST_METRICS.running), 'machine')} == 1`,
       // Longer than a boot, or a start on another node.
       for: '5m',
       severity: 'critical',
@@ -29,7 +29,7 @@ export const ecsAlerts: AlertGroup = {
     },
     {
       name: 'MachineDiskWaits',
-      expression: `${max(series(MACHINE_METRICS.diskWaitSeconds), 'machine')} > ${DISK_WAIT_SECONDS_MAX}`,
+      expression: `${max(series(GUEST_METRICS.diskWaitSeconds), 'machine')} > ${DISK_WAIT_SECONDS_MAX}`,
       severity: 'critical',
       summary: 'The disk of the guest {{ $labels.machine }} has waited {{ $value | humanizeDuration }} for Pangu',
       description: 'Pangu is unreachable or full. No request fails, and all continue when Pangu works again. Do not restart the guest.',

@@ -1,5 +1,5 @@
 import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
-import { grew, sum } from '../promql.ts';
+import { increased, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 export const fuxiAlerts: AlertGroup = {
@@ -7,7 +7,7 @@ export const fuxiAlerts: AlertGroup = {
   alerts: [
     {
       name: 'JobFailing',
-      expression: `${sum(grew(JOB_METRICS.jobs, { outcome: 'failed' }, '10m'))} > 0`,
+      expression: `${sum(increased(JOB_METRICS.jobs, { outcome: 'failed' }, '10m'))} > 0`,
       severity: 'warning',
       summary: 'Jobs failed within the last ten minutes',
       description:

@@ -1,11 +1,11 @@
 import { TUBO_METRICS } from '../../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../../services/shennong/metrics.ts';
-import { ALERTMANAGER_METRICS, PROMETHEUS_METRICS } from '../foreign.ts';
-import { max, part, series } from '../promql.ts';
+import { ALERTMANAGER_METRICS, PROMETHEUS_METRICS } from '../external-metrics.ts';
+import { max, series, shareOf } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 const FREE = series(NODE_METRICS.diskBytes, { kind: 'free' });
-const FREE_SHARE = part(FREE, series(NODE_METRICS.diskBytes, { kind: 'total' }), 'kind');
+const FREE_SHARE = shareOf(FREE, series(NODE_METRICS.diskBytes, { kind: 'total' }), 'kind');
 
 export const nodeAlerts: AlertGroup = {
   name: 'feitian-nodes',

@@ -1,5 +1,5 @@
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../../services/pangu/metrics.ts';
-import { grew, like, max, series, sum } from '../promql.ts';
+import { increased, like, max, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 export const panguAlerts: AlertGroup = {
@@ -69,7 +69,7 @@ export const panguAlerts: AlertGroup = {
     },
     {
       name: 'ChunksDamaged',
-      expression: grew(PANGU_SCRUB_METRICS.scrubBad, {}, '1h'),
+      expression: increased(PANGU_SCRUB_METRICS.scrubBad, {}, '1h'),
       severity: 'warning',
       summary: 'A disk of {{ $labels.node }} has returned wrong data',
       description:

@@ -15,8 +15,8 @@ import { isSameProcess, type ProcessIdentity, sendSignal, statFields } from '../
 const GUARD = 'read -r _; kill -CONT "$1"';
 /** Threads stop when they return from their current system call. That only takes long when a disk hangs. */
 const STOP_MS_MAX = 5_000;
-const LOOK_MS = 1;
-const MEANWHILE_MS_MAX = 5_000;
+const POLL_MS = 1;
+const CALLBACK_MS_MAX = 5_000;
 
 /**
  * Runs `whileSuspended`, which may take a few seconds, before the copy. @returns how long the process was suspended. Throws if the process exited,
@@ -26,7 +26,7 @@ export async function copyStopped(
   target: ProcessIdentity,
   files: readonly string[],
   directory: string,
-  meanwhile: () => Promise<void> = async () => {},
+  whileSuspended: () => Promise<void> = async () => {},
 ): Promise<{ stoppedMs: number }> {
   if (!(await isSameProcess(target.pid, target.startTime))) throw new Error(`process ${target.pid} has ended`);
   const guard = startGuard(target.pid);
@@ -35,12 +35,12 @@ export async function copyStopped(
   try {
     sendSignal(target.pid, 'SIGSTOP');
     await untilStopped(target.pid);
-    await inTime(meanwhile());
+    await withCallbackTimeout(whileSuspended());
     // On file systems with reflinks, this is instant at any size.
     for (const file of files) await copyFile(file, join(directory, basename(file)), constants.COPYFILE_FICLONE);
     // If the process was killed or resumed meanwhile, it may have written to its files.
-    const stayed = (await isSameProcess(target.pid, target.startTime)) && (await isStopped(target.pid));
-    if (!stayed) throw new Error(`process ${target.pid} continued or ended while its files were copied`);
+    const stayedSuspended = (await isSameProcess(target.pid, target.startTime)) && (await isStopped(target.pid));
+    if (!stayedSuspended) throw new Error(`process ${target.pid} continued or ended while its files were copied`);
     return { stoppedMs: Math.round(performance.now() - startedMs) };
   } finally {
     sendSignal(target.pid, 'SIGCONT');
@@ -50,10 +50,10 @@ export async function copyStopped(
   }
 }
 
-async function inTime(work: Promise<void>): Promise<void> {
+async function withCallbackTimeout(work: Promise<void>): Promise<void> {
   const late = new AbortController();
-  const waiting = delay(MEANWHILE_MS_MAX, undefined, { signal: late.signal }).then(() => {
-    throw new Error(`the work during the suspension took more than ${MEANWHILE_MS_MAX} ms`);
+  const waiting = delay(CALLBACK_MS_MAX, undefined, { signal: late.signal }).then(() => {
+    throw new Error(`the work during the suspension took more than ${CALLBACK_MS_MAX} ms`);
   });
   waiting.catch(() => {}); // aborted
   await Promise.race([work, waiting]).finally(() => late.abort());
@@ -73,7 +73,7 @@ function startGuard(pid: number): ChildProcess {
 }
 
 async function untilStopped(pid: number): Promise<void> {
-  for (const untilMs = performance.now() + STOP_MS_MAX; !(await isStopped(pid)); await delay(LOOK_MS))
+  for (const untilMs = performance.now() + STOP_MS_MAX; !(await isStopped(pid)); await delay(POLL_MS))
     if (performance.now() > untilMs) throw new Error(`process ${pid} does not stop`);
 }
 

@@ -18,19 +18,19 @@ export interface TemporalCopy {
   snapshot: string;
 }
 
-let turn: Promise<unknown> = Promise.resolve();
+let previousCopy: Promise<unknown> = Promise.resolve();
 
 /**
  * Makes one copy at a time, because the end of one would resume the server in the middle of the next. Errors: UnknownProcess, if the cluster uses
  * an external Temporal server.
  */
 export function copyTemporal(supervisor: Supervisor, layout: Layout, databaseUrl: string): Promise<TemporalCopy> {
-  const copying = turn.then(() => copyInTurn(supervisor, layout, databaseUrl));
-  turn = copying.catch(() => {});
+  const copying = previousCopy.then(() => copyExclusively(supervisor, layout, databaseUrl));
+  previousCopy = copying.catch(() => {});
   return copying;
 }
 
-async function copyInTurn(supervisor: Supervisor, layout: Layout, databaseUrl: string): Promise<TemporalCopy> {
+async function copyExclusively(supervisor: Supervisor, layout: Layout, databaseUrl: string): Promise<TemporalCopy> {
   const temporal = supervisor.find('temporal');
   await temporal.until(() => temporal.state === 'ready' || temporal.state === 'stopped');
   const { pid, startTime } = temporal.run!;
@@ -40,8 +40,8 @@ async function copyInTurn(supervisor: Supervisor, layout: Layout, databaseUrl: s
   const directory = await mkdtemp(join(home, COPY));
   try {
     const files = TEMPORAL_FILES.map((name) => join(home, name));
-    const there = await Promise.all(files.map((file) => stat(file).catch(() => undefined)));
-    const present = files.filter((_, i) => there[i]);
+    const stats = await Promise.all(files.map((file) => stat(file).catch(() => undefined)));
+    const present = files.filter((_, i) => stats[i]);
     const { take, end } = await prepareSnapshot(databaseUrl);
     try {
       let snapshot = '';

@@ -44,7 +44,7 @@ export async function loadDatabase(
       await applyMigrations(sql, until);
       await withoutChecks(sql, migrations.schemas, async () => {
         for (const table of dump.tables) {
-          await makeUnknown(sql, table);
+          await createIfUnknown(sql, table);
           // Migrations may have inserted rows, such as the root directory. The dump has them too.
           await sql.unsafe(`truncate ${nameOf(table)}`);
           await loadTable(sql, store, table, nameOf(table));
@@ -103,7 +103,7 @@ async function assertEmpty(sql: Sql, schemas: readonly string[]): Promise<void> 
 }
 
 /** A table that a user added to our schemas is restored with its columns and rows, but without indexes. */
-async function makeUnknown(sql: Sql, table: TableDump): Promise<void> {
+async function createIfUnknown(sql: Sql, table: TableDump): Promise<void> {
   const columns = table.columns.map(({ name, type }) => `${quoted(name)} ${type}`);
   await sql.unsafe(`create table if not exists ${nameOf(table)} (${columns.join(', ')})`);
 }

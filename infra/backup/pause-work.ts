@@ -6,20 +6,26 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowExecutionDescription, WorkflowExecutionInfo } from '@temporalio/client';
 import { BACKUP_WORKFLOW } from '../../services/backup/contract.ts';
-import { CARE_WORKFLOW } from '../../services/ecs/work-contract.ts';
+import { MAINTENANCE_WORKFLOW } from '../../services/ecs/work-contract.ts';
 import { OSS_WORKFLOWS } from '../../services/oss/work-contract.ts';
 import { OTS_WORKFLOWS } from '../../services/ots/work-contract.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
 import { ClusterError } from '../errors.ts';
-import { PAUSE_REASON, type PausedWork, pausedWork, type Run, TERMINATION_REASON, unlessGone } from '../temporal/paused-work.ts';
+import { ignoreNotFound, PAUSE_REASON, type PausedWork, pausedWork, type Run, TERMINATION_REASON } from '../temporal/paused-work.ts';
 import { OPEN } from '../temporal/running-workflows.ts';
 import { pauseWorkflows } from './pause-workflows.ts';
 
 /** Workflow types that keep running: they change no contents and have no external effects. A paused repair would also block the next one. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
 /** Workflow types that concern the original's state or its backups. The copy starts its own when it needs them. */
-const TERMINATED: readonly string[] = [BACKUP_WORKFLOW, CARE_WORKFLOW, REMEDY_WORKFLOW_TYPE, OSS_WORKFLOWS.lifecycle, OTS_WORKFLOWS.expire];
+const TERMINATED: readonly string[] = [
+  BACKUP_WORKFLOW,
+  MAINTENANCE_WORKFLOW,
+  REMEDY_WORKFLOW_TYPE,
+  OSS_WORKFLOWS.lifecycle,
+  OTS_WORKFLOWS.expire,
+];
 
 /** A workflow type that no worker implements. */
 const MARKER = 'restoreMarker';
@@ -40,20 +46,20 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
   for (let known = -1; known < seen.size; ) {
     known = seen.size;
     await untilListsAreCurrent(client);
-    for (const { scheduleId } of await all(client.schedule.list())) {
+    for (const { scheduleId } of await toArray(client.schedule.list())) {
       if (seen.has(scheduleId)) continue;
       seen.add(scheduleId);
       await pauseSchedule(client, scheduleId);
     }
     const running: WorkflowExecutionDescription[] = [];
-    for (const workflow of await all(client.workflow.list({ query: OPEN }))) {
+    for (const workflow of await toArray(client.workflow.list({ query: OPEN }))) {
       if (seen.has(workflow.runId) || workflow.type === MARKER) continue;
       seen.add(workflow.runId);
-      const kept = await sortOut(client, workflow, startedAtMs);
+      const kept = await triageWorkflow(client, workflow, startedAtMs);
       if (kept) running.push(kept);
     }
     for (const { workflowId, runId } of await pauseWorkflows(client, running)) {
-      await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
+      await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
       unpausable.push(workflowId);
     }
   }
@@ -82,20 +88,20 @@ async function pauseSchedule(client: Client, scheduleId: string): Promise<void> 
 }
 
 /** Terminates or deletes the workflow if the copy does not need it. @returns the workflow, if it must be paused */
-async function sortOut(
+async function triageWorkflow(
   client: Client,
   { workflowId, runId, type }: WorkflowExecutionInfo,
   startedAtMs: number,
 ): Promise<WorkflowExecutionDescription | undefined> {
   if (CONTINUED.includes(type)) return undefined;
   const handle = client.workflow.getHandle(workflowId, runId);
-  const now = await handle.describe().catch(unlessGone);
+  const now = await handle.describe().catch(ignoreNotFound);
   if (now?.status.name !== 'RUNNING') return undefined;
   // The backup workflow that saved this state keeps running: it finds that its backup is complete, and releases what it holds.
   if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
   if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
-  else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(unlessGone);
+  else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(ignoreNotFound);
   else return now;
   return undefined;
 }
@@ -114,11 +120,11 @@ async function untilListsAreCurrent(client: Client): Promise<void> {
 
 async function remove(client: Client, { workflowId, runId }: Run): Promise<void> {
   // The deletion happens later, in the background.
-  await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
+  await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
   await client.workflowService.deleteWorkflowExecution({ namespace: client.options.namespace, workflowExecution: { workflowId, runId } });
 }
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+async function toArray<T>(items: AsyncIterable<T>): Promise<T[]> {
   const found: T[] = [];
   for await (const item of items) found.push(item);
   return found;

@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Client, WorkflowExecutionDescription } from '@temporalio/client';
 import { ClusterError } from '../errors.ts';
-import { PAUSE_REASON, type Run, unlessGone } from '../temporal/paused-work.ts';
+import { ignoreNotFound, PAUSE_REASON, type Run } from '../temporal/paused-work.ts';
 import { hasEnded, runStatus } from '../temporal/running-workflows.ts';
 
 /** A signal that no workflow handles. */
@@ -68,7 +68,7 @@ async function scheduleTask(client: Client, { workflowId, runId, raw }: Workflow
   await client.workflowService
     .resetStickyTaskQueue({ namespace: client.options.namespace, execution: { workflowId, runId } })
     .catch(() => {});
-  await handle.signal(SIGNAL).catch(unlessGone);
+  await handle.signal(SIGNAL).catch(ignoreNotFound);
   return Boolean((await handle.describe()).raw.pendingWorkflowTask);
 }
 

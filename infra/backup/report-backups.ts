@@ -7,11 +7,11 @@ import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { startLoop } from '../../services/base/loop.ts';
-import { createMetrics, tellWhenAsked } from '../../services/base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../../services/base/metrics.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 
 /** Poll interval. The alerts react only after hours, so this is often enough. */
-const ASK_MS = 30_000;
+const POLL_MS = 30_000;
 /** Assumed interval when backups are made by hand. */
 const INTERVAL_MS_DEFAULT = 7 * 24 * 3600_000;
 
@@ -37,14 +37,14 @@ export function backupSamples(
 
 export function startReportingBackups(
   { nuwa, client, log }: { nuwa: NuwaClient; client: Client; log: Logger },
-  { askMs = ASK_MS }: { askMs?: number } = {},
+  { askMs = POLL_MS }: { askMs?: number } = {},
 ): { stop(): Promise<void> } {
   let last: LastBackup | undefined;
   let schedule: BackupSchedule | undefined;
   const metrics = createMetrics(BACKUP_METRICS);
   const names = ['ageSeconds', 'intervalSeconds', 'failed'] as const;
-  const silences = names.map((name) =>
-    tellWhenAsked(metrics[name], () => {
+  const unregisterFunctions = names.map((name) =>
+    collectOnScrape(metrics[name], () => {
       const samples = backupSamples(last, schedule, Date.now());
       return samples ? [{ value: samples[name] }] : [];
     }),
@@ -59,7 +59,7 @@ export function startReportingBackups(
   const loop = startLoop({ name: 'backups.ask', intervalMs: askMs, firstMs: 0, clock: systemClock, log, round });
   return {
     stop: () => {
-      for (const silence of silences) silence();
+      for (const unregister of unregisterFunctions) unregister();
       return loop.stop();
     },
   };

@@ -19,16 +19,16 @@ import { lockHolder } from '../../services/base/file-lock.ts';
 import { quantity } from '../../services/base/units.ts';
 import { acceptParts } from '../cluster/check-parts.ts';
 import { keepOutOfGit } from '../cluster/ignore-file.ts';
-import { layoutOf, sortEntries } from '../cluster/layout.ts';
+import { classifyEntries, layoutOf } from '../cluster/layout.ts';
 import { contentsOf, isMountPoint } from '../cluster/mount-point.ts';
-import { removePlacedData } from '../cluster/postgres-place.ts';
+import { removeLinkedData } from '../cluster/postgres-data-directory.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
-import { settledNamespace } from '../cluster/temporal.ts';
+import { stableNamespace } from '../cluster/temporal.ts';
 import { isWrittenByHand } from '../cluster/written-by-hand.ts';
 import { migrateDatabase } from '../database.ts';
 import { ClusterError } from '../errors.ts';
-import { describeRestored, planMoment, restoreMoment } from './archive/restore.ts';
+import { describeRestored, planPointInTimeRestore, restoreToPointInTime } from './archive/restore.ts';
 import { TEMPORAL_FILES } from './copy-temporal.ts';
 import { assertNoTables, loadDatabase } from './load-database.ts';
 import { type PauseOutcome, pauseWork } from './pause-work.ts';
@@ -65,7 +65,8 @@ export interface RestoreStep {
   detail: string;
 }
 
-export interface Restoring extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'moment' | 'onChunks'> {
+export interface RestoreContext
+  extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'moment' | 'onChunks'> {
   store: BackupStore;
   manifest: Manifest;
   /** Directory for temporary files. */
@@ -76,7 +77,7 @@ export interface Restoring extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 
  * In this order. Files come after the database, because it determines which node gets which chunks. Each step first removes what an interrupted
  * run of it left, and returns a description of what it did.
  */
-const STEPS: Record<string, (restoring: Restoring) => Promise<string>> = {
+const STEPS: Record<string, (restoring: RestoreContext) => Promise<string>> = {
   configuration: restoreConfiguration,
   nuwa: restoreNuwa,
   temporal: restoreTemporal,
@@ -97,7 +98,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
   if (moment !== undefined) {
     if (databaseUrl !== undefined)
       throw new ClusterError('BadConfig', "a point-in-time restore works only with the cluster's own database");
-    await planMoment({ store, cluster: manifest.cluster, moment });
+    await planPointInTimeRestore({ store, cluster: manifest.cluster, moment });
   }
   const scratch = join(dir, RESTORING);
   const stateFile = join(scratch, 'state.json');
@@ -133,8 +134,8 @@ export async function chooseSet(store: BackupStore, set: string | undefined, bef
   throw new BackupError(
     'BadStore',
     set === undefined
-      ? `${store.place} has no finished backup${all.length > 0 ? ' from before that time' : ''}`
-      : `${store.place} has no finished backup ${set}; it has ${names || 'none'}`,
+      ? `${store.location} has no finished backup${all.length > 0 ? ' from before that time' : ''}`
+      : `${store.location} has no finished backup ${set}; it has ${names || 'none'}`,
   );
 }
 
@@ -147,14 +148,14 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
   for (const name of all) if (!(await isEmptyDisk(join(dir, name)))) names.push(name);
   if (names.length === 0) return [];
   if (!names.includes(RESTORING)) {
-    const what = sortEntries(names).begun ? 'has a cluster' : `is not empty (${names[0]})`;
+    const what = classifyEntries(names).begun ? 'has a cluster' : `is not empty (${names[0]})`;
     throw new ClusterError('BadConfig', `${dir} ${what}: restore the backup into an empty directory`);
   }
   const text = await readFile(stateFile, 'utf8').catch(() => undefined);
   const state = text === undefined ? undefined : stateSchema.parse(JSON.parse(text));
   if (state?.set === set) return state.done;
   // The interrupted restore was of another backup, or had hardly started, so start again.
-  await removePlacedData(join(dir, 'postgres'));
+  await removeLinkedData(join(dir, 'postgres'));
   for (const name of names) await removeTree(join(dir, name));
   return [];
 }
@@ -162,7 +163,7 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
 /** An operator may have mounted empty disks for parts of the new cluster. */
 const isEmptyDisk = async (path: string): Promise<boolean> => (await isMountPoint(path)) && (await contentsOf(path)).length === 0;
 
-async function restoreConfiguration({ store, manifest, dir, scratch }: Restoring): Promise<string> {
+async function restoreConfiguration({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const { configuration } = manifest.parts;
   await keepOutOfGit(dir);
   for (const path of [layoutOf(dir).logs, layoutOf(dir).keys]) await mkdir(path, { recursive: true, mode: 0o700 });
@@ -175,7 +176,7 @@ async function restoreConfiguration({ store, manifest, dir, scratch }: Restoring
   return configuration.paths.join(', ');
 }
 
-async function restoreTemporal({ store, manifest, dir, scratch }: Restoring): Promise<string> {
+async function restoreTemporal({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const { temporal } = manifest.parts;
   const home = join(dir, 'temporal');
   await removeTree(home);
@@ -190,7 +191,7 @@ async function restoreTemporal({ store, manifest, dir, scratch }: Restoring): Pr
   // This host's clock can be behind the original's.
   const startedAtMs = Math.max(Date.now(), Date.parse(manifest.endedAt));
   const paused = await withScratchTemporal(work, layoutOf(dir).logOf('temporal'), (client) => {
-    settledNamespace(join(home, 'namespace'), client.options.namespace);
+    stableNamespace(join(home, 'namespace'), client.options.namespace);
     return pauseWork(client, startedAtMs);
   });
   for (const name of TEMPORAL_FILES) if (existsSync(join(work, name))) await rename(join(work, name), join(home, name));
@@ -199,15 +200,15 @@ async function restoreTemporal({ store, manifest, dir, scratch }: Restoring): Pr
   return `${quantity(paused.schedules.length, 'schedule')} and ${quantity(paused.workflows.length, 'workflow')} paused`;
 }
 
-async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables = false, moment }: Restoring): Promise<string> {
+async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables = false, moment }: RestoreContext): Promise<string> {
   const { postgres } = manifest.parts;
   if (databaseUrl === undefined) {
     const path = join(dir, 'postgres');
-    await removePlacedData(path);
+    await removeLinkedData(path);
     await removeTree(path);
   }
   if (moment !== undefined) {
-    const restored = await restoreMoment({ clusterDir: dir, store, cluster: manifest.cluster, moment });
+    const restored = await restoreToPointInTime({ clusterDir: dir, store, cluster: manifest.cluster, moment });
     // The target time can predate an upgrade, and the next step needs the current schema.
     await withDatabase({ dir, databaseUrl }, migrateDatabase);
     return describeRestored(restored);
@@ -228,7 +229,7 @@ export async function restoreLostDatabase({ from, set, dir }: Pick<RestoreOption
       'BadConfig',
       `${layout.clusterFile} describes a cluster that was not started with "feitian up", so its database is elsewhere`,
     );
-  if (!sortEntries(await readdir(dir).catch(() => [])).begun) throw new ClusterError('BadConfig', `${dir} has no cluster`);
+  if (!classifyEntries(await readdir(dir).catch(() => [])).begun) throw new ClusterError('BadConfig', `${dir} has no cluster`);
   if (await lockHolder(layout.lockFile))
     throw new ClusterError('BadConfig', `the cluster in ${dir} is running; stop it first with: feitian down`);
   const path = join(dir, 'postgres');

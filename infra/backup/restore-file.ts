@@ -79,7 +79,7 @@ export async function* readRows<Column extends string>(
   { columns, file }: TableDump,
   wanted: readonly Column[],
 ): AsyncGenerator<SavedRow<Column>> {
-  const places = wanted.map((name) => [name, columns.findIndex((column) => column.name === name)] as const);
+  const columnIndexes = wanted.map((name) => [name, columns.findIndex((column) => column.name === name)] as const);
   const decoder = new TextDecoder();
   let rest = '';
   for await (const piece of gunzipped(readStored(store, file))) {
@@ -87,7 +87,7 @@ export async function* readRows<Column extends string>(
     rest = lines.pop()!;
     for (const line of lines) {
       const fields = line.split('\t');
-      yield Object.fromEntries(places.map(([name, place]) => [name, readValue(fields[place])])) as SavedRow<Column>;
+      yield Object.fromEntries(columnIndexes.map(([name, columnIndex]) => [name, readValue(fields[columnIndex])])) as SavedRow<Column>;
     }
   }
 }

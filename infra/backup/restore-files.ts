@@ -5,21 +5,21 @@ import { BackupError, readLines } from '../../services/backup/client.ts';
 import { isLeftOut } from '../../services/backup/core/manifest.ts';
 import { openDatabase, type Queryable, rows } from '../../services/base/database.ts';
 import { quantity } from '../../services/base/units.ts';
-import { putChunks } from '../../services/pangu/chunk/put-back/put-chunks.ts';
+import { putChunks } from '../../services/pangu/chunk/restore/put-chunks.ts';
 import type { StoredChunk } from '../../services/pangu/client.ts';
 import { chunksToPut } from '../../services/pangu/master/restore/chunks-to-put.ts';
 import { settleRestored } from '../../services/pangu/master/restore/settle-restored.ts';
-import { formatBytes } from '../terminal/units.ts';
 import { type Layout, layoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
-import { useClonedDisks } from './machine-disks.ts';
-import type { Restoring } from './restore-cluster.ts';
+import { formatBytes } from '../terminal/units.ts';
+import { useClonedDisks } from './guest-disks.ts';
+import type { RestoreContext } from './restore-cluster.ts';
 import { withDatabase } from './scratch-postgres.ts';
 
-const TELL_MS = 5_000;
+const PROGRESS_INTERVAL_MS = 5_000;
 
 /** Errors: Damaged, after all intact chunks were written. */
-export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDamaged, onChunks }: Restoring): Promise<string> {
+export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDamaged, onChunks }: RestoreContext): Promise<string> {
   const layout = layoutOf(dir);
   const { files } = manifest.parts;
   async function* stored(): AsyncIterable<StoredChunk> {
@@ -29,25 +29,26 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
     const { db, close } = openDatabase(url, { connectionsMax: 2 });
     try {
       await settleRestored(db, stored());
-      await dropOriginalsNotices(db);
+      await dropOriginalsAlerts(db);
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
       const torn = await useClonedDisks(db, manifest.set);
-      const doubt = torn.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
+      const tornWarning =
+        torn.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
       const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
-      let nextTellMs = performance.now() + TELL_MS;
+      let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
       for await (const put of putChunks({ cluster: manifest.cluster, nodes, store, chunks: chunksToPut(db, stored()) })) {
         if (put.outcome === 'failed') damaged.push(`${put.chunk} (${put.reason})`);
         else chunks++;
-        if (performance.now() < nextTellMs) continue;
-        nextTellMs = performance.now() + TELL_MS;
+        if (performance.now() < nextProgressMs) continue;
+        nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
         onChunks?.(chunks, files.chunks);
       }
       const lost = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
       if (damaged.length > 0 && !skipDamaged)
         throw new BackupError('Damaged', `${lost}. An older backup may have them; feitian restore --skip-damaged continues without them`);
-      return `${damaged.length > 0 ? `${lost}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${doubt}`;
+      return `${damaged.length > 0 ? `${lost}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${tornWarning}`;
     } finally {
       await close();
     }
@@ -55,7 +56,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
 }
 
 /** Drops the original's queued notifications, which it sends itself, and resolves its alerts, which must not start remedies in the copy. */
-async function dropOriginalsNotices(db: Queryable): Promise<void> {
+async function dropOriginalsAlerts(db: Queryable): Promise<void> {
   await db.execute(sql`delete from shennong.messages`);
   await db.execute(sql`update shennong.anomalies set state = 'resolved', ends_at = now(), updated_at = now() where state = 'firing'`);
 }

@@ -34,17 +34,17 @@ export interface Restored {
 /** Errors: the directory is not empty, and is left unchanged; the snapshot is damaged, and the directory is emptied again. */
 export async function restoreServer(files: NuwaFiles, restoring: Restoring, barOf: (bytes: number) => BytesBar): Promise<Restored> {
   const { file, dir } = restoring;
-  const there = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
+  const existing = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw new Error(`cannot restore into ${dir}: ${error.code === 'ENOTDIR' ? 'it is not a directory' : error.message}`, { cause: error });
   });
-  if (there && there.length > 0 && !there.includes(RESTORING))
+  if (existing && existing.length > 0 && !existing.includes(RESTORING))
     throw new Error(`${dir} is not empty. Nothing was changed. Choose another directory with --data, or move its files away`);
   try {
     return await restoreFrom(files, restoring, barOf);
   } catch (error) {
     await rm(dir, { recursive: true, force: true }).catch(() => {});
-    if (there) await mkdir(dir, { mode: 0o700, recursive: true }).catch(() => {});
+    if (existing) await mkdir(dir, { mode: 0o700, recursive: true }).catch(() => {});
     // The error names the copy in the server's directory and gives advice for a running server, so replace its message.
     const why = error instanceof LogDamage ? `it is damaged (${error.what}); use another snapshot` : messageOf(error);
     throw new Error(`${file} could not be restored: ${why}; ${dir} was emptied again`, { cause: error });

@@ -3,21 +3,21 @@ import { applyBatch } from '../../services/nuwa/core/tree/apply.ts';
 import type { Command } from '../../services/nuwa/core/tree/command.ts';
 import { restoreFiles } from '../../services/nuwa/log/restore.ts';
 import { loadSnapshot, snapshotMark, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
-import { restoreServer } from './restore-nuwa-server.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, writeNuwaServers } from '../cluster/nuwa-servers.ts';
 import { wantedPort } from '../cluster/ports.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
-import { settleTls } from '../cluster/tls.ts';
-import type { Restoring } from './restore-cluster.ts';
+import { resolveTls } from '../cluster/tls.ts';
+import type { RestoreContext } from './restore-cluster.ts';
+import { restoreServer } from './restore-nuwa-server.ts';
 import { writeStored } from './write-stored.ts';
 
 /** Makes the files of a new Nuwa group with as many servers as before. It gets new ports, so that it never talks to the old group. */
-export async function restoreNuwa({ store, manifest, dir, scratch }: Restoring): Promise<string> {
+export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const layout = layoutOf(dir);
   const known = await readNuwaServers(layout.nuwaFile);
   const servers = await newNuwaServers(known ? { count: known.length } : {}, wantedPort);
-  const scheme = settleTls(layout, undefined) ? 'tls' : 'tcp';
+  const scheme = resolveTls(layout, undefined) ? 'tls' : 'tcp';
   const members = servers.map(({ id, port }) => ({ id, address: `${scheme}://127.0.0.1:${port}` }));
   const [saved, ended] = ['saved.snapshot', 'ended.snapshot'];
   await writeStored(store, manifest.parts.nuwa.file, join(scratch, saved));

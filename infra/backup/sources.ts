@@ -11,13 +11,13 @@ import { openDatabase } from '../../services/base/database.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
-import { saveSnapshot } from './save-nuwa-snapshot.ts';
-import { askGroup, fullestServer, viewOf } from '../connect/nuwa-group.ts';
 import { askControl } from '../cluster/control.ts';
 import { type Layout, layoutOf } from '../cluster/layout.ts';
+import { askGroup, snapshotSource, viewOf } from '../connect/nuwa-group.ts';
 import type { TemporalCopy } from './copy-temporal.ts';
 import { dumpDatabase } from './dump-database.ts';
 import { readRestored } from './restored-file.ts';
+import { saveSnapshot } from './save-nuwa-snapshot.ts';
 
 export interface SourceOptions {
   cluster: string;
@@ -35,7 +35,7 @@ export function createBackupSources(options: SourceOptions): BackupSources {
   const layout = options.dir === undefined ? undefined : layoutOf(options.dir);
   const databaseUrl = (): string => {
     if (options.databaseUrl !== undefined) return options.databaseUrl;
-    throw cannot('the worker has no database to back up: set FEITIAN_DATABASE_URL (--database) for the role worker');
+    throw badConfig('the worker has no database to back up: set FEITIAN_DATABASE_URL (--database) for the role worker');
   };
   return {
     cluster: options.cluster,
@@ -60,7 +60,7 @@ async function storageId(url: string): Promise<string> {
 
 /** Saves Postgres first, because the snapshot that was taken while Temporal was suspended is only kept for a short time. */
 async function saveDatabases(layout: Layout | undefined, url: string, target: PartTarget): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
-  const copy = await askForCopy(layout);
+  const copy = await requestTemporalCopy(layout);
   const saved = 'leftOut' in copy ? undefined : copy;
   try {
     const postgres = await dumpDatabase(url, target.store, target.prefixOf('postgres'), { snapshot: saved?.snapshot });
@@ -70,8 +70,8 @@ async function saveDatabases(layout: Layout | undefined, url: string, target: Pa
   }
 }
 
-async function askForCopy(layout: Layout | undefined): Promise<TemporalCopy | LeftOut> {
-  if (!layout) return notHere('Temporal', 'its database');
+async function requestTemporalCopy(layout: Layout | undefined): Promise<TemporalCopy | LeftOut> {
+  if (!layout) return leftOutWithoutLocalCluster('Temporal', 'its database');
   try {
     return (await askControl(layout.controlSocket, { method: 'copyTemporal' })) as TemporalCopy;
   } catch (error) {
@@ -89,7 +89,7 @@ async function saveTemporal({ directory, stoppedMs }: TemporalCopy, { store, pre
 }
 
 async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefixOf }: PartTarget): Promise<Parts['nuwa']> {
-  const { address } = fullestServer(viewOf(await askGroup(kuafu, nuwa)));
+  const { address } = snapshotSource(viewOf(await askGroup(kuafu, nuwa)));
   await mkdir(scratch, { recursive: true, mode: 0o700 });
   const path = join(scratch, 'nuwa.snapshot');
   try {
@@ -104,16 +104,16 @@ async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefix
 const CONFIGURATION = ['keys', 'machine', 'zhongkui', 'nodes.json', 'nuwa.json'];
 
 async function saveConfiguration(layout: Layout | undefined, { store, prefixOf }: PartTarget): Promise<Parts['configuration']> {
-  if (!layout) return notHere('keys', 'them');
-  const there = await readdir(layout.dir);
-  const paths = CONFIGURATION.filter((name) => there.includes(name));
+  if (!layout) return leftOutWithoutLocalCluster('keys', 'them');
+  const entries = await readdir(layout.dir);
+  const paths = CONFIGURATION.filter((name) => entries.includes(name));
   // Leave out lock files: they belong to running processes.
   const archive = create({ cwd: layout.dir, gzip: true, filter: (path) => !path.endsWith('.lock') }, paths);
   return { file: await storeFile(store, `${prefixOf('configuration')}configuration.tar.gz`, archive as AsyncIterable<Uint8Array>), paths };
 }
 
-const notHere = (what: string, it: string): LeftOut => ({
+const leftOutWithoutLocalCluster = (what: string, it: string): LeftOut => ({
   leftOut: `this worker has no local cluster (FEITIAN_DIR) from which to save ${what}; back up ${it} separately`,
 });
 
-const cannot = (message: string): ApplicationFailure => ApplicationFailure.create({ nonRetryable: true, type: 'BadConfig', message });
+const badConfig = (message: string): ApplicationFailure => ApplicationFailure.create({ nonRetryable: true, type: 'BadConfig', message });

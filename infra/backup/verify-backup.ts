@@ -20,9 +20,9 @@ import { nodeRows } from '../../services/nuwa/core/tree/snapshot.ts';
 import { loadSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import { fsck, type ObjectStore, type SavedOutcome, type StoredChunk, saveChunks } from '../../services/pangu/client.ts';
 import { openIdentity } from '../../services/zhongkui/client.ts';
-import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
-import { useCommandTls } from '../connect/machine-tls.ts';
 import { deleteClusterData, startCluster, stopCluster } from '../cluster/launch.ts';
+import { useCommandTls } from '../connect/command-tls.ts';
+import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
 import { chunksToSave } from './dump-database.ts';
 import { type RestoreStep, restoreCluster } from './restore-cluster.ts';
 import { writeStored } from './write-stored.ts';
@@ -43,7 +43,7 @@ export interface Verified {
 const DIFFERENCES_MAX = 100;
 
 /** Servers in the environment belong to the original cluster and must not be used. */
-const OWN_SERVERS = { FEITIAN_DATABASE_URL: undefined, TEMPORAL_ADDRESS: undefined, TEMPORAL_NAMESPACE: undefined };
+const NO_EXTERNAL_SERVERS = { FEITIAN_DATABASE_URL: undefined, TEMPORAL_ADDRESS: undefined, TEMPORAL_NAMESPACE: undefined };
 
 export async function verifyBackup(options: {
   from: string;
@@ -52,7 +52,7 @@ export async function verifyBackup(options: {
 }): Promise<Verified> {
   const interrupted = new AbortController();
   let starting: Promise<unknown> = Promise.resolve();
-  const dir = await ownDirectory(() => {
+  const dir = await createTemporaryDirectory(() => {
     interrupted.abort();
     return starting;
   });
@@ -66,7 +66,7 @@ export async function verifyBackup(options: {
     // Loading also compares each table with its fingerprint.
     const { manifest } = await restoreCluster({ ...options, dir, checkTables: true });
     const start = () => {
-      const started = startCluster({ dir, storageOnly: true, attached: true, env: OWN_SERVERS, signal: interrupted.signal });
+      const started = startCluster({ dir, storageOnly: true, attached: true, env: NO_EXTERNAL_SERVERS, signal: interrupted.signal });
       starting = started;
       return started;
     };
@@ -121,7 +121,7 @@ const PREFIX = 'feitian-verify-';
  * processes are removed first. `abortStart` stops a cluster that is still starting, which would recreate the directory, and resolves when it has
  * stopped.
  */
-async function ownDirectory(stopStart: () => Promise<unknown>): Promise<string> {
+async function createTemporaryDirectory(abortStart: () => Promise<unknown>): Promise<string> {
   for (const name of await readdir(tmpdir())) {
     const pid = name.startsWith(PREFIX) ? Number.parseInt(name.slice(PREFIX.length), 10) : Number.NaN;
     if (pid > 0 && !sendSignal(pid, 0)) await remove(join(tmpdir(), name));
@@ -130,7 +130,7 @@ async function ownDirectory(stopStart: () => Promise<unknown>): Promise<string> 
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.once(signal, () => {
       console.error('removing the temporary cluster …');
-      void stopStart()
+      void abortStart()
         .catch(() => {})
         .then(() => remove(dir))
         .finally(() => process.exit(EXIT_INTERRUPTED));
@@ -144,7 +144,7 @@ async function remove(dir: string): Promise<void> {
   await rm(dir, { recursive: true, force: true, maxRetries: 5 });
 }
 
-interface Found {
+interface RestoredCluster {
   from: string;
   manifest: Manifest;
   dir: string;
@@ -154,7 +154,7 @@ interface Found {
 }
 
 /** Compares Nuwa's tree with the saved snapshot. Skips ephemeral, container and TTL nodes, and values that the running servers have changed. */
-async function compareTree({ from, manifest, dir, nuwa }: Found): Promise<{ nodes: number; differences: string[] }> {
+async function compareTree({ from, manifest, dir, nuwa }: RestoredCluster): Promise<{ nodes: number; differences: string[] }> {
   const file = join(dir, 'nuwa', 'compared.snapshot');
   await writeStored(openStore(from), manifest.parts.nuwa.file, file);
   const { state } = await loadSnapshot(file);
@@ -172,7 +172,7 @@ async function compareTree({ from, manifest, dir, nuwa }: Found): Promise<{ node
 }
 
 /** A store that discards its input, so that chunks can be read as in a backup just for their checksums. */
-const NOWHERE: ObjectStore = {
+const NULL_STORE: ObjectStore = {
   put: async (_name, content) => {
     for await (const _ of content);
   },
@@ -186,7 +186,7 @@ async function compareFiles({
   manifest,
   kuafu,
   databaseUrl,
-}: Found): Promise<{ chunks: number; bytes: number; differences: string[] }> {
+}: RestoredCluster): Promise<{ chunks: number; bytes: number; differences: string[] }> {
   const { files } = manifest.parts;
   const found = { chunks: 0, bytes: 0, differences: [] as string[] };
   if (isLeftOut(files)) return found;
@@ -196,7 +196,7 @@ async function compareFiles({
   const client = connectForBackup(databaseUrl);
   const failed: Extract<SavedOutcome, { outcome: 'failed' }>[] = [];
   try {
-    for await (const read of saveChunks({ kuafu, cluster: manifest.cluster, chunks: chunksToSave(client), store: NOWHERE })) {
+    for await (const read of saveChunks({ kuafu, cluster: manifest.cluster, chunks: chunksToSave(client), store: NULL_STORE })) {
       if (read.outcome === 'failed') {
         failed.push(read);
         continue;

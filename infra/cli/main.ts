@@ -9,7 +9,7 @@ import { createProgram, verbOf } from './program.ts';
 const EXIT_USAGE = 2;
 
 async function main(argv: readonly string[]): Promise<void> {
-  if (argv.some((each) => each.includes('\ufffd')) && !(await isTypedUtf8())) {
+  if (argv.some((each) => each.includes('\ufffd')) && !(await isCommandLineUtf8())) {
     process.stderr.write('feitian: an argument is not valid UTF-8\n');
     process.exitCode = EXIT_USAGE;
     return;
@@ -32,7 +32,7 @@ function groupsOf(argv: readonly string[]): (typeof GROUPS)[string][] {
 }
 
 /** Node replaces invalid UTF-8 in arguments by U+FFFD, which would silently change a name. /proc, where it exists, has the original bytes. */
-async function isTypedUtf8(): Promise<boolean> {
+async function isCommandLineUtf8(): Promise<boolean> {
   const typed = await readFile('/proc/self/cmdline').catch(() => undefined);
   return !typed || isUtf8(typed);
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 
 /** Global options, which may also come before the command: `feitian --dir x status`, `feitian fs --json ls`. */
-const EVERYWHERE = ['dir', 'json'] as const;
+const GLOBAL_OPTIONS = ['dir', 'json'] as const;
 
 /** The `feitian` command with the groups of commands that `register` adds. */
 export function createProgram(register: readonly ((program: Command) => void)[]): Command {
@@ -10,7 +10,7 @@ export function createProgram(register: readonly ((program: Command) => void)[])
   for (const each of register) each(program);
   takeOptionsBeforeVerbs(program);
   return program.hook('preAction', (_, action) => {
-    for (const name of EVERYWHERE) handDown(name, action);
+    for (const name of GLOBAL_OPTIONS) inheritOption(name, action);
   });
 }
 
@@ -30,7 +30,7 @@ function takeOptionsBeforeVerbs(group: Command): void {
 }
 
 /** Copies a global option from a parent command to the command that runs. The occurrence nearest to that command wins. */
-function handDown(name: (typeof EVERYWHERE)[number], action: Command): void {
+function inheritOption(name: (typeof GLOBAL_OPTIONS)[number], action: Command): void {
   for (let group = action.parent; group && action.getOptionValueSource(name) !== 'cli'; group = group.parent) {
     if (group.getOptionValueSource(name) !== 'cli') continue;
     if (!action.options.some((option) => option.attributeName() === name)) action.error(`error: ${action.name()} has no option --${name}`);

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { ODPS_SERVICE } from '../../services/odps/contract.ts';
 import { type KeyPair, keyPairSchema, OSS_SERVICE } from '../../services/oss/contract.ts';
 import { OTS_SERVICE } from '../../services/ots/contract.ts';
-import { useCommandTls } from '../connect/machine-tls.ts';
+import { useCommandTls } from '../connect/command-tls.ts';
 import { ossOf } from '../connect/oss.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import type { Layout } from './layout.ts';
@@ -31,12 +31,12 @@ export async function ensureAccessKeys(
     const oss = ossOf({ cluster, kuafu });
     const capabilitiesOf = (rights: Record<string, Operations>) =>
       Object.entries(rights).map(([scheme, operations]) => ({ resource: `${scheme}://${cluster.name}/`, operations }));
-    const wereGiven = existsSync(tableRightsMark);
+    const hasTableRightsMark = existsSync(tableRightsMark);
     const ensure = async (file: string, others: Record<string, Operations>, onTables: Operations): Promise<KeyPair> => {
       const capabilities = capabilitiesOf({ ...others, [OTS_SERVICE]: onTables });
       const present = await readPair(file);
       if (present && (await oss.checkKey(present)).works) {
-        if (wereGiven) return present;
+        if (hasTableRightsMark) return present;
         const { widenAccessKey } = await import('./widen-access-key.ts');
         await widenAccessKey(cluster.postgres.url, present.accessKeyId, capabilitiesOf(others), capabilities);
         return present;
@@ -46,16 +46,16 @@ export async function ensureAccessKeys(
       return made;
     };
     await ensure(s3KeyFile, { [OSS_SERVICE]: ['read', 'write', 'admin'] }, ['read', 'write', 'admin']);
-    const ofSql: Record<string, Operations> = {
+    const sqlRights: Record<string, Operations> = {
       pangu: ['read', 'write'],
       // Access to shared directories and quota groups.
       fuxi: ['read', 'run'],
       [OSS_SERVICE]: ['read', 'write'],
       [ODPS_SERVICE]: ['read', 'write'],
     };
-    const { accessKeyId, secretAccessKey } = await ensure(sqlKeyFile, ofSql, ['read']);
+    const { accessKeyId, secretAccessKey } = await ensure(sqlKeyFile, sqlRights, ['read']);
     writePrivateFile(sqlPasswordFile, secretAccessKey);
-    if (!wereGiven) writePrivateFile(tableRightsMark, '');
+    if (!hasTableRightsMark) writePrivateFile(tableRightsMark, '');
     return accessKeyId;
   } finally {
     await leave();

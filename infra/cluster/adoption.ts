@@ -22,11 +22,11 @@ export const settingsOf = (env: Readonly<Record<string, string>>): Record<string
 export class Adoption {
   readonly record: LauncherRecord & { ready: Ready };
   /** Running processes that are not adopted yet, by name. */
-  readonly #left: Map<string, Recorded>;
+  readonly #unadopted: Map<string, Recorded>;
 
   private constructor(record: LauncherRecord & { ready: Ready }, running: readonly Recorded[]) {
     this.record = record;
-    this.#left = new Map(running.map((each) => [each.name, each]));
+    this.#unadopted = new Map(running.map((each) => [each.name, each]));
   }
 
   /** Undefined if the cluster needs a fresh start: nothing runs, it was starting or stopping, or it runs another build. */
@@ -40,8 +40,8 @@ export class Adoption {
     return running.length > 0 ? new Adoption({ ...record, ready }, running) : undefined;
   }
 
-  get left(): Recorded[] {
-    return [...this.#left.values()];
+  get unadopted(): Recorded[] {
+    return [...this.#unadopted.values()];
   }
 
   /** Replaces this process's settings with those of the old launcher. */
@@ -53,16 +53,16 @@ export class Adoption {
   /** Adopts the process if it still runs, and otherwise starts it. Errors: StartFailed. */
   async start(supervisor: Supervisor, spec: ProcessSpec): Promise<void> {
     const name = processName(spec.role, spec.node ?? spec.instance);
-    const running = this.#left.get(name);
+    const running = this.#unadopted.get(name);
     const stillRuns = running && (await isSameProcess(running.pid, running.startTime));
-    this.#left.delete(name);
+    this.#unadopted.delete(name);
     if (stillRuns) supervisor.adopt(spec, adoptRun(running, running.address), running.readySinceMs);
     else await supervisor.start(spec);
   }
 
   /** Stops the running processes that the plan lacks, such as a Prometheus that has been removed from PATH. */
-  async endOthers(): Promise<void> {
-    await endProcesses(this.left);
-    this.#left.clear();
+  async stopUnadopted(): Promise<void> {
+    await endProcesses(this.unadopted);
+    this.#unadopted.clear();
   }
 }

@@ -21,11 +21,11 @@ import { NUWA_MARK_PATH } from '../../services/pangu/master/control/mark-storage
 import { ClusterError } from '../errors.ts';
 import { hasFiles } from './directory-contents.ts';
 import { originalOf } from './home-file.ts';
-import { type FoundDisk, type FoundParts, judgeParts, type Misfit, PARTS, type PartName } from './judge-parts.ts';
+import { type FoundDisk, type FoundParts, judgeParts, PARTS, type PartMismatch, type PartName } from './judge-parts.ts';
 import type { Layout } from './layout.ts';
-import { misfitMessage } from './misfit-message.ts';
+import { mismatchMessage } from './mismatch-message.ts';
 import type { ClusterShape } from './options.ts';
-import { finishRestore } from './postgres-place.ts';
+import { finishRestore } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { removeTree } from './remove-tree.ts';
 
@@ -34,7 +34,7 @@ import { removeTree } from './remove-tree.ts';
  * runs before anything is started, so that a missing database is not silently replaced by an empty one. The second runs when the database, Nuwa and
  * Temporal answer, before any role that would change them.
  */
-const SAMPLE = 1_000;
+const SAMPLE_CHUNKS_MAX = 1_000;
 
 /** The parts that a user has accepted despite a mismatch, with `feitian up --accept` or by restoring a backup. */
 const acceptedSchema = z.object({ parts: z.array(z.enum(PARTS)), newStorage: z.boolean().default(false) });
@@ -62,22 +62,22 @@ export async function checkNothingLost(layout: Layout, shape: ClusterShape): Pro
   const { parts: accepted } = await readAccepted(layout, shape);
   const disks = await findDisks(layout, shape);
   if (!disks.some(({ mark, sample }) => mark || sample.length > 0)) return;
-  const misfits: Misfit[] = [];
+  const mismatches: PartMismatch[] = [];
   const found = 'it is missing, but the disks have chunks';
   const postgres = join(layout.dir, 'postgres');
   const isPostgresLost = !process.env.FEITIAN_DATABASE_URL && !(await hasFiles(postgres));
-  if (isPostgresLost) misfits.push({ part: 'postgres', found });
+  if (isPostgresLost) mismatches.push({ part: 'postgres', found });
   const servers = await entriesOf(join(layout.dir, 'nuwa'));
   const files = await Promise.all(servers.map((server) => entriesOf(layout.dataOfNuwa(server))));
-  if (files.flat().length === 0) misfits.push({ part: 'nuwa', found });
-  refuse(misfits, accepted, layout);
+  if (files.flat().length === 0) mismatches.push({ part: 'nuwa', found });
+  refuse(mismatches, accepted, layout);
   // A dangling link would prevent a new database from being created.
   if (isPostgresLost) await removeTree(postgres);
 }
 
 const entriesOf = (path: string): Promise<string[]> => readdir(path).catch(() => []);
 
-export interface ReachedParts {
+export interface ConnectedParts {
   db: Database;
   nuwa: NuwaClient;
   /** Absent if the cluster uses an external Temporal server, which gets no storage mark. */
@@ -85,14 +85,14 @@ export interface ReachedParts {
 }
 
 /** Errors: PartsDiffer, unless the parts match or were accepted. */
-export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa, temporal }: ReachedParts): Promise<void> {
+export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa, temporal }: ConnectedParts): Promise<void> {
   const accepted = await readAccepted(layout, shape);
   const disks = await findDisks(layout, shape);
   const found: FoundParts = {
     database: {
       mark: await databaseMarkIfAny(db),
       confirmed: await confirmedParts(db),
-      ...(await askTables(db, disks)),
+      ...(await queryChunkTables(db, disks)),
     },
     nuwa: await readNuwaMark(nuwa),
     ...(temporal ? { temporal } : {}),
@@ -107,7 +107,7 @@ export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa
 }
 
 /** Writes the database's storage mark (id and generation) into Temporal, and records in the database that Temporal has it. */
-export async function passMark(url: string, write: (mark: StorageMark) => Promise<void>): Promise<void> {
+export async function copyMarkToTemporal(url: string, write: (mark: StorageMark) => Promise<void>): Promise<void> {
   const { db, close } = openDatabase(url, { connectionsMax: 1 });
   try {
     const mark = await databaseMark(db);
@@ -118,9 +118,9 @@ export async function passMark(url: string, write: (mark: StorageMark) => Promis
   }
 }
 
-function refuse(misfits: readonly Misfit[], accepted: readonly PartName[], layout: Layout): void {
-  const refused = misfits.filter(({ part }) => !accepted.includes(part));
-  if (refused.length > 0) throw new ClusterError('PartsDiffer', misfitMessage(refused, layout), { details: { parts: refused } });
+function refuse(mismatches: readonly PartMismatch[], accepted: readonly PartName[], layout: Layout): void {
+  const refused = mismatches.filter(({ part }) => !accepted.includes(part));
+  if (refused.length > 0) throw new ClusterError('PartsDiffer', mismatchMessage(refused, layout), { details: { parts: refused } });
 }
 
 /** The disks of all nodes. A disk that cannot be read is reported by its chunk server. */
@@ -133,14 +133,14 @@ export async function findDisks(layout: Layout, shape: ClusterShape): Promise<Fo
     for (const path of new Set([dataDir, ...remembered.map((disk) => disk.path), ...named])) {
       const identity = await readIdentity(path).catch(() => undefined);
       const mark = await readStorageMark(path).catch(() => undefined);
-      const sample = mark ? [] : (await readdir(join(path, 'chunks')).catch(() => [])).slice(0, SAMPLE);
+      const sample = mark ? [] : (await readdir(join(path, 'chunks')).catch(() => [])).slice(0, SAMPLE_CHUNKS_MAX);
       if (identity || sample.length > 0) found.set(identity?.id ?? path, { id: identity?.id ?? path, node, path, mark, sample });
     }
   }
   return [...found.values()];
 }
 
-async function askTables(db: Database, disks: readonly FoundDisk[]): Promise<{ hasChunks: boolean; knownOfSamples: number }> {
+async function queryChunkTables(db: Database, disks: readonly FoundDisk[]): Promise<{ hasChunks: boolean; knownOfSamples: number }> {
   const samples = disks.flatMap(({ sample }) => sample);
   const [found] = await rows<{ hasChunks: boolean; known: number }>(
     db,

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { describeProblem, issueProblems } from '../../services/base/problems.ts';
 import { ClusterError } from '../errors.ts';
-import { callDirectly, forgetPostgresSettings } from './foreign-settings.ts';
+import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
 import { layoutOf } from './layout.ts';
 
 /** `cluster.json`: the addresses of a running cluster. A public format, which other programs read. */
@@ -67,8 +67,8 @@ export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
     throw new ClusterError('NotRunning', `no cluster is running in ${dir}; start one with "feitian up"`, { cause });
   });
   const info = parseInfo(text);
-  callDirectly(addressesOf(info));
-  if (info.processes.some(({ role }) => role === 'postgres')) forgetPostgresSettings();
+  bypassProxyFor(addressesOf(info));
+  if (info.processes.some(({ role }) => role === 'postgres')) clearPostgresVariables();
   return info;
 }
 

@@ -52,7 +52,7 @@ export const controlRequestSchema = z.discriminatedUnion('method', [
 ]);
 export type ControlRequest = z.output<typeof controlRequestSchema>;
 /** A request as the caller writes it, without defaults. */
-export type ControlQuestion = z.input<typeof controlRequestSchema>;
+export type ControlRequestInput = z.input<typeof controlRequestSchema>;
 
 type Reply = { ok: true; result: unknown } | { ok: false; code: ClusterCode; message: string; details: Record<string, unknown> };
 
@@ -61,11 +61,11 @@ export type ControlHandler = (request: ControlRequest, signal: AbortSignal) => P
 export async function serveControl(path: string, handle: ControlHandler): Promise<Server> {
   await rm(path, { force: true }); // we have the lock of the directory, so the socket file is a leftover
   const server = createServer((socket) => {
-    const gone = new AbortController();
-    socket.once('close', () => gone.abort());
+    const disconnected = new AbortController();
+    socket.once('close', () => disconnected.abort());
     socket.on('error', () => {});
     onFirstLine(socket, async (line) => {
-      const reply = await answer(line, (request) => handle(request, gone.signal));
+      const reply = await answer(line, (request) => handle(request, disconnected.signal));
       socket.end(`${JSON.stringify(reply)}\n`);
     });
   });
@@ -93,7 +93,7 @@ const HEALTH_CHECK_MS_MAX = 30_000;
 const HEALTH_CHECK_EVERY_MS = 5_000;
 
 /** Errors: NotRunning if there is no launcher; LauncherHangs; otherwise the launcher's own errors. */
-export function askControl(path: string, request: ControlQuestion): Promise<unknown> {
+export function askControl(path: string, request: ControlRequestInput): Promise<unknown> {
   if (request.method === 'status') return askStatus(path, STATUS_MS_MAX);
   return unlessLauncherHangs(path, (signal) => send(path, request, signal));
 }
@@ -125,10 +125,10 @@ async function askStatus(path: string, timeoutMs: number, signal?: AbortSignal):
   return await Promise.race([send(path, { method: 'status' }, either), timeOut()]).finally(() => ended.abort());
 }
 
-function send(path: string, request: ControlQuestion, signal: AbortSignal): Promise<unknown> {
+function send(path: string, request: ControlRequestInput, signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const socket = connect({ path, signal });
-    const absent = (cause?: unknown) => reject(new ClusterError('NotRunning', whyAbsent(path), { cause }));
+    const absent = (cause?: unknown) => reject(new ClusterError('NotRunning', noLauncherMessage(path), { cause }));
     socket.once('error', absent);
     socket.once('close', () => absent());
     socket.once('connect', () => socket.write(`${JSON.stringify(request)}\n`));
@@ -141,7 +141,7 @@ function send(path: string, request: ControlQuestion, signal: AbortSignal): Prom
   });
 }
 
-function whyAbsent(path: string): string {
+function noLauncherMessage(path: string): string {
   if (isWrittenByHand(dirname(path)))
     return `the cluster in ${dirname(path)} was not started with "feitian up", so no launcher can do this; do it where its processes run`;
   return `no launcher answers at ${path}; "feitian up" starts the cluster again, "feitian down" cleans up what is left`;

@@ -7,8 +7,8 @@ import { ClusterError } from '../errors.ts';
 import { contentsOf } from './directory-contents.ts';
 import { originalOf } from './home-file.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { clusterDirectory, type Layout, layoutOf, sortEntries } from './layout.ts';
-import { removePlacedData } from './postgres-place.ts';
+import { classifyEntries, clusterDirectory, type Layout, layoutOf } from './layout.ts';
+import { removeLinkedData } from './postgres-data-directory.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
@@ -28,9 +28,9 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
   if (!lock.acquired) throw new ClusterError('Leftovers', `the cluster in ${dir} is running`);
   for (const node of await readdir(join(dir, 'nodes')).catch(() => [])) await removeNodeData(layout, node);
   const data = own.filter((name) => name !== basename(lockFile));
-  for (const name of data.filter((each) => each.startsWith('postgres'))) await removePlacedData(join(dir, name));
+  for (const name of data.filter((each) => each.startsWith('postgres'))) await removeLinkedData(join(dir, name));
   // The files that identify a cluster directory are deleted last, so that an interrupted deletion can be repeated.
-  const sorted = [...data.filter((name) => !sortEntries([name]).begun), ...data.filter((name) => sortEntries([name]).begun)];
+  const sorted = [...data.filter((name) => !classifyEntries([name]).begun), ...data.filter((name) => classifyEntries([name]).begun)];
   for (const name of sorted) await removeTree(join(dir, name));
   if (await isOurIgnoreFile(dir)) await rm(join(dir, IGNORE_FILE));
   await rm(lockFile, { force: true });

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError } from '../errors.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { LOST_AND_FOUND, layoutOf, sortEntries } from './layout.ts';
+import { classifyEntries, LOST_AND_FOUND, layoutOf } from './layout.ts';
 import { isWrittenByHand } from './written-by-hand.ts';
 
 export interface DirectoryContents {
@@ -22,7 +22,7 @@ export async function contentsOf(dir: string): Promise<DirectoryContents> {
     if (error.code === 'ENOENT') return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster: ${error.message}`, { cause: error });
   });
-  const { begun, own, others } = sortEntries((await isOurIgnoreFile(dir)) ? names.filter((name) => name !== IGNORE_FILE) : names);
+  const { begun, own, others } = classifyEntries((await isOurIgnoreFile(dir)) ? names.filter((name) => name !== IGNORE_FILE) : names);
   const foreign = isWrittenByHand(dir) ? ['cluster.json'] : [];
   return {
     // A start that failed early leaves only its log and some keys.
@@ -44,14 +44,14 @@ export async function checkUsable(dir: string): Promise<DirectoryContents> {
       `${join(dir, 'cluster.json')} describes a cluster that was not started with "feitian up", and "up" would replace it. To use that cluster, run the other commands. To start a separate one on this host, choose another directory with --dir`,
     );
   if (contents.begun) return contents;
-  const doubtful = contents.own.filter((name) => !isMadeBefore(dir, name));
+  const doubtful = contents.own.filter((name) => !mayPredateCluster(dir, name));
   const other = contents.others[0] ?? (await firstWithFiles(dir, doubtful));
   if (other === undefined) return contents;
   throw new ClusterError('BadConfig', `${dir} has other files, such as ${other}; choose another directory with --dir`);
 }
 
 /** Whether other commands may have created this entry before the first `up`. A `keys` directory with an issuer's key belongs to another cluster. */
-const isMadeBefore = (dir: string, name: string): boolean =>
+const mayPredateCluster = (dir: string, name: string): boolean =>
   name === 'copies' || (name === 'keys' && !existsSync(join(dir, name, 'issuer.pem')));
 
 async function firstWithFiles(dir: string, names: readonly string[]): Promise<string | undefined> {

@@ -11,14 +11,14 @@ import type { ClusterShape } from './options.ts';
 const MARK_MS_MAX = 3 * 60_000;
 /** Time for sessions of commands that have just ended, such as `feitian restore`, to disappear. */
 const SESSIONS_MS_MAX = 1_000;
-const OF_ITS_OWN = 'unset FEITIAN_DATABASE_URL to start a cluster with a Postgres of its own, or name an empty database';
+const OWN_SERVER_HINT = 'unset FEITIAN_DATABASE_URL to start a cluster with a Postgres of its own, or name an empty database';
 
 /**
  * Refuses the database of another cluster, before anything in it is changed. This usually happens when FEITIAN_DATABASE_URL was exported for another
  * command, or when a directory was copied. Errors: BadConfig.
  */
 export async function checkExistingDatabase(url: string, layout: Layout, shape: ClusterShape): Promise<void> {
-  const used = await useOf(url);
+  const used = await readDatabaseUse(url);
   if (!used) return;
   const marks = (await findDisks(layout, shape)).flatMap(({ mark }) => mark ?? []);
   // The disks get their storage marks within a minute after the first start.
@@ -30,13 +30,13 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
   const database = `the database of FEITIAN_DATABASE_URL (${host}${pathname})`;
   if (used.isInUse) {
     const whose = original === undefined ? 'another cluster' : `the cluster in ${original}, of which ${layout.dir} is a copy,`;
-    throw new ClusterError('BadConfig', `${whose} is using ${database}. Nothing was changed; ${OF_ITS_OWN}`);
+    throw new ClusterError('BadConfig', `${whose} is using ${database}. Nothing was changed; ${OWN_SERVER_HINT}`);
   }
   // An accepted part, or a restore, has assigned the database to this directory.
   if (isOurs || (await readAccepted(layout, shape)).parts.length > 0) return;
   throw new ClusterError(
     'BadConfig',
-    `${database} belongs to a cluster that was not started in ${layout.dir}. Nothing was changed; ${OF_ITS_OWN}. If the directory of that cluster is lost for good, --accept nuwa disks takes its database over`,
+    `${database} belongs to a cluster that was not started in ${layout.dir}. Nothing was changed; ${OWN_SERVER_HINT}. If the directory of that cluster is lost for good, --accept nuwa disks takes its database over`,
   );
 }
 
@@ -48,7 +48,7 @@ interface DatabaseUse {
 }
 
 /** Undefined if no cluster has used the database. */
-async function useOf(url: string): Promise<DatabaseUse | undefined> {
+async function readDatabaseUse(url: string): Promise<DatabaseUse | undefined> {
   const sql = postgres(url, { max: 1, connect_timeout: 10, onnotice: () => {}, fetch_types: false });
   const hasSessions = async (): Promise<boolean> => {
     const found = await sql`select from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid() limit 1`;

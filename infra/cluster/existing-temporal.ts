@@ -1,16 +1,16 @@
 import { hostname } from 'node:os';
 import { messageOf } from '../../services/base/errors.ts';
 import { processStartTime } from '../../services/base/process.ts';
-import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { ClusterError } from '../errors.ts';
 
 /** temporal.api.enums.v1.TaskQueueType */
 const WORKFLOW_QUEUE = 1;
-const OF_ITS_OWN = 'unset TEMPORAL_ADDRESS, TEMPORAL_PROFILE and TEMPORAL_CONFIG_FILE to start a separate Temporal server';
+const OWN_SERVER_HINT = 'unset TEMPORAL_ADDRESS, TEMPORAL_PROFILE and TEMPORAL_CONFIG_FILE to start a separate Temporal server';
 
 /** A live worker polls at least once a minute, but Temporal still lists it for some minutes after it has exited. */
-const ASKS_MS_MAX = 90_000;
+const POLL_AGE_MS_MAX = 90_000;
 
 /**
  * Refuses a Temporal namespace that another cluster uses. Otherwise the two clusters would take each other's jobs, without having the data for them.
@@ -26,7 +26,7 @@ export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse
   // Imported lazily, because the Temporal client is slow to load.
   const { connectClient } = await import('../temporal/connect.ts');
   const { connection } = await connectClient(config).catch((cause) => {
-    throw new ClusterError('BadConfig', `${messageOf(cause)}; ${OF_ITS_OWN}`, { cause });
+    throw new ClusterError('BadConfig', `${messageOf(cause)}; ${OWN_SERVER_HINT}`, { cause });
   });
   try {
     const taskQueue = { name: FEITIAN_QUEUE };
@@ -35,10 +35,10 @@ export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse
       const [pid, host] = (identity ?? '').split('@');
       const isHere = host === hostname();
       const agoMs = Date.now() - Number(lastAccessTime?.seconds ?? 0) * 1000;
-      if (isHere ? !(await processStartTime(Number(pid))) : !isFirstUse || agoMs > ASKS_MS_MAX) continue;
+      if (isHere ? !(await processStartTime(Number(pid))) : !isFirstUse || agoMs > POLL_AGE_MS_MAX) continue;
       const where = isHere ? `on this host (process ${pid})` : `(worker ${identity})`;
-      const there = `another cluster ${where} uses namespace ${namespace} at ${address}`;
-      throw new ClusterError('BadConfig', `${there}; ${OF_ITS_OWN}, or set TEMPORAL_NAMESPACE to another`);
+      const conflict = `another cluster ${where} uses namespace ${namespace} at ${address}`;
+      throw new ClusterError('BadConfig', `${conflict}; ${OWN_SERVER_HINT}, or set TEMPORAL_NAMESPACE to another`);
     }
   } finally {
     await connection.close();

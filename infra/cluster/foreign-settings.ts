@@ -5,17 +5,17 @@
 type Variables = Record<string, string | undefined>;
 
 const PROXY = /^(all|http|https|grpc)_proxy$/i;
-const THIS_MACHINE = ['localhost', '127.0.0.1', '::1'];
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
 /**
  * Adds these hosts and localhost to `no_proxy`, for this process and its children. Does nothing if no proxy is set.
  *
  * @param addresses such as `host:port` or `http://host:port`
  */
-export function callDirectly(addresses: readonly string[], env: Variables = process.env): void {
+export function bypassProxyFor(addresses: readonly string[], env: Variables = process.env): void {
   if (!Object.entries(env).some(([name, value]) => PROXY.test(name) && value)) return;
   const listed = ['no_proxy', 'NO_PROXY', 'no_grpc_proxy'].flatMap((name) => env[name]?.split(',') ?? []);
-  const hosts = [...listed.map((host) => host.trim()), ...THIS_MACHINE, ...addresses.map(hostOf)].filter((host) => host !== '');
+  const hosts = [...listed.map((host) => host.trim()), ...LOOPBACK_HOSTS, ...addresses.map(hostOf)].filter((host) => host !== '');
   // Some programs read only one of the two spellings, and gRPC prefers its own variable.
   const all = [...new Set(hosts)].join(',');
   Object.assign(env, { no_proxy: all, NO_PROXY: all, ...(env.no_grpc_proxy ? { no_grpc_proxy: all } : {}) });
@@ -28,6 +28,6 @@ const hostOf = (address: string): string =>
     .replace(/^\[(.*)\]$/, '$1');
 
 /** Removes PGSSLMODE, PGUSER and the like. If the cluster runs its own Postgres, they are meant for other servers. */
-export function forgetPostgresSettings(env: Variables = process.env): void {
+export function clearPostgresVariables(env: Variables = process.env): void {
   for (const name of Object.keys(env)) if (name.startsWith('PG')) delete env[name];
 }

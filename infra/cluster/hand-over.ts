@@ -1,7 +1,7 @@
 /** The state that a launcher hands to its successor during an upgrade. The two can be of different versions, so fields may only be added. */
 import { z } from 'zod';
 import { acquireLock } from '../../services/base/file-lock.ts';
-import { GONE_MS_MAX, sendSignal, untilGone } from '../../services/base/process.ts';
+import { EXIT_MS_MAX, sendSignal, waitForExit } from '../../services/base/process.ts';
 import { ClusterError } from '../errors.ts';
 import { askControl } from './control.ts';
 import type { Layout } from './layout.ts';
@@ -54,7 +54,7 @@ export async function takeOver({ controlSocket, lockFile, dir }: Layout): Promis
   const handOver = handOverSchema.parse(await askControl(controlSocket, { method: 'handOver' }));
   const { launcher } = handOver;
   sendSignal(launcher.pid, 'SIGKILL');
-  await untilGone([launcher], GONE_MS_MAX);
+  await waitForExit([launcher], EXIT_MS_MAX);
   const lock = await acquireLock(lockFile);
   if (!lock.acquired) throw new ClusterError('Leftovers', `another process (${lock.holder.pid}) is working in ${dir}`);
   return handOver;

@@ -18,7 +18,7 @@ export function originalOf({ dir, homeFile }: Layout): string | undefined {
 }
 
 /** Records the current path. A copy gets a new id. */
-export function settleHome(layout: Layout): void {
+export function recordHome(layout: Layout): void {
   const id = originalOf(layout) !== undefined ? undefined : read(layout.homeFile)?.id;
   writePrivateFile(layout.homeFile, `${JSON.stringify({ id: id ?? newId('home'), path: layout.dir })}\n`);
 }

@@ -1,7 +1,7 @@
 import { ADMIN, ensureIdentity, ensureIssuer, type Issuer, type KeyDirectory, keyDirectory } from '../../services/zhongkui/client.ts';
 import type { Capability, SecurityConfig } from '../../services/zhongkui/contract.ts';
 import type { RoleName } from '../roles/all.ts';
-import { inKeys } from '../security/keys-lock.ts';
+import { withKeysLock } from '../security/keys-lock.ts';
 import { adminGrants, grantsOfAll } from '../security/role-grants.ts';
 
 /**
@@ -18,7 +18,7 @@ export class Identities {
   readonly #keys: KeyDirectory;
   #issuer: Issuer;
   readonly #onReplaced: OnReplaced;
-  readonly #kept = new Map<string, Capability[]>();
+  readonly #managed = new Map<string, Capability[]>();
 
   private constructor(keys: KeyDirectory, issuer: Issuer, onReplaced: OnReplaced) {
     this.#keys = keys;
@@ -29,34 +29,34 @@ export class Identities {
   /** With `upgrades`, the administrator's token is unchanged until `ensureAdmin`, because processes of the previous version may not know new rights. */
   static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
-    const issuer = await inKeys(directory, () => ensureIssuer(keys, cluster));
+    const issuer = await withKeysLock(directory, () => ensureIssuer(keys, cluster));
     const identities = new Identities(keys, issuer, onReplaced);
-    if (!upgrades) await identities.keepAdmin();
+    if (!upgrades) await identities.ensureAdmin();
     return identities;
   }
 
-  async keepAdmin(): Promise<void> {
-    await inKeys(this.#keys.path, () => this.#keep(ADMIN, adminGrants(this.#issuer.cluster)));
+  async ensureAdmin(): Promise<void> {
+    await withKeysLock(this.#keys.path, () => this.#ensure(ADMIN, adminGrants(this.#issuer.cluster)));
   }
 
   /** Ensures the key and token of a process, and returns its security settings. */
-  async ofProcess(process: string, roles: readonly RoleName[]): Promise<SecurityConfig> {
+  async ensureProcess(process: string, roles: readonly RoleName[]): Promise<SecurityConfig> {
     const name = `service/${process}`;
-    await inKeys(this.#keys.path, () => this.#keep(name, grantsOfAll(roles, this.#issuer.cluster)));
+    await withKeysLock(this.#keys.path, () => this.#ensure(name, grantsOfAll(roles, this.#issuer.cluster)));
     return { identityFile: this.#keys.fileOf(name), trustFile: this.#keys.trustFile };
   }
 
   /** Call this regularly while the cluster runs. */
   async renew(): Promise<void> {
-    await inKeys(this.#keys.path, async () => {
+    await withKeysLock(this.#keys.path, async () => {
       // The issuer's key may have been rotated.
       this.#issuer = await ensureIssuer(this.#keys, this.#issuer.cluster);
-      for (const [name, capabilities] of this.#kept) await this.#keep(name, capabilities);
+      for (const [name, capabilities] of this.#managed) await this.#ensure(name, capabilities);
     });
   }
 
-  async #keep(name: string, capabilities: Capability[]): Promise<void> {
-    this.#kept.set(name, capabilities);
+  async #ensure(name: string, capabilities: Capability[]): Promise<void> {
+    this.#managed.set(name, capabilities);
     const wanted = { name, capabilities, ttlMs: TOKEN_TTL_MS };
     const { replaced } = await ensureIdentity(this.#issuer, this.#keys.fileOf(name), wanted, Date.now());
     if (replaced !== undefined) this.#onReplaced(name, replaced);

@@ -1,4 +1,4 @@
-import { type StorageMark, standingOf } from '../../services/pangu/core/storage-mark.ts';
+import { markStatusOf, type StorageMark } from '../../services/pangu/core/storage-mark.ts';
 
 /**
  * Decides whether the database, Nuwa, Temporal and the disks of a cluster belong together, by comparing their storage marks (a storage id and a
@@ -34,18 +34,18 @@ export interface FoundParts {
 }
 
 /** A part that does not match the others. `found` describes the evidence. */
-export interface Misfit {
+export interface PartMismatch {
   part: PartName;
   found: string;
 }
 
-export function judgeParts({ database, nuwa, temporal, disks }: FoundParts): Misfit[] {
+export function judgeParts({ database, nuwa, temporal, disks }: FoundParts): PartMismatch[] {
   const { mark, confirmed } = database;
   const marks = [nuwa, temporal?.mark, ...disks.map((disk) => disk.mark)].filter((found) => found !== undefined);
   const samples = disks.reduce((sum, { sample }) => sum + sample.length, 0);
   if (!mark) {
     if (marks.length > 0)
-      return [{ part: 'postgres', found: `it is new, or older than all marks; the other parts have seen ${shown(newest(marks))}` }];
+      return [{ part: 'postgres', found: `it is new, or older than all marks; the other parts have seen ${describeMark(newest(marks))}` }];
     if (samples > 0 && database.knownOfSamples * 2 < samples)
       return [{ part: 'postgres', found: 'it does not know most of the chunks on the disks' }];
     return [];
@@ -55,23 +55,25 @@ export function judgeParts({ database, nuwa, temporal, disks }: FoundParts): Mis
     return [{ part: 'postgres', found: `it belongs to another cluster (${mark.id}) than all other parts (${others[0]!.id})` }];
   const ahead = marks.filter(({ id, generation }) => id === mark.id && generation > mark.generation);
   if (ahead.length > 0)
-    return [{ part: 'postgres', found: `it is an older copy, of ${shown(mark)}; other parts have seen ${shown(newest(ahead))}` }];
+    return [
+      { part: 'postgres', found: `it is an older copy, of ${describeMark(mark)}; other parts have seen ${describeMark(newest(ahead))}` },
+    ];
 
-  const misfits: Misfit[] = [];
+  const mismatches: PartMismatch[] = [];
   const judge = (part: 'nuwa' | 'temporal', found: StorageMark | undefined): void => {
     const generation = confirmed.get(part)?.generation;
-    const standing = standingOf(found, mark, generation);
+    const standing = markStatusOf(found, mark, generation);
     if (standing === 'lost')
-      misfits.push({ part, found: `it is empty, or older than its first mark; it had confirmed generation ${generation}` });
-    if (standing === 'foreign') misfits.push({ part, found: `it belongs to another cluster (${found!.id}, not ${mark.id})` });
+      mismatches.push({ part, found: `it is empty, or older than its first mark; it had confirmed generation ${generation}` });
+    if (standing === 'foreign') mismatches.push({ part, found: `it belongs to another cluster (${found!.id}, not ${mark.id})` });
     if (standing === 'older')
-      misfits.push({ part, found: `it is an older copy, of ${shown(found!)}; it was in use until generation ${generation}` });
+      mismatches.push({ part, found: `it is an older copy, of ${describeMark(found!)}; it was in use until generation ${generation}` });
   };
   judge('nuwa', nuwa);
   if (temporal) judge('temporal', temporal.mark);
   const onDisks = judgeDisks(disks, mark, database);
-  if (onDisks !== undefined) misfits.push({ part: 'disks', found: onDisks });
-  return misfits;
+  if (onDisks !== undefined) mismatches.push({ part: 'disks', found: onDisks });
+  return mismatches;
 }
 
 /**
@@ -83,7 +85,7 @@ function judgeDisks(disks: readonly FoundDisk[], mark: StorageMark, { confirmed,
   if (foreign) return `${foreign.path} belongs to another cluster (${foreign.mark!.id}, not ${mark.id})`;
   const hadDisks = [...confirmed.keys()].some((name) => name.startsWith('disk/'));
   if (!hasChunks || !hadDisks) return undefined;
-  const standings = disks.map((disk) => standingOf(disk.mark, mark, confirmed.get(`disk/${disk.id}`)?.generation));
+  const standings = disks.map((disk) => markStatusOf(disk.mark, mark, confirmed.get(`disk/${disk.id}`)?.generation));
   if (standings.includes('fits')) return undefined;
   return standings.includes('older')
     ? 'every disk is an older copy of itself'
@@ -93,4 +95,5 @@ function judgeDisks(disks: readonly FoundDisk[], mark: StorageMark, { confirmed,
 const newest = (marks: readonly StorageMark[]): StorageMark => marks.reduce((a, b) => (b.generation > a.generation ? b : a));
 
 /** The generation increases every minute, so minutes are precise enough. */
-const shown = ({ generation, atMs }: StorageMark): string => `generation ${generation} (${new Date(atMs).toISOString().slice(0, 16)}Z)`;
+const describeMark = ({ generation, atMs }: StorageMark): string =>
+  `generation ${generation} (${new Date(atMs).toISOString().slice(0, 16)}Z)`;

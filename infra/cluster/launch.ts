@@ -22,7 +22,7 @@ import type { LaunchRequest } from './launcher.ts';
 import { clusterDirectory, layoutOf } from './layout.ts';
 import { clearLeftovers } from './leftovers.ts';
 import { type ClusterOptions, shapeOf } from './options.ts';
-import { bringDataHome } from './postgres-place.ts';
+import { moveDataBack } from './postgres-data-directory.ts';
 import { readRecord } from './record.ts';
 import { isWrittenByHand } from './written-by-hand.ts';
 
@@ -88,7 +88,7 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
     const giveUp = (): void => void (launcher.connected && launcher.disconnect());
     const outcome = () => firstOutcome(launcher, dir, { onStep, signal, giveUp });
     const occupied = (await unlessLauncherHangs(layoutOf(dir).controlSocket, outcome)) === 'occupied';
-    const info = occupied ? await infoOfOthers(dir, signal) : await readClusterInfo(dir);
+    const info = occupied ? await awaitOtherLauncher(dir, signal) : await readClusterInfo(dir);
     if (info) return handleOf(dir, info, occupied);
   }
 }
@@ -120,7 +120,7 @@ async function untilLauncherAnswers(dir: string): Promise<void> {
 }
 
 /** Waits for the cluster that another launcher is starting. Undefined if that cluster stopped, so that we can start ours. */
-async function infoOfOthers(dir: string, signal: AbortSignal | undefined): Promise<ClusterInfo | undefined> {
+async function awaitOtherLauncher(dir: string, signal: AbortSignal | undefined): Promise<ClusterInfo | undefined> {
   const { controlSocket, lockFile } = layoutOf(dir);
   try {
     await askControl(controlSocket, { method: 'status' }); // fails sooner if that launcher hangs
@@ -264,7 +264,7 @@ export async function stopCluster(given?: string): Promise<boolean> {
   const lock = await acquireLock(layout.lockFile);
   if (!lock.acquired) throw new ClusterError('Leftovers', `another process (${lock.holder.pid}) is working in ${layout.dir}`);
   await clearLeftovers(layout, record);
-  await bringDataHome(join(layout.dir, 'postgres'));
+  await moveDataBack(join(layout.dir, 'postgres'));
   if (!isWrittenByHand(layout.dir)) await rm(layout.clusterFile, { force: true });
   for (const path of [layout.recordFile, layout.controlSocket, layout.lockFile]) await rm(path, { force: true });
   return true;
@@ -273,13 +273,13 @@ export async function stopCluster(given?: string): Promise<boolean> {
 async function stopLauncher(controlSocket: string, launcher: ProcessIdentity): Promise<void> {
   const untilMs = performance.now() + STOP_MS_MAX;
   const alive = () => isSameProcess(launcher.pid, launcher.startTime);
-  const asked = askControl(controlSocket, { method: 'stop' }).catch((error) => {
+  const stopRequest = askControl(controlSocket, { method: 'stop' }).catch((error) => {
     if (hasCode(error, 'LauncherHangs')) return void sendSignal(launcher.pid, 'SIGKILL');
     // The launcher has exited, or does not listen yet. In the latter case SIGTERM has the same effect as the request.
     if (!hasCode(error, 'NotRunning')) throw error;
     sendSignal(launcher.pid, 'SIGTERM');
   });
-  await Promise.race([asked, delay(STOP_MS_MAX, undefined, { ref: false })]);
+  await Promise.race([stopRequest, delay(STOP_MS_MAX, undefined, { ref: false })]);
   while (await alive()) {
     if (performance.now() > untilMs) sendSignal(launcher.pid, 'SIGKILL');
     await delay(10);

@@ -33,7 +33,7 @@ import { Adoption, settingsOf } from './adoption.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import { type ControlRequest, serveControl } from './control.ts';
 import { type ClusterStatus, type LauncherEvent, TAKE_OVER_STEP } from './events.ts';
-import { callDirectly, forgetPostgresSettings } from './foreign-settings.ts';
+import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
 import { definedOf, type HandOver, specOf, takeOver } from './hand-over.ts';
 import { Identities } from './identities.ts';
 import { type Layout, layoutOf } from './layout.ts';
@@ -43,19 +43,19 @@ import { readNodes, writeNodes } from './nodes-file.ts';
 import type { ClusterShape } from './options.ts';
 import { STOP_TIERS } from './plan.ts';
 import { takeOverPorts } from './ports.ts';
-import { bringDataHome } from './postgres-place.ts';
+import { moveDataBack } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { adoptRun, type ProcessSpec } from './process-run.ts';
 import { type LauncherRecord, readRecord, writeRecord } from './record.ts';
 import { describeFailure, type StartedCluster, startEverything } from './start.ts';
 import { Supervisor, statusOf } from './supervisor.ts';
-import { certifyMachine, settleTls } from './tls.ts';
+import { ensureHostCertificate, resolveTls } from './tls.ts';
 import { Upgrade } from './upgrade.ts';
 
 /** How often to check whether tokens need renewal. */
 const RENEW_MS = 60_000;
 /** How often to check the host certificate, which is valid for one day. Short, so that a host that was suspended for longer soon gets a new one. */
-const CERTIFICATE_LOOK_MS = 60_000;
+const CERTIFICATE_CHECK_MS = 60_000;
 
 /** How often to write the storage's current generation into Temporal. */
 const MARK_MS = 60_000;
@@ -77,7 +77,7 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
   for (const path of [layout.logs, layout.keys]) await mkdir(path, { recursive: true, mode: 0o700 });
   const lock = await acquireLock(layout.lockFile);
   if (!lock.acquired) {
-    tellStarter({ kind: 'occupied' });
+    notifyParent({ kind: 'occupied' });
     return 0;
   }
   const adoption = await Adoption.find(await readRecord(layout.recordFile), { dir: layout.dir, build: BUILD });
@@ -88,7 +88,7 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
 }
 
 /** Sends an event to the parent process, unless it has exited. */
-function tellStarter(event: LauncherEvent): void {
+function notifyParent(event: LauncherEvent): void {
   if (process.connected) process.send?.(event, () => {});
 }
 
@@ -124,9 +124,9 @@ class Launcher {
     Object.assign(process.env, before?.env, { ...(BUILD ? { FEITIAN_BUILD: BUILD } : {}), [LAUNCH_ID_VARIABLE]: this.#launchId });
     // The temporary directory of a shell or a login can be gone when the cluster starts again.
     if (process.env.TMPDIR && !existsSync(process.env.TMPDIR)) delete process.env.TMPDIR;
-    callDirectly([]);
-    if (!process.env.FEITIAN_DATABASE_URL) forgetPostgresSettings();
-    this.#supervisor = new Supervisor(this.#log, () => this.#writeDown());
+    bypassProxyFor([]);
+    if (!process.env.FEITIAN_DATABASE_URL) clearPostgresVariables();
+    this.#supervisor = new Supervisor(this.#log, () => this.#writeStateFiles());
     if (!before) return;
     for (const each of before.processes) this.#supervisor.adopt(specOf(each), adoptRun(each, each.address));
     this.#upgrade = new Upgrade({
@@ -143,21 +143,21 @@ class Launcher {
     keepFresh(this.#layout.controlSocket);
     let exitCode = 0;
     try {
-      await this.#start().catch((error) => this.#goBack(error));
+      await this.#start().catch((error) => this.#rollBack(error));
       await new Promise<void>((resolve) => this.#stopping.signal.addEventListener('abort', () => resolve()));
     } catch (error) {
       if (this.#stopping.signal.aborted) {
-        tellStarter({ kind: 'failed', ...(await describeFailure(this.#stopping.signal.reason)) });
+        notifyParent({ kind: 'failed', ...(await describeFailure(this.#stopping.signal.reason)) });
       } else {
         exitCode = 1;
         const failure = await describeFailure(error);
         this.#log.error({ ...failure, error }, 'cluster.start_failed');
-        tellStarter({ kind: 'failed', ...failure });
+        notifyParent({ kind: 'failed', ...failure });
         this.#stop('the start failed');
       }
     }
     if (this.#adoption && !this.#isDownWanted) return await this.#leaveRunning(control);
-    return (await this.#takeDown(control)) ? exitCode : 1;
+    return (await this.#shutDown(control)) ? exitCode : 1;
   }
 
   #stopOnSignals(): void {
@@ -178,8 +178,8 @@ class Launcher {
     const upgrade = this.#upgrade;
     const adoption = this.#adoption;
     if (adoption) {
-      const detail = `${quantity(adoption.left.length, 'process', 'processes')} still running; the cluster keeps the options of its start`;
-      tellStarter({ kind: 'step', step: TAKE_OVER_STEP, ms: 0, detail });
+      const detail = `${quantity(adoption.unadopted.length, 'process', 'processes')} still running; the cluster keeps the options of its start`;
+      notifyParent({ kind: 'step', step: TAKE_OVER_STEP, ms: 0, detail });
     }
     const old = upgrade || adoption ? undefined : await readRecord(layout.recordFile);
     if (old) {
@@ -188,14 +188,14 @@ class Launcher {
     }
     const nodes = await readNodes(layout.nodesFile);
     if (nodes) this.#shape = { ...this.#shape, nodes };
-    this.#shape = { ...this.#shape, tls: settleTls(layout, this.#shape.tls) };
-    const tellNewKey = (name: string, revoked: string): void => this.#tellNewKey(name, revoked);
-    const identities = await Identities.open(layout.keys, this.#shape.name, tellNewKey, { upgrades: upgrade !== undefined });
+    this.#shape = { ...this.#shape, tls: resolveTls(layout, this.#shape.tls) };
+    const reportNewKey = (name: string, revoked: string): void => this.#reportNewKey(name, revoked);
+    const identities = await Identities.open(layout.keys, this.#shape.name, reportNewKey, { upgrades: upgrade !== undefined });
     this.#keepRenewing('cluster.tokens_not_renewed', RENEW_MS, () => identities.renew());
     if (this.#shape.tls) {
-      const certify = (): Promise<void> => certifyMachine(layout, this.#shape.name);
+      const certify = (): Promise<void> => ensureHostCertificate(layout, this.#shape.name);
       await this.#step('certificate', certify, () => layout.machine.certificateFile);
-      this.#keepRenewing('cluster.certificate_not_renewed', CERTIFICATE_LOOK_MS, certify);
+      this.#keepRenewing('cluster.certificate_not_renewed', CERTIFICATE_CHECK_MS, certify);
     }
     const cluster = await startEverything({
       layout,
@@ -207,7 +207,7 @@ class Launcher {
       step: (name, work, detail) => this.#step(name, work, detail),
       note: (step, detail) => {
         this.#log.info({ step, detail }, 'cluster.left_out');
-        tellStarter({ kind: 'step', step, ms: 0, detail, leftOut: true });
+        notifyParent({ kind: 'step', step, ms: 0, detail, leftOut: true });
       },
       isRunning: upgrade !== undefined || adoption !== undefined,
       upgrades: upgrade !== undefined,
@@ -218,9 +218,9 @@ class Launcher {
         else await (this.#upgrade ? this.#upgrade.start(spec) : this.#supervisor.start(spec));
       },
     });
-    await upgrade?.removeOthers();
-    await adoption?.endOthers();
-    if (upgrade) await identities.keepAdmin();
+    await upgrade?.removeUnplanned();
+    await adoption?.stopUnadopted();
+    if (upgrade) await identities.ensureAdmin();
     this.#stopping.signal.throwIfAborted();
     this.#cluster = cluster;
     this.#nodes = new NodeChanges({
@@ -229,7 +229,7 @@ class Launcher {
       supervisor: this.#supervisor,
       ports: this.#ports,
       stopping: this.#stopping.signal,
-      onChange: () => this.#writeDown(),
+      onChange: () => this.#writeStateFiles(),
       log: this.#log,
     });
     const { sql } = cluster.info;
@@ -244,20 +244,20 @@ class Launcher {
     if (!nodes) writeNodes(layout.nodesFile, this.#shape.nodes);
     this.#upgrade = this.#adoption = undefined;
     this.#state = 'ready';
-    this.#writeDown();
+    this.#writeStateFiles();
     this.#log.info({}, 'cluster.ready');
-    tellStarter({ kind: 'ready' });
+    notifyParent({ kind: 'ready' });
     this.#ready.resolve();
   }
 
   /** Rolls the processes back after a failed upgrade, and hands them over to a launcher of the previous version, which kills this one. */
-  async #goBack(error: unknown): Promise<void> {
+  async #rollBack(error: unknown): Promise<void> {
     const upgrade = this.#upgrade;
     if (!upgrade || this.#stopping.signal.aborted) throw error;
     const failure = await describeFailure(error);
     this.#log.error({ ...failure, error }, 'upgrade.failed');
-    await this.#step('back to the version before', () => upgrade.goBack());
-    tellStarter({ kind: 'failed', ...failure });
+    await this.#step('back to the version before', () => upgrade.rollBack());
+    notifyParent({ kind: 'failed', ...failure });
     this.#upgrade = undefined;
     this.#state = 'ready';
     this.#ready.resolve();
@@ -270,12 +270,12 @@ class Launcher {
     });
     // If the other launcher cannot take over, this one keeps supervising.
     launcher.once('error', (error) => this.#log.error({ error }, 'upgrade.no_launcher'));
-    launcher.once('close', () => tellStarter({ kind: 'ready' }));
+    launcher.once('close', () => notifyParent({ kind: 'ready' }));
   }
 
-  #tellNewKey(name: string, revoked: string): void {
+  #reportNewKey(name: string, revoked: string): void {
     this.#log.info({ name, revoked }, 'cluster.key_made_anew');
-    tellStarter({ kind: 'step', step: 'new key', ms: 0, detail: `${name}: its key ${revoked} was revoked` });
+    notifyParent({ kind: 'step', step: 'new key', ms: 0, detail: `${name}: its key ${revoked} was revoked` });
   }
 
   /** Renews tokens, which last a month, and the certificate, which lasts a day. Processes reload them from their files. */
@@ -292,9 +292,9 @@ class Launcher {
     try {
       const result = await work();
       const ms = Math.round(performance.now() - startedMs);
-      const told = detail?.(result);
-      this.#log.info({ step, ms, detail: told }, 'cluster.step');
-      tellStarter({ kind: 'step', step, ms, ...(told ? { detail: told } : {}) });
+      const detailText = detail?.(result);
+      this.#log.info({ step, ms, detail: detailText }, 'cluster.step');
+      notifyParent({ kind: 'step', step, ms, ...(detailText ? { detail: detailText } : {}) });
       return result;
     } catch (error) {
       const { details = {}, reason = String(error) } = error instanceof ClusterError ? error : { reason: (error as Error).message };
@@ -312,7 +312,7 @@ class Launcher {
 
   /** Exits after a failed adoption, and leaves the processes running unsupervised. @returns the exit code */
   async #leaveRunning(control: Server): Promise<number> {
-    this.#writeDown();
+    this.#writeStateFiles();
     control.close();
     await rm(this.#layout.lockFile, { force: true });
     this.#log.warn({}, 'cluster.left_running');
@@ -320,17 +320,17 @@ class Launcher {
   }
 
   /** @returns whether everything was cleaned up */
-  async #takeDown(control: Server): Promise<boolean> {
+  async #shutDown(control: Server): Promise<boolean> {
     const layout = this.#layout;
     let clean = true;
     try {
       await rm(layout.clusterFile, { force: true });
       stopPrograms();
-      await this.#adoption?.endOthers();
+      await this.#adoption?.stopUnadopted();
       await this.#supervisor.stopAll(GRACE_MS);
       await killContainers(layout);
       await verifyNothingLeft(layout, this.#record());
-      await bringDataHome(join(layout.dir, 'postgres'));
+      await moveDataBack(join(layout.dir, 'postgres'));
       await rm(layout.recordFile, { force: true });
       this.#stopped.resolve();
     } catch (error) {
@@ -346,7 +346,7 @@ class Launcher {
   }
 
   /** Writes `launcher.json` and `cluster.json`. Errors, such as a full disk, must not stop the supervision; the next change writes the files again. */
-  #writeDown(): void {
+  #writeStateFiles(): void {
     try {
       writeRecord(this.#layout.recordFile, this.#record());
       if (this.#state !== 'ready' || !this.#cluster) return;
@@ -359,7 +359,7 @@ class Launcher {
 
   #record(): LauncherRecord {
     const ports = [...this.#ports, ...(this.#upgrade ? this.#before!.ports : [])];
-    const processes = [...this.#supervisor.started(), ...(this.#adoption?.left ?? [])];
+    const processes = [...this.#supervisor.started(), ...(this.#adoption?.unadopted ?? [])];
     const record = { launchId: this.#launchId, ports, processes };
     if (this.#isDownWanted || (!this.#adoption && this.#state !== 'ready')) return record;
     const sqlUser = this.#cluster?.info.sql?.user ?? this.#adoption?.record.ready.sqlUser;

@@ -81,20 +81,20 @@ const OWN_ENTRIES: ReadonlySet<string> = new Set([
   'temporal',
 ]);
 /** Whether a file identifies a cluster directory: it exists from the first start on, and rarely anywhere else. */
-const isSign = (name: string): boolean => name === 'nuwa.json' || name === 'launcher.json' || /^launcher\.lock(\.|$)/.test(name);
+const isClusterMarker = (name: string): boolean => name === 'nuwa.json' || name === 'launcher.json' || /^launcher\.lock(\.|$)/.test(name);
 
 /** The suffix of a file that was being written when its process was killed (private-file.ts). */
-const UNFINISHED = /\.[0-9a-f]{8}$/;
+const TEMPORARY_SUFFIX = /\.[0-9a-f]{8}$/;
 
 /** Each new ext4 file system has this directory. It belongs to the file system. */
 export const LOST_AND_FOUND = 'lost+found';
 
 /** Classifies the entries of a directory. `begun`: a cluster was started there; `others`: files that do not belong to a cluster. */
-export function sortEntries(names: readonly string[]): { begun: boolean; own: string[]; others: string[] } {
+export function classifyEntries(names: readonly string[]): { begun: boolean; own: string[]; others: string[] } {
   const isOwn = (name: string): boolean =>
-    isSign(name) || name.startsWith('postgres.before-') || OWN_ENTRIES.has(name.replace(UNFINISHED, ''));
+    isClusterMarker(name) || name.startsWith('postgres.before-') || OWN_ENTRIES.has(name.replace(TEMPORARY_SUFFIX, ''));
   const found = names.filter((name) => name !== LOST_AND_FOUND);
-  return { begun: found.some(isSign), own: found.filter(isOwn), others: found.filter((name) => !isOwn(name)) };
+  return { begun: found.some(isClusterMarker), own: found.filter(isOwn), others: found.filter((name) => !isOwn(name)) };
 }
 
 export function clusterDirectory(given: string | undefined, env: Readonly<Record<string, string | undefined>> = process.env): string {

@@ -8,13 +8,13 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
-  GONE_MS_MAX,
+  EXIT_MS_MAX,
   isSameProcess,
   killMarked,
   killProcessGroup,
   type ProcessIdentity,
   sendSignal,
-  untilGone,
+  waitForExit,
 } from '../../services/base/process.ts';
 import { findInstances } from '../../services/dayu/agent/leftovers.ts';
 import { containerMark } from '../../services/fuxi/attempt-contract.ts';
@@ -44,7 +44,7 @@ export async function endProcesses(processes: LauncherRecord['processes']): Prom
 
 async function end(process: ProcessIdentity, stopSignal: NodeJS.Signals): Promise<void> {
   const { pid, startTime } = process;
-  if ((await isSameProcess(pid, startTime)) && sendSignal(pid, stopSignal)) await untilGone([process], GRACE_MS);
+  if ((await isSameProcess(pid, startTime)) && sendSignal(pid, stopSignal)) await waitForExit([process], GRACE_MS);
   await killProcessGroup(pid, startTime);
 }
 
@@ -74,7 +74,7 @@ async function containers(layout: Layout, onlyNode?: string): Promise<ProcessIde
 /** Errors: Leftovers, with each process and port. */
 export async function verifyNothingLeft(layout: Layout, record: LauncherRecord): Promise<void> {
   const known: ProcessIdentity[] = [...record.processes, ...(await containers(layout))];
-  const left = await untilGone(known, GONE_MS_MAX);
+  const left = await waitForExit(known, EXIT_MS_MAX);
   left.push(...(await killMarked(`${LAUNCH_ID_VARIABLE}=${record.launchId}\0`)));
   const ports = await awaitFree(record.ports);
   if (left.length === 0 && ports.length === 0) return;

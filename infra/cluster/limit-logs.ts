@@ -14,7 +14,7 @@ import { lstat, readdir, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { formatBytes } from '../../services/base/units.ts';
-import { placesOf, servicesDirectory } from '../../services/dayu/agent/places.ts';
+import { applicationPaths, servicesDirectory } from '../../services/dayu/agent/paths.ts';
 import { layoutOf } from './layout.ts';
 
 /** Most disks have this much to spare. A cluster of four nodes with 25 processes keeps at least the last 20 MB of each. */
@@ -31,22 +31,22 @@ export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX):
   const { logs, dataOf } = layoutOf(dir);
   const tubos = (await namesIn(join(dir, 'nodes'))).map((node) => dataOf('tubo', node));
   const services = tubos.map(servicesDirectory);
-  const ofServices = await Promise.all(
-    services.map(async (all) => (await namesIn(all)).map((application) => placesOf(all, application).logs)),
+  const serviceLogs = await Promise.all(
+    services.map(async (all) => (await namesIn(all)).map((application) => applicationPaths(all, application).logs)),
   );
-  const written = [logs, ...ofServices.flat()];
+  const logDirectories = [logs, ...serviceLogs.flat()];
 
-  const open = (await filesIn(written)).filter(({ path }) => path.endsWith('.log'));
+  const open = (await filesIn(logDirectories)).filter(({ path }) => path.endsWith('.log'));
   const share = Math.floor(bytesMax / 2 / open.length);
-  for (const { path, bytes } of open) if (bytes > share) await moveAside(path, share);
+  for (const { path, bytes } of open) if (bytes > share) await rotate(path, share);
 
-  const older = (await filesIn(written)).filter(({ path }) => path.endsWith('.log.1'));
-  const ofJobs = await attemptLogs(tubos.map((tubo) => join(tubo, 'logs')));
+  const rotated = (await filesIn(logDirectories)).filter(({ path }) => path.endsWith('.log.1'));
+  const jobLogs = await attemptLogs(tubos.map((tubo) => join(tubo, 'logs')));
   let left = bytesMax / 2;
-  for (const log of [...older, ...ofJobs].sort((a, b) => b.changedMs - a.changedMs)) {
+  for (const log of [...rotated, ...jobLogs].sort((a, b) => b.changedMs - a.changedMs)) {
     left -= log.bytes;
     if (left >= 0) continue;
-    if (older.includes(log)) await rm(log.path, { force: true });
+    if (rotated.includes(log)) await rm(log.path, { force: true });
     else await clearAttempt(log.path, `the cluster's logs had reached their limit of ${formatBytes(bytesMax)}`);
   }
 }
@@ -57,20 +57,20 @@ const BLOCK_BYTES = 4_096;
 /** Frees space on one node: removes attempt logs and rotated service logs that were last changed before `beforeMs`. @returns the bytes freed */
 export async function clearOldLogs(tubo: string, beforeMs: number): Promise<number> {
   const services = servicesDirectory(tubo);
-  const ofServices = await filesIn((await namesIn(services)).map((application) => placesOf(services, application).logs));
+  const serviceLogs = await filesIn((await namesIn(services)).map((application) => applicationPaths(services, application).logs));
   const isOld = ({ changedMs, bytes }: LogFile): boolean => changedMs < beforeMs && bytes > BLOCK_BYTES;
-  const older = ofServices.filter((log) => log.path.endsWith('.log.1') && isOld(log));
-  const ofJobs = (await attemptLogs([join(tubo, 'logs')])).filter(isOld);
-  for (const { path } of older) await rm(path, { force: true });
-  for (const { path } of ofJobs) await clearAttempt(path, 'the disk of its node was almost full');
-  return [...older, ...ofJobs].reduce((sum, { bytes }) => sum + bytes, 0);
+  const rotated = serviceLogs.filter((log) => log.path.endsWith('.log.1') && isOld(log));
+  const jobLogs = (await attemptLogs([join(tubo, 'logs')])).filter(isOld);
+  for (const { path } of rotated) await rm(path, { force: true });
+  for (const { path } of jobLogs) await clearAttempt(path, 'the disk of its node was almost full');
+  return [...rotated, ...jobLogs].reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /**
  * Copies the tail to `<log>.1` and truncates the log. Lines written in between, about a millisecond's worth, are lost. If the disk is full, the copy
  * is lost too.
  */
-async function moveAside(log: string, bytesMax: number): Promise<void> {
+async function rotate(log: string, bytesMax: number): Promise<void> {
   const { size } = await lstat(log);
   const copy = createWriteStream(`${log}.1`, { mode: 0o600 });
   await pipeline(createReadStream(log, { start: Math.max(0, size - bytesMax) }), copy).catch(() => rm(`${log}.1`, { force: true }));

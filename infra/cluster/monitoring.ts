@@ -18,16 +18,16 @@ import {
   type MonitoringProgram,
 } from '../setup/monitoring.ts';
 import { replaceDefaultPassword } from './grafana-password.ts';
-import { ownPassword } from './own-password.ts';
+import { ensurePasswordFile } from './password-file.ts';
 import { STOP_TIERS } from './plan.ts';
 import type { ProcessSpec } from './process-run.ts';
-import { settledPort } from './settled-port.ts';
+import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 
 /** Addresses (`http://host:port`) of the programs that run. */
 export type Monitoring = { [Program in MonitoringProgram]?: string };
 
-export interface Watched {
+export interface MonitoringTargets {
   /** `host:port` of Shennong's HTTP interface. */
   shennong: string;
   /** URL from `prepareMonitoringProgram`. Shennong needs it before Prometheus starts. */
@@ -36,38 +36,42 @@ export interface Watched {
   env: Readonly<Record<string, string | undefined>>;
 }
 
-export async function startMonitoring(context: StartContext, watched: Watched): Promise<Monitoring> {
+export async function startMonitoring(context: StartContext, targets: MonitoringTargets): Promise<Monitoring> {
   const [prometheus, alertmanager, grafana] = await Promise.all([
-    findOrTell('prometheus'),
-    findOrTell('alertmanager'),
-    findOrTell('grafana'),
+    findOrReport('prometheus'),
+    findOrReport('alertmanager'),
+    findOrReport('grafana'),
   ]);
   const running: Monitoring = {};
-  if (alertmanager) running.alertmanager = await startAlertmanager(context, watched, alertmanager);
-  if (prometheus) running.prometheus = await startPrometheus(context, watched, prometheus, running.alertmanager);
+  if (alertmanager) running.alertmanager = await startAlertmanager(context, targets, alertmanager);
+  if (prometheus) running.prometheus = await startPrometheus(context, targets, prometheus, running.alertmanager);
   if (grafana && running.prometheus) {
-    const url = await startGrafana(context, watched, grafana, running.prometheus);
+    const url = await startGrafana(context, targets, grafana, running.prometheus);
     if (url) running.grafana = url;
   }
   return running;
 
-  async function findOrTell(what: MonitoringProgram): Promise<FoundMonitoring | undefined> {
-    const found = await findMonitoring(what, watched.env);
+  async function findOrReport(what: MonitoringProgram): Promise<FoundMonitoring | undefined> {
+    const found = await findMonitoring(what, targets.env);
     if (!found) context.note(what, MONITORING_PROGRAMS[what].howToGet);
     return found;
   }
 }
 
-async function startAlertmanager(context: StartContext, { shennong, env }: Watched, { path, version }: FoundMonitoring): Promise<string> {
-  const { directory, port, url } = await monitoringPlace(context, 'alertmanager');
+async function startAlertmanager(
+  context: StartContext,
+  { shennong, env }: MonitoringTargets,
+  { path, version }: FoundMonitoring,
+): Promise<string> {
+  const { directory, port, url } = await prepareMonitoringProgram(context, 'alertmanager');
   const config = join(directory, 'alertmanager.yml');
-  const people = await readNotify(join(directory, NOTIFY_FILE));
-  if (people)
-    await copyPassword(directory, people).catch((error) =>
+  const recipients = await readNotify(join(directory, NOTIFY_FILE));
+  if (recipients)
+    await copyPassword(directory, recipients).catch((error) =>
       context.note('alertmanager', `the password of the mail server can't be read: ${messageOf(error)}`),
     );
   followPassword(directory);
-  const notify = people && withPasswordCopy(directory, people);
+  const notify = recipients && withPasswordCopy(directory, recipients);
   await writeFile(config, await localAlertmanagerConfig({ shennong, httpTokenFile: context.layout.httpTokenFile, notify }));
   const args = [`--config.file=${config}`, `--storage.path=${join(directory, 'data')}`, `--web.listen-address=127.0.0.1:${port}`];
   // A single instance needs no address for other Alertmanagers.
@@ -78,7 +82,7 @@ async function startAlertmanager(context: StartContext, { shennong, env }: Watch
 
 async function startPrometheus(
   context: StartContext,
-  { shennong, prometheus: url, env }: Watched,
+  { shennong, prometheus: url, env }: MonitoringTargets,
   { path, version }: FoundMonitoring,
   alertmanager: string | undefined,
 ): Promise<string> {
@@ -86,13 +90,13 @@ async function startPrometheus(
   const { writeRules } = await import('../../dashboards/rules.ts');
   const config = join(directory, 'prometheus.yml');
   const rules = await writeRules(join(directory, 'rules.yaml'));
-  const places = {
+  const endpoints = {
     shennong,
     rules,
     httpTokenFile: context.layout.httpTokenFile,
     ...(alertmanager ? { alertmanager: new URL(alertmanager).host } : {}),
   };
-  await writeFile(config, await localPrometheusConfig(places));
+  await writeFile(config, await localPrometheusConfig(endpoints));
   const args = [`--config.file=${config}`, `--storage.tsdb.path=${join(directory, 'data')}`, `--web.listen-address=127.0.0.1:${port}`];
   // How long the last value of a series counts as current. With the default of 5 minutes, a cluster that was restarted would be counted twice.
   args.push('--query.lookback-delta=30s', '--log.level=warn');
@@ -102,7 +106,7 @@ async function startPrometheus(
 
 async function startGrafana(
   context: StartContext,
-  { temporal, env }: Watched,
+  { temporal, env }: MonitoringTargets,
   { path, version }: FoundMonitoring,
   prometheus: string,
 ): Promise<string | undefined> {
@@ -114,12 +118,12 @@ async function startGrafana(
     );
     return undefined;
   }
-  const { directory, port, url } = await monitoringPlace(context, 'grafana');
+  const { directory, port, url } = await prepareMonitoringProgram(context, 'grafana');
   const { writeDashboards } = await import('../../dashboards/write.ts');
   const { namespace, ui } = temporal;
   await writeDashboards(directory, { prometheusUrl: prometheus, temporalNamespace: namespace, ...(ui ? { temporalUi: ui } : {}) });
   const passwordFile = join(context.layout.keys, 'grafana-password');
-  const password = await ownPassword(passwordFile);
+  const password = await ensurePasswordFile(passwordFile);
   const { command, args } = grafanaServer(path);
   const settings = {
     GF_SERVER_HTTP_ADDR: '127.0.0.1',
@@ -141,10 +145,10 @@ async function startGrafana(
   };
   const withHome = [...args, `--homepath=${home}`];
   await start(context, { role: 'grafana', command, args: withHome, env: { ...env, ...settings }, url, version, ready: '/api/health' });
-  const told = await replaceDefaultPassword(url, env.GF_SECURITY_ADMIN_USER || 'admin', password.trim()).catch(
+  const passwordNote = await replaceDefaultPassword(url, env.GF_SECURITY_ADMIN_USER || 'admin', password.trim()).catch(
     (error) => `the password of its administrator could not be checked: ${messageOf(error)}`,
   );
-  if (told) context.note('grafana', told);
+  if (passwordNote) context.note('grafana', passwordNote);
   return url;
 }
 
@@ -159,7 +163,7 @@ async function start({ layout, step, start }: StartContext, { url, version, read
   const spec: ProcessSpec = {
     ...process,
     log: layout.logOf(process.role),
-    ready: (signal) => awaitAnswer(`${url}${ready}`, signal),
+    ready: (signal) => awaitHttpOk(`${url}${ready}`, signal),
     stopSignal: 'SIGTERM',
     // Stop monitoring first, so that it does not report the other processes as failed.
     stopTier: STOP_TIERS.watching,
@@ -171,15 +175,15 @@ async function start({ layout, step, start }: StartContext, { url, version, read
   );
 }
 
-export async function monitoringPlace({ layout, shape, ports }: StartContext, what: MonitoringProgram) {
+export async function prepareMonitoringProgram({ layout, shape, ports }: StartContext, what: MonitoringProgram) {
   const directory = layout.dataOf(what);
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  const port = await settledPort(layout.portsFile, shape.ports, what, what);
+  const port = await stablePort(layout.portsFile, shape.ports, what, what);
   ports.add(port);
   return { directory, port, url: `http://127.0.0.1:${port}` };
 }
 
-async function awaitAnswer(url: string, signal: AbortSignal): Promise<void> {
+async function awaitHttpOk(url: string, signal: AbortSignal): Promise<void> {
   for (;;) {
     signal.throwIfAborted();
     const ok = await fetch(url, { signal }).then(

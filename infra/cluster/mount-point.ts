@@ -19,7 +19,7 @@ export async function isMountPoint(path: string): Promise<boolean> {
   if (found.dev !== (await stat(dirname(real))).dev) return true;
   // A bind mount can be on the same device. Only Linux has this list, in which spaces are written as \040.
   const mounts = await readFile('/proc/self/mountinfo', 'utf8').catch(() => '');
-  const placeOf = (line: string): string | undefined =>
+  const mountPointOf = (line: string): string | undefined =>
     line.split(' ')[4]?.replaceAll(/\\(\d{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
-  return mounts.split('\n').some((line) => placeOf(line) === real);
+  return mounts.split('\n').some((line) => mountPointOf(line) === real);
 }

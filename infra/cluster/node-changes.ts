@@ -28,23 +28,23 @@ export interface NodeChangesOptions {
  */
 export class NodeChanges {
   readonly #options: NodeChangesOptions;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: NodeChangesOptions) {
     this.#options = options;
   }
 
   add(id: string, rack: string): Promise<void> {
-    return this.#inTurn(() => this.#add(id, rack));
+    return this.#enqueue(() => this.#add(id, rack));
   }
 
   /** Resolves when no node is being added or removed. */
   settled(): Promise<void> {
-    return this.#inTurn(async () => {});
+    return this.#enqueue(async () => {});
   }
 
   remove(id: string, deleteData: boolean): Promise<void> {
-    return this.#inTurn(() => this.#remove(id, deleteData));
+    return this.#enqueue(() => this.#remove(id, deleteData));
   }
 
   async #add(id: string, rack: string): Promise<void> {
@@ -57,7 +57,7 @@ export class NodeChanges {
     }
     if (await hasFiles(layout.nodeDirectory(id)))
       throw new ClusterError('BadConfig', `${layout.nodeDirectory(id)} has data of an earlier ${id}; remove it, or choose another name`);
-    this.#become([...cluster.info.nodes, { id, rack }]);
+    this.#setNodes([...cluster.info.nodes, { id, rack }]);
     try {
       await cluster.startNode({ id, rack });
       log.info({ node: id, rack }, 'node.added');
@@ -74,7 +74,7 @@ export class NodeChanges {
     if (others.length === 0)
       throw new ClusterError('BadConfig', `${id} is the last node of this cluster; stop the cluster with "feitian down"`);
     if (others.length < cluster.info.nodes.length) {
-      this.#become(others);
+      this.#setNodes(others);
       await supervisor.removeNode(id, GRACE_MS);
       await killContainers(layout, id);
       const busy = await awaitFree(cluster.portsOf(id));
@@ -86,19 +86,19 @@ export class NodeChanges {
     if (deleteData) await removeNodeData(layout, id);
   }
 
-  #become(nodes: ClusterNodes): void {
+  #setNodes(nodes: ClusterNodes): void {
     const { layout, cluster, onChange } = this.#options;
     cluster.info.nodes = nodes;
     writeNodes(layout.nodesFile, nodes);
     onChange();
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(() => {
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(() => {
       this.#options.stopping.throwIfAborted();
       return work();
     });
-    this.#turn = result.catch(() => {});
+    this.#queue = result.catch(() => {});
     return result;
   }
 }

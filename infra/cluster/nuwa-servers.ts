@@ -63,23 +63,23 @@ export async function newNuwaServers(wanted: WantedServers, portFor: PortFor): P
  * The existing servers, with their old ports where possible. Errors: StartFailed if no majority could keep its ports, because the group could not
  * learn the new addresses.
  */
-export async function settledNuwaServers(
+export async function reuseNuwaServers(
   known: readonly NuwaServer[],
   wanted: WantedServers,
   portFor: PortFor,
   free: (port: number) => Promise<boolean>,
 ): Promise<NuwaServer[]> {
-  const settle = async (port: number, wish: number | undefined, what: string): Promise<number> => {
-    if (wish !== undefined && wish !== port) return await portFor(wish, what);
+  const settle = async (port: number, requested: number | undefined, what: string): Promise<number> => {
+    if (requested !== undefined && requested !== port) return await portFor(requested, what);
     return (await free(port)) ? port : await portFor(undefined, what);
   };
   const settled: NuwaServer[] = [];
   for (const [index, { id, port, zookeeperPort }] of known.entries()) {
-    const wish: WantedServers = index === 0 ? wanted : {};
+    const requested: WantedServers = index === 0 ? wanted : {};
     settled.push({
       id,
-      port: await settle(port, wish.port, id),
-      zookeeperPort: await settle(zookeeperPort, wish.zookeeperPort, `${id}'s ZooKeeper port`),
+      port: await settle(port, requested.port, id),
+      zookeeperPort: await settle(zookeeperPort, requested.zookeeperPort, `${id}'s ZooKeeper port`),
     });
   }
   const moved = known.filter(({ port }, index) => settled[index]!.port !== port);

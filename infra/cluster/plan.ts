@@ -1,7 +1,7 @@
 /** Inputs of the pure functions that decide how each process of a local cluster is started. The launcher then starts them. */
 
 import type { RoleNeeds } from '../../services/roles/contract.ts';
-import type { MachineFiles } from '../../services/zhongkui/client.ts';
+import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { endpointSettings } from '../settings.ts';
@@ -21,7 +21,7 @@ export interface PlanInput {
   /** Identity and trusted issuers of each process, by its name. */
   security: ReadonlyMap<string, SecurityConfig>;
   /** Host certificate, in a cluster with TLS. */
-  tls?: MachineFiles;
+  tls?: HostFiles;
   /** Port of each process that runs a single role other than Nuwa, by its name. */
   ports: ReadonlyMap<string, number>;
   /** Environment of roles that use Temporal. */
@@ -41,7 +41,7 @@ export const endpointPort = (role: RoleName): string => `${role}-endpoint`;
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
-export interface Place {
+export interface PlannedProcess {
   /** Name of the process; the name of its role if it has only one. */
   name: string;
   roles: readonly RoleName[];
@@ -49,36 +49,36 @@ export interface Place {
 }
 
 /** All processes except Nuwa's: those that exist once per cluster, and those that exist once per node. Zhongkui only runs in a cluster with TLS. */
-export function placesOf(shape: ClusterShape): Place[] {
-  const isPlayed = (role: RoleName): boolean =>
+export function planProcesses(shape: ClusterShape): PlannedProcess[] {
+  const isEnabled = (role: RoleName): boolean =>
     role !== 'nuwa' &&
     (!roleOf(role).isOptional || (role === 'ecs-bridge' && shape.ecsBridge === true)) &&
     (role !== 'zhongkui' || shape.tls === true) &&
     (!shape.storageOnly || roleOf(role).stops === 'storage');
-  const roles = ROLE_NAMES.filter(isPlayed);
+  const roles = ROLE_NAMES.filter(isEnabled);
   if (!shape.together)
     return roles.flatMap((role) => {
-      const place = { name: role, roles: [role] };
-      return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...place, node })) : [place];
+      const planned = { name: role, roles: [role] };
+      return roleOf(role).needs.node ? shape.nodes.map((node) => ({ ...planned, node })) : [planned];
     });
   // Separate processes: Zhongkui has the key of the certificate authority, and the ECS bridge may be unable to restart.
-  const apart: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
-  const masters = roles.filter((role) => !roleOf(role).needs.node && !apart.includes(role));
-  const ofNode = roles.filter((role) => roleOf(role).needs.node);
+  const isolated: RoleName[] = roles.filter((role) => role === 'zhongkui' || role === 'ecs-bridge');
+  const masters = roles.filter((role) => !roleOf(role).needs.node && !isolated.includes(role));
+  const nodeRoles = roles.filter((role) => roleOf(role).needs.node);
   return [
     { name: 'masters', roles: masters },
-    ...apart.map((role) => ({ name: role, roles: [role] })),
-    ...shape.nodes.map((node) => ({ name: 'node', roles: ofNode, node })),
+    ...isolated.map((role) => ({ name: role, roles: [role] })),
+    ...shape.nodes.map((node) => ({ name: 'node', roles: nodeRoles, node })),
   ];
 }
 
 /** Whether any of the roles has the given dependency. */
-export const needOf = (roles: readonly RoleName[], what: keyof RoleNeeds): boolean => roles.some((role) => roleOf(role).needs[what]);
+export const anyRoleNeeds = (roles: readonly RoleName[], what: keyof RoleNeeds): boolean => roles.some((role) => roleOf(role).needs[what]);
 
 /** Roles that have tables, and the worker, which makes backups of them. */
-export const usesDatabase = (roles: readonly RoleName[]): boolean => needOf(roles, 'database') || roles.includes('worker');
+export const usesDatabase = (roles: readonly RoleName[]): boolean => anyRoleNeeds(roles, 'database') || roles.includes('worker');
 
-export function placeSpec(input: PlanInput, { name, roles, node }: Place): ProcessSpec {
+export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProcess): ProcessSpec {
   const { layout, shape, nuwaServers, ports } = input;
   const scheme = schemeOf(input);
   const [role] = roles;
@@ -93,13 +93,13 @@ export function placeSpec(input: PlanInput, { name, roles, node }: Place): Proce
       ...commonEnv(input, processName(name, node?.id)),
       FEITIAN_DATA: data,
       FEITIAN_LISTEN: `${scheme}://127.0.0.1:${port}`,
-      ...(needOf(roles, 'nuwa') ? { FEITIAN_NUWA: nuwaServers.map(({ port }) => `${scheme}://127.0.0.1:${port}`).join(',') } : {}),
+      ...(anyRoleNeeds(roles, 'nuwa') ? { FEITIAN_NUWA: nuwaServers.map(({ port }) => `${scheme}://127.0.0.1:${port}`).join(',') } : {}),
       ...(usesDatabase(roles) ? { FEITIAN_DATABASE_URL: input.databaseUrl } : {}),
-      ...(needOf(roles, 'temporal') ? input.temporalEnv : {}),
+      ...(anyRoleNeeds(roles, 'temporal') ? input.temporalEnv : {}),
       ...(roles.includes('worker') && shape.requireSubmitter ? { FEITIAN_REQUIRE_SUBMITTER: 'on' } : {}),
       ...(roles.includes('tubo') && shape.fence ? { FEITIAN_FENCE: 'on' } : {}),
       ...(shape.sharedDirectories?.length ? { FEITIAN_SHARED_DIRECTORIES: shape.sharedDirectories.join(',') } : {}),
-      ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${THREADS_OF_SQL}` } : {}),
+      ...(roles.includes('odps') ? { UV_THREADPOOL_SIZE: `${SQL_THREADS}` } : {}),
       ...(roles.includes('shennong') ? { FEITIAN_SCRAPE: input.scrape, FEITIAN_PROMETHEUS: input.prometheus } : {}),
       ...Object.fromEntries(roles.flatMap((each) => endpointVariable(each, ports))),
       ...(node && roles.includes('pangu-chunk') ? disksEnv(input, node.id) : {}),
@@ -168,15 +168,15 @@ function commonEnv({ env, layout, shape, security, tls }: PlanInput, name: strin
 }
 
 /** Thread pool size of the SQL role. Each running query takes a thread, and long queries must not hold up small ones. */
-const THREADS_OF_SQL = 32;
+const SQL_THREADS = 32;
 
 /** Threads for file operations per disk of a chunk server, so that a slow disk does not block the others. */
-const THREADS_OF_DISK = 4;
+const THREADS_PER_DISK = 4;
 
 function disksEnv({ layout, shape }: PlanInput, node: string): ProcessSpec['env'] {
   if (shape.disks === undefined) return {};
   const disks = layout.disksOf(node, shape.disks);
-  return { FEITIAN_DISKS: disks.join(','), UV_THREADPOOL_SIZE: `${4 + THREADS_OF_DISK * (disks.length - 1)}` };
+  return { FEITIAN_DISKS: disks.join(','), UV_THREADPOOL_SIZE: `${4 + THREADS_PER_DISK * (disks.length - 1)}` };
 }
 
 const schemeOf = ({ tls }: PlanInput): 'tcp' | 'tls' => (tls ? 'tls' : 'tcp');

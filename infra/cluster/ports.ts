@@ -20,7 +20,7 @@ interface Block {
 }
 
 let block: Promise<Block> | undefined;
-const given = new Set<number>();
+const allocated = new Set<number>();
 
 /** Returns a free port on 127.0.0.1. Never returns the same port twice in this process, nor one that another Feitian process has reserved. */
 export async function freePort(): Promise<number> {
@@ -32,15 +32,15 @@ export async function freePort(): Promise<number> {
       continue;
     }
     const port = found.next++;
-    if (given.has(port) || !(await isFree(port))) continue;
-    given.add(port);
+    if (allocated.has(port) || !(await isFree(port))) continue;
+    allocated.add(port);
     return port;
   }
 }
 
 /** Reserves a port and its block for the server that used it before. @returns false if another Feitian process has the block */
 export async function keepPort(port: number): Promise<boolean> {
-  given.add(port);
+  allocated.add(port);
   const first = firstOfBlock(port);
   return first === undefined || (await holdOpen(first));
 }
@@ -93,7 +93,7 @@ function holdOpen(port: number): Promise<boolean> {
 export async function wantedPort(wanted: number | undefined, what: string): Promise<number> {
   if (wanted === undefined) return await freePort();
   if (!(await isUsable(wanted))) throw new ClusterError('StartFailed', `port ${wanted}, wanted for ${what}, is in use`);
-  given.add(wanted);
+  allocated.add(wanted);
   return wanted;
 }
 
@@ -105,7 +105,7 @@ export async function awaitFree(ports: readonly number[]): Promise<number[]> {
   const untilMs = performance.now() + FREE_MS_MAX;
   let left = [...ports];
   for (;;) {
-    const free = await Promise.all(left.map(async (port) => (await isFree(port)) || (await isTaken(port))));
+    const free = await Promise.all(left.map(async (port) => (await isFree(port)) || (await isReservedElsewhere(port))));
     left = left.filter((_, index) => !free[index]);
     if (left.length === 0 || performance.now() > untilMs) return left;
     await delay(20);
@@ -113,14 +113,14 @@ export async function awaitFree(ports: readonly number[]): Promise<number[]> {
 }
 
 /** Whether another Feitian process has reserved the port's block, which can happen after our launcher was killed. */
-export async function isTaken(port: number): Promise<boolean> {
+export async function isReservedElsewhere(port: number): Promise<boolean> {
   const first = firstOfBlock(port);
   return first !== undefined && !held.has(first) && !(await isFree(first));
 }
 
 /** Reserves the port of an earlier start, if it is usable and no other Feitian process has reserved it for a server that is about to start. */
 export async function reusePort(port: number): Promise<boolean> {
-  return takenOver.has(port) || (!given.has(port) && (await isFree(port)) && (await keepPort(port)));
+  return takenOver.has(port) || (!allocated.has(port) && (await isFree(port)) && (await keepPort(port)));
 }
 
 export function isFree(port: number): Promise<boolean> {

@@ -8,10 +8,10 @@ import { systemRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { type PostgresPrograms, postgresPrograms } from '../setup/postgres.ts';
-import { forgetPostgresSettings } from './foreign-settings.ts';
-import { quoted } from './misfit-message.ts';
-import { ownPassword } from './own-password.ts';
-import { asideOf, placeData, putInPlace } from './postgres-place.ts';
+import { clearPostgresVariables } from './foreign-settings.ts';
+import { quoted } from './mismatch-message.ts';
+import { ensurePasswordFile } from './password-file.ts';
+import { installData, resolveDataDirectory, stagingPathOf } from './postgres-data-directory.ts';
 
 const USER = 'feitian';
 const DATABASE = 'feitian';
@@ -48,23 +48,23 @@ export interface PostgresHome {
 
 /** Creates a new database in `<directory>/postgres`, or uses the existing one. */
 export async function preparePostgres(directory: string): Promise<PostgresHome> {
-  if (!process.env.FEITIAN_DATABASE_URL) forgetPostgresSettings();
+  if (!process.env.FEITIAN_DATABASE_URL) clearPostgresVariables();
   const programs = await postgresPrograms();
-  const password = await ownPassword(join(directory, 'keys', 'postgres-password'));
-  const dataDir = await placeData(join(directory, 'postgres'), programs.runAs);
+  const password = await ensurePasswordFile(join(directory, 'keys', 'postgres-password'));
+  const dataDir = await resolveDataDirectory(join(directory, 'postgres'), programs.runAs);
   if (!(await exists(join(dataDir, VERSION_FILE)))) await initialise(programs, dataDir, password);
   return { programs, directory, dataDir, password };
 }
 
 /** Runs `initdb` in a staging directory and renames the result, so that an interrupted start leaves no partial database. */
 async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, password: string): Promise<void> {
-  const aside = asideOf(dataDir);
-  const [made, passwordFile] = [join(aside, 'data'), join(aside, 'password')];
+  const staging = stagingPathOf(dataDir);
+  const [made, passwordFile] = [join(staging, 'data'), join(staging, 'password')];
   try {
-    await rm(aside, { recursive: true, force: true });
-    await mkdir(aside, { mode: 0o700 });
+    await rm(staging, { recursive: true, force: true });
+    await mkdir(staging, { mode: 0o700 });
     await writeFile(passwordFile, password, { mode: 0o600 });
-    if (runAs) for (const path of [aside, passwordFile]) await chown(path, runAs.uid, runAs.gid);
+    if (runAs) for (const path of [staging, passwordFile]) await chown(path, runAs.uid, runAs.gid);
     const args = [
       '--pgdata',
       made,
@@ -82,9 +82,9 @@ async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, 
       ...(process.platform === 'linux' ? ['--sync-method', 'syncfs'] : []),
     ];
     await runProgram(initdb, args, { timeoutMs: 120_000, cwd: '/', env: postgresEnvironment(), ...runAs }).catch(explainInitdb);
-    await putInPlace(made, dataDir);
+    await installData(made, dataDir);
   } finally {
-    await rm(aside, { recursive: true, force: true });
+    await rm(staging, { recursive: true, force: true });
   }
 }
 
@@ -134,10 +134,10 @@ export async function awaitPostgres(home: PostgresHome, port: number, signal?: A
         if (code === WRONG_PASSWORD) {
           const why = `the database in ${home.dataDir} does not accept the password in keys/postgres-password, so it belongs to another cluster`;
           const command = `feitian up --dir ${quoted(home.directory)} --accept postgres`;
-          const ways = `Put the right database back; or, to use this one, also copy the password file of its cluster, and start with: ${command}`;
-          throw new ClusterError('PartsDiffer', `${why}. ${ways}`, { cause: error });
+          const advice = `Put the right database back; or, to use this one, also copy the password file of its cluster, and start with: ${command}`;
+          throw new ClusterError('PartsDiffer', `${why}. ${advice}`, { cause: error });
         }
-        if (!NOT_YET.includes(code)) throw error;
+        if (!NOT_READY_CODES.includes(code)) throw error;
         await delay(backoffMs(tries, systemRandom, RETRY), undefined, { signal });
       }
     }
@@ -159,7 +159,7 @@ async function wakeArchiving(sql: postgres.Sql): Promise<void> {
 const RETRY = { firstMs: 25, maxMs: 250 };
 const WRONG_PASSWORD = '28P01';
 /** The server is not ready yet: connection refused or closed, or "the database system is starting up". */
-const NOT_YET = ['ECONNREFUSED', 'ECONNRESET', 'CONNECTION_CLOSED', '57P03'];
+const NOT_READY_CODES = ['ECONNREFUSED', 'ECONNRESET', 'CONNECTION_CLOSED', '57P03'];
 
 /** Checks that the database of FEITIAN_DATABASE_URL answers a query. Errors: BadConfig, with the reason but without the password. */
 export async function checkDatabase(url: string): Promise<void> {

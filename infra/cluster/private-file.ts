@@ -6,11 +6,11 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
  * anything else happens.
  */
 export function writePrivateFile(path: string, content: string): void {
-  const aside = `${path}.${randomBytes(4).toString('hex')}`;
+  const temporary = `${path}.${randomBytes(4).toString('hex')}`;
   try {
-    writeFileSync(aside, content, { mode: 0o600, flag: 'wx' });
-    renameSync(aside, path);
+    writeFileSync(temporary, content, { mode: 0o600, flag: 'wx' });
+    renameSync(temporary, path);
   } finally {
-    rmSync(aside, { force: true });
+    rmSync(temporary, { force: true });
   }
 }

@@ -70,15 +70,15 @@ export async function startRun(spec: ProcessSpec): Promise<ProcessRun> {
   try {
     child = spawnInto(spec);
   } catch (error) {
-    return stillborn(`could not be started: ${messageOf(error)}`);
+    return failedRun(`could not be started: ${messageOf(error)}`);
   }
   const exit = exitOf(child);
   const pid = child.pid ?? 0;
   const startTime = (await processStartTime(pid)) ?? 'gone';
 
-  let over = false;
+  let hasExited = false;
   const ended = exit.then(async (how) => {
-    over = true;
+    hasExited = true;
     if (pid) await killProcessGroup(pid, startTime);
     return how;
   });
@@ -87,18 +87,18 @@ export async function startRun(spec: ProcessSpec): Promise<ProcessRun> {
   const waiting = Promise.race([ready, messageFrom(child, 'waiting')]);
   waiting.catch(() => {});
   const leaving = messageFrom(child, 'leaving');
-  return { pid, startTime, ready, waiting, leaving, ended, signal: (signal) => void (pid && !over && sendSignal(pid, signal)) };
+  return { pid, startTime, ready, waiting, leaving, ended, signal: (signal) => void (pid && !hasExited && sendSignal(pid, signal)) };
 }
 
 /** An adopted process is not our child and sends no exit event, so it is polled. */
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 
 /** The run of a process that another launcher has started and that is ready. */
 export function adoptRun({ pid, startTime }: ProcessIdentity, address: string | undefined): ProcessRun {
-  let over = false;
+  let hasExited = false;
   const watch = async (): Promise<string> => {
-    while (await isSameProcess(pid, startTime)) await delay(LOOK_EVERY_MS);
-    over = true;
+    while (await isSameProcess(pid, startTime)) await delay(POLL_MS);
+    hasExited = true;
     await killProcessGroup(pid, startTime);
     return 'ended by itself';
   };
@@ -110,7 +110,7 @@ export function adoptRun({ pid, startTime }: ProcessIdentity, address: string | 
     waiting: ready,
     leaving: new Promise(() => {}),
     ended: watch(),
-    signal: (signal) => void (!over && sendSignal(pid, signal)),
+    signal: (signal) => void (!hasExited && sendSignal(pid, signal)),
   };
 }
 
@@ -125,7 +125,7 @@ function spawnInto({ command, args, env, log, ready, runAs }: ProcessSpec): Chil
   }
 }
 
-function stillborn(how: string): ProcessRun {
+function failedRun(how: string): ProcessRun {
   const ready = Promise.reject<never>(new Error(how));
   ready.catch(() => {});
   const leaving = new Promise(() => {});

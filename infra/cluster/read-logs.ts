@@ -25,7 +25,7 @@ export class LogsReader {
   readonly #directory: string;
   readonly #isChosen: (process: string) => boolean;
   /** Read position of each file: its byte offset, and the timestamp of its last line. */
-  readonly #places = new Map<string, { offset: number; atMs: number }>();
+  readonly #positions = new Map<string, { offset: number; atMs: number }>();
 
   constructor(directory: string, isChosen: (process: string) => boolean) {
     this.#directory = directory;
@@ -38,7 +38,7 @@ export class LogsReader {
 
   /** Yields the complete lines written since the last call. The first call also reads the rotated logs. */
   async *read(sinceMs: number): AsyncGenerator<LogLine> {
-    const endings = this.#places.size === 0 ? ['.log.1', '.log'] : ['.log'];
+    const endings = this.#positions.size === 0 ? ['.log.1', '.log'] : ['.log'];
     const files = (await this.processes())
       .filter(this.#isChosen)
       .flatMap((name) => endings.map((ending) => this.#linesOf(name, name + ending, sinceMs)));
@@ -55,20 +55,20 @@ export class LogsReader {
   async *#linesOf(process: string, name: string, sinceMs: number): AsyncGenerator<LogLine, undefined> {
     const path = join(this.#directory, name);
     const { size = 0, mtimeMs = 0 } = (await stat(path).catch(() => undefined)) ?? {};
-    const place = this.#places.get(name) ?? { offset: mtimeMs < sinceMs ? size : 0, atMs: 0 };
-    this.#places.set(name, place);
+    const position = this.#positions.get(name) ?? { offset: mtimeMs < sinceMs ? size : 0, atMs: 0 };
+    this.#positions.set(name, position);
     // The log was rotated.
-    if (size < place.offset) place.offset = 0;
-    if (size === place.offset) return;
+    if (size < position.offset) position.offset = 0;
+    if (size === position.offset) return;
     let rest: Buffer = Buffer.alloc(0);
-    for await (const piece of createReadStream(path, { start: place.offset, end: size - 1 })) {
+    for await (const piece of createReadStream(path, { start: position.offset, end: size - 1 })) {
       const bytes = Buffer.concat([rest, piece]);
       const end = bytes.lastIndexOf('\n') + 1;
       rest = bytes.subarray(end);
-      place.offset += end;
+      position.offset += end;
       for (const text of bytes.toString('utf8', 0, end).split('\n')) {
-        place.atMs = timeIn(text) ?? place.atMs;
-        if (text !== '' && place.atMs >= sinceMs) yield { process, atMs: place.atMs, text };
+        position.atMs = timeIn(text) ?? position.atMs;
+        if (text !== '' && position.atMs >= sinceMs) yield { process, atMs: position.atMs, text };
       }
     }
   }

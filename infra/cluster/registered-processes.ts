@@ -1,8 +1,8 @@
 /** A process as registered in Nuwa, through its metrics endpoint. A process that has died or hangs disappears after 5 s. */
 import { unless } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
-import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { METRICS_SERVICE } from '../../services/shennong/contract.ts';
 
 export interface RegisteredProcess {
@@ -17,14 +17,14 @@ export interface RegisteredProcess {
   addresses: Record<string, { address: string; hasTls: boolean }>;
 }
 
-const AT = 'at.';
+const ADDRESS_PREFIX = 'at.';
 
 /** The attributes that become `addresses`. A port that the system chose is left out, because it changes with each start. */
 export function clientAddresses(roles: readonly string[], configs: readonly RoleConfig[]): Record<string, string> {
   const attributes: Record<string, string> = {};
   const add = (name: string, listen: string | undefined, hasTls = false): void => {
     const [, host, port] = /^\[?(.*?)\]?:([1-9]\d*)$/.exec(listen ?? '') ?? [];
-    if (host !== undefined) attributes[AT + name] = `${hasTls ? 'tls' : 'tcp'}://${reachableHost(host)}:${port}`;
+    if (host !== undefined) attributes[ADDRESS_PREFIX + name] = `${hasTls ? 'tls' : 'tcp'}://${reachableHost(host)}:${port}`;
   };
   for (const [index, { endpoint, nuwaServer }] of configs.entries()) {
     add(roles[index]!, endpoint?.listen, endpoint?.tls !== undefined);
@@ -38,9 +38,9 @@ export async function registeredProcesses(nuwa: Pick<NuwaClient, 'list'>): Promi
   const all = (listed?.children ?? []).map(({ value, createdAtMs }): RegisteredProcess => {
     const { node, pid, attributes } = parseServiceInfo(value);
     const { role = 'unknown', host, version, ...others } = attributes as Record<string, string | undefined>;
-    const named = Object.entries(others).filter(([name]) => name.startsWith(AT));
+    const named = Object.entries(others).filter(([name]) => name.startsWith(ADDRESS_PREFIX));
     const addresses = named.map(([name, url]) => [
-      name.slice(AT.length),
+      name.slice(ADDRESS_PREFIX.length),
       { address: url!.slice('tcp://'.length), hasTls: url!.startsWith('tls') },
     ]);
     return { roles: role.split('+'), node, pid, host, version, sinceMs: createdAtMs, addresses: Object.fromEntries(addresses) };

@@ -4,7 +4,7 @@ import { inParallel } from '../../services/base/in-parallel.ts';
 import { LOST_AND_FOUND } from './layout.ts';
 
 /** How many files of a directory are removed concurrently. */
-const AT_ONCE = 16;
+const CONCURRENCY = 16;
 
 /** Retries, because a process that was just killed can still have created a file. */
 const TRIES = 5;
@@ -17,17 +17,17 @@ export async function removeTree(path: string): Promise<boolean> {
     return true;
   }
   for (let tries = 0; tries < TRIES; tries++) {
-    if (!(await emptied(path))) return false;
+    if (!(await removeContents(path))) return false;
     if (await removeEmpty(path)) return true;
   }
   return false;
 }
 
 /** Removes the contents of a directory. @returns whether everything was removed */
-async function emptied(path: string): Promise<boolean> {
+async function removeContents(path: string): Promise<boolean> {
   const entries = await readdir(path, { withFileTypes: true });
   const always = (): boolean => true;
-  await inParallel(entries, AT_ONCE, always, async (entry) => {
+  await inParallel(entries, CONCURRENCY, always, async (entry) => {
     if (!entry.isDirectory()) await rm(join(path, entry.name), { force: true });
   });
   let all = true;

@@ -1,4 +1,4 @@
-import type { MachineFiles } from '../../services/zhongkui/client.ts';
+import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { Identities } from './identities.ts';
 import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
@@ -11,7 +11,7 @@ export interface StartContext {
   launchId: string;
   identities: Identities;
   /** Host certificate, in a cluster with TLS. */
-  tls?: MachineFiles;
+  tls?: HostFiles;
   /** All ports that are used, to check after the stop that they are free again. */
   ports: Set<number>;
   step<T>(name: string, work: () => Promise<T>, detail?: (result: T) => string | undefined): Promise<T>;

@@ -14,12 +14,12 @@ import { chmod, mkdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../services/base/errors.ts';
-import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { lastLines, runProgram } from '../../services/base/run-program.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
-import { archiverStart } from '../backup/archive/archiver-process.ts';
+import { archiverStarter } from '../backup/archive/archiver-process.ts';
 import { postgresSettings, readArchiveSettings } from '../backup/archive/settings.ts';
 import { readRestored } from '../backup/restored-file.ts';
 import { ClusterError } from '../errors.ts';
@@ -27,38 +27,48 @@ import { type RoleName, roleOf } from '../roles/all.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
 import { areWorkflowsCompiled } from '../workflow-bundle.ts';
-import { checkNothingLost, passMark } from './check-parts.ts';
+import { checkNothingLost, copyMarkToTemporal } from './check-parts.ts';
 import { checkPartsMatch } from './check-parts-match.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import { hasFiles } from './directory-contents.ts';
 import { checkExistingDatabase } from './existing-database.ts';
 import { checkExistingTemporal } from './existing-temporal.ts';
-import { originalOf, settleHome } from './home-file.ts';
+import { originalOf, recordHome } from './home-file.ts';
 import type { Layout } from './layout.ts';
 import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
-import { type Monitoring, monitoringPlace, startMonitoring } from './monitoring.ts';
+import { type Monitoring, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
   type NuwaServer,
   newNuwaServers,
   readNuwaServers,
-  settledNuwaServers,
+  reuseNuwaServers,
   type WantedServers,
   writeNuwaServers,
 } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
-import { ownPassword } from './own-password.ts';
-import { endpointPort, needOf, nuwaSpec, type Place, type PlanInput, placeSpec, placesOf, STOP_TIERS, usesDatabase } from './plan.ts';
+import { ensurePasswordFile } from './password-file.ts';
+import {
+  anyRoleNeeds,
+  endpointPort,
+  nuwaSpec,
+  type PlanInput,
+  type PlannedProcess,
+  plannedSpec,
+  planProcesses,
+  STOP_TIERS,
+  usesDatabase,
+} from './plan.ts';
 import { freePort, isUsable, keepPort, wantedPort } from './ports.ts';
 import { awaitPostgres, checkDatabase, postgresCommand, postgresEnvironment, postgresUrl, preparePostgres } from './postgres.ts';
 import { processName } from './process-run.ts';
-import { settledPort } from './settled-port.ts';
+import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 import {
   awaitTemporal,
   readTemporalMark,
   registerSearchAttributes,
-  settledNamespace,
+  stableNamespace,
   type TemporalPorts,
   temporalCommand,
   WITH_WORKFLOW_PAUSE,
@@ -89,18 +99,18 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const { layout, shape, step, tls, upgrades, isRunning } = context;
   const inOrder = upgrades ? oneByOne : allAtOnce;
   const env = ownEnvironment(context.launchId);
-  const places = placesOf(shape);
-  await makePrivateDirectories(layout, places, shape);
-  await ownPassword(layout.httpTokenFile);
+  const plannedProcesses = planProcesses(shape);
+  await makePrivateDirectories(layout, plannedProcesses, shape);
+  await ensurePasswordFile(layout.httpTokenFile);
   const hasBegun = (await readNuwaServers(layout.nuwaFile)) !== undefined;
   if (!isRunning) await checkNothingLost(layout, shape);
   const nuwaServers = await ownNuwaServers(context);
-  const ports = await rolePorts(context, places);
-  const prometheus = shape.monitoring ? await monitoringPlace(context, 'prometheus') : undefined;
+  const ports = await rolePorts(context, plannedProcesses);
+  const prometheus = shape.monitoring ? await prepareMonitoringProgram(context, 'prometheus') : undefined;
   const security = new Map<string, SecurityConfig>();
-  await secure(context, security, [
+  await ensureIdentities(context, security, [
     ...nuwaServers.map(({ id }) => [processName('nuwa', id), ['nuwa']] as const),
-    ...places.map(nameAndRoles),
+    ...plannedProcesses.map(nameAndRoles),
   ]);
   const plan: PlanInput = {
     layout,
@@ -117,7 +127,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
 
   const databaseReady = startDatabase(context, env);
   const temporalReady = startTemporal(context, env);
-  const compiled = places.some(({ roles }) => roles.includes('worker')) ? compileWorkflows(context, env) : undefined;
+  const compiled = plannedProcesses.some(({ roles }) => roles.includes('worker')) ? compileWorkflows(context, env) : undefined;
   const tablesReady = databaseReady.then((url) => step('database tables', () => migrate(url)));
   const startNuwa = async (): Promise<void> => {
     if (upgrades) await Promise.all([tablesReady, temporalReady]);
@@ -135,40 +145,40 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     const nuwa = kuafuOf(nuwaServers, tls !== undefined);
     await step('parts', () => checkPartsMatch(context, { url, nuwa, readMark }));
   };
-  const partsFit = check().then(() => settleHome(layout));
+  const partsChecked = check().then(() => recordHome(layout));
 
   const inputOf = async (roles: readonly RoleName[]): Promise<PlanInput> => {
-    await Promise.all([nuwaReady, partsFit]);
+    await Promise.all([nuwaReady, partsChecked]);
     const database = usesDatabase(roles);
     if (database) await tablesReady;
     if (roles.includes('worker')) await compiled;
     return {
       ...plan,
       ...(database ? { databaseUrl: await databaseReady } : {}),
-      ...(needOf(roles, 'temporal') ? { temporalEnv: (await temporalReady).env, scrape: (await temporalReady).scrape } : {}),
+      ...(anyRoleNeeds(roles, 'temporal') ? { temporalEnv: (await temporalReady).env, scrape: (await temporalReady).scrape } : {}),
     };
   };
   const startAll = async (name: string): Promise<void> => {
-    const ofName = places.filter((place) => place.name === name);
-    const input = await inputOf(ofName[0]!.roles);
-    const title = ofName.length > 1 ? `${name} × ${ofName.length}` : name;
-    await step(title, () => inOrder(ofName, (place) => context.start(placeSpec(input, place))));
+    const sameName = plannedProcesses.filter((planned) => planned.name === name);
+    const input = await inputOf(sameName[0]!.roles);
+    const title = sameName.length > 1 ? `${name} × ${sameName.length}` : name;
+    await step(title, () => inOrder(sameName, (planned) => context.start(plannedSpec(input, planned))));
   };
-  const started = inOrder([...new Set(places.map(({ name }) => name))], startAll);
-  const watching = (upgrades ? started : Promise.resolve()).then(() => startWatching(context, plan, temporalReady));
-  await Promise.all([tablesReady, temporalReady, compiled, partsFit, watching, started]);
+  const started = inOrder([...new Set(plannedProcesses.map(({ name }) => name))], startAll);
+  const watching = (upgrades ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
+  await Promise.all([tablesReady, temporalReady, compiled, partsChecked, watching, started]);
 
   const startNode = async (node: ClusterNode): Promise<void> => {
-    const ofNode = placesOf({ ...shape, nodes: [node] }).filter((place) => place.node);
-    await makePrivateDirectories(layout, ofNode, shape);
-    for (const [name, port] of await rolePorts(context, ofNode)) ports.set(name, port);
-    await secure(context, security, ofNode.map(nameAndRoles));
-    await Promise.all(ofNode.map(async (place) => context.start(placeSpec(await inputOf(place.roles), place))));
+    const nodeProcesses = planProcesses({ ...shape, nodes: [node] }).filter((planned) => planned.node);
+    await makePrivateDirectories(layout, nodeProcesses, shape);
+    for (const [name, port] of await rolePorts(context, nodeProcesses)) ports.set(name, port);
+    await ensureIdentities(context, security, nodeProcesses.map(nameAndRoles));
+    await Promise.all(nodeProcesses.map(async (planned) => context.start(plannedSpec(await inputOf(planned.roles), planned))));
   };
   const portsOf = (node: string): number[] => [...ports].filter(([name]) => name.endsWith(`/${node}`)).map(([, port]) => port);
 
   const { config, ui } = await temporalReady;
-  const startArchiver = archiverStart(context, env, await databaseReady);
+  const startArchiver = archiverStarter(context, env, await databaseReady);
   if (startArchiver && readArchiveSettings(layout.dir)) await step('archiver', startArchiver);
   const info = {
     name: shape.name,
@@ -179,7 +189,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
       zookeeper: nuwaServers.map(({ zookeeperPort }) => `127.0.0.1:${zookeeperPort}`),
     },
     nodes: shape.nodes,
-    ...Object.fromEntries(rolesIn(places).flatMap((role) => endpointEntry(role, ports))),
+    ...Object.fromEntries(rolesIn(plannedProcesses).flatMap((role) => endpointEntry(role, ports))),
     ...(await watching),
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),
@@ -190,7 +200,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   };
   const markTemporal = async (): Promise<void> => {
     const { writeMark } = await temporalReady;
-    if (writeMark) await passMark(await databaseReady, writeMark);
+    if (writeMark) await copyMarkToTemporal(await databaseReady, writeMark);
   };
   return { info, startNode, portsOf, markTemporal, ...(startArchiver ? { startArchiver } : {}) };
 }
@@ -219,7 +229,7 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
     note('nuwa', `this cluster keeps its ${quantity(known.length, 'server')}, not ${count} as requested`);
   const original = originalOf(layout);
   const servers = known
-    ? await settledNuwaServers(known, wanted, wantedPort, isUsable).catch((error) => {
+    ? await reuseNuwaServers(known, wanted, wantedPort, isUsable).catch((error) => {
         if (original === undefined) throw error;
         const why = `this directory is a copy of ${original}, whose Nuwa servers use the same ports: only one of the two can run, so stop the other one first`;
         throw new ClusterError('StartFailed', why, { cause: error });
@@ -236,7 +246,7 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
   return servers;
 }
 
-async function startWatching(
+async function startMonitoringIfEnabled(
   context: StartContext,
   { ports, env, prometheus }: PlanInput,
   temporalReady: Promise<StartedTemporal>,
@@ -258,7 +268,7 @@ async function startDatabase({ layout, shape, ports, step, start, isRunning }: S
     await step('postgres', check, () => 'from FEITIAN_DATABASE_URL');
     return given;
   }
-  const port = await settledPort(layout.portsFile, shape.ports, 'postgres', 'Postgres');
+  const port = await stablePort(layout.portsFile, shape.ports, 'postgres', 'Postgres');
   ports.add(port);
   const work = async (): Promise<string> => {
     const home = await preparePostgres(layout.dir);
@@ -334,13 +344,13 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     );
   const cli = await step('temporal CLI', ensureTemporalCli, ({ path, source }) => `${path} (${source})`);
   const wanted = process.env.TEMPORAL_NAMESPACE;
-  const namespace = settledNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
+  const namespace = stableNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
   if (wanted && wanted !== namespace) note('temporal', `this cluster keeps its namespace ${namespace}; TEMPORAL_NAMESPACE is ${wanted}`);
   const own: TemporalPorts = {
-    grpc: await settledPort(layout.portsFile, shape.ports, 'temporal', 'Temporal'),
-    ui: await settledPort(layout.portsFile, shape.ports, 'temporalUi', "Temporal's Web UI"),
-    http: await settledPort(layout.portsFile, shape.ports, 'temporalHttp', "Temporal's HTTP API"),
-    metrics: await settledPort(layout.portsFile, shape.ports, 'temporalMetrics', "Temporal's metrics"),
+    grpc: await stablePort(layout.portsFile, shape.ports, 'temporal', 'Temporal'),
+    ui: await stablePort(layout.portsFile, shape.ports, 'temporalUi', "Temporal's Web UI"),
+    http: await stablePort(layout.portsFile, shape.ports, 'temporalHttp', "Temporal's HTTP API"),
+    metrics: await stablePort(layout.portsFile, shape.ports, 'temporalMetrics', "Temporal's metrics"),
   };
   for (const port of Object.values(own)) ports.add(port);
   const config: TemporalConfig = { address: `127.0.0.1:${own.grpc}`, namespace };
@@ -374,26 +384,33 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const KEPT = ['FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
+const INHERITED_VARIABLES = ['FEITIAN_BUILD', 'FEITIAN_LOG_LEVEL', 'GF_PATHS_HOME'];
 
 /**
  * Our environment without variables that are meant for other processes: settings of a role, a Temporal client, another Grafana or a test runner.
  */
 function ownEnvironment(launchId: string): Environment {
-  const kept = Object.entries(process.env).filter(([name]) => KEPT.includes(name) || !/^(FEITIAN|TEMPORAL|VITEST|GF_)/.test(name));
+  const kept = Object.entries(process.env).filter(
+    ([name]) => INHERITED_VARIABLES.includes(name) || !/^(FEITIAN|TEMPORAL|VITEST|GF_)/.test(name),
+  );
   return { ...Object.fromEntries(kept), [LAUNCH_ID_VARIABLE]: launchId };
 }
 
 /** Other users may have to pass through the cluster's directory to reach Postgres's data. These directories stay closed to them. */
-async function makePrivateDirectories(layout: Layout, places: readonly Place[], { fence, disks }: ClusterShape): Promise<void> {
+async function makePrivateDirectories(
+  layout: Layout,
+  plannedProcesses: readonly PlannedProcess[],
+  { fence, disks }: ClusterShape,
+): Promise<void> {
   const { dir, dataOf } = layout;
-  const ofRoles = places.flatMap(({ roles, node }) => roles.map((role) => dataOf(role, node?.id)));
+  const roleDirectories = plannedProcesses.flatMap(({ roles, node }) => roles.map((role) => dataOf(role, node?.id)));
   // Data on the disks of a new node is as private as that in the cluster's directory.
-  const newNodes = places.flatMap(({ node }) => (node && !existsSync(layout.nodeDirectory(node.id)) ? [node.id] : []));
-  const ofDisks = typeof disks === 'object' ? newNodes.flatMap((node) => layout.disksOf(node, disks)) : [];
-  for (const disk of ofDisks) await mkdir(dirname(disk), { recursive: true });
-  for (const directory of [join(dir, 'nodes'), join(dir, 'temporal'), ...ofRoles, ...ofDisks]) await makePrivateDirectory(directory);
-  if (fence) for (const { node } of places) if (node) await openWayToContainers(layout, node.id);
+  const newNodes = plannedProcesses.flatMap(({ node }) => (node && !existsSync(layout.nodeDirectory(node.id)) ? [node.id] : []));
+  const diskDirectories = typeof disks === 'object' ? newNodes.flatMap((node) => layout.disksOf(node, disks)) : [];
+  for (const disk of diskDirectories) await mkdir(dirname(disk), { recursive: true });
+  for (const directory of [join(dir, 'nodes'), join(dir, 'temporal'), ...roleDirectories, ...diskDirectories])
+    await makePrivateDirectory(directory);
+  if (fence) for (const { node } of plannedProcesses) if (node) await allowTraversalToContainers(layout, node.id);
 }
 
 /** An existing empty directory can be a mounted disk, whose new file system is open to everybody. */
@@ -403,41 +420,44 @@ async function makePrivateDirectory(path: string): Promise<void> {
 }
 
 /** Sandboxed programs run as other users. They may traverse these directories, but not list them. */
-async function openWayToContainers({ dir, nodeDirectory, dataOf }: Layout, node: string): Promise<void> {
+async function allowTraversalToContainers({ dir, nodeDirectory, dataOf }: Layout, node: string): Promise<void> {
   for (const directory of [dir, join(dir, 'nodes'), nodeDirectory(node), dataOf('tubo', node)]) await chmod(directory, 0o711);
 }
 
 /** Creates the key and token of each process. */
-async function secure(
+async function ensureIdentities(
   { identities }: StartContext,
   security: Map<string, SecurityConfig>,
   processes: (readonly [name: string, roles: readonly RoleName[]])[],
 ): Promise<void> {
-  for (const [name, roles] of processes) security.set(name, await identities.ofProcess(name, roles));
+  for (const [name, roles] of processes) security.set(name, await identities.ensureProcess(name, roles));
 }
 
-const nameAndRoles = ({ name, roles, node }: Place) => [processName(name, node?.id), roles] as const;
+const nameAndRoles = ({ name, roles, node }: PlannedProcess) => [processName(name, node?.id), roles] as const;
 
 /** Ports for processes with a single role. The roles in shared processes use any free port, because clients find them through Nuwa. */
-async function rolePorts({ layout, shape, ports }: StartContext, places: readonly Place[]): Promise<Map<string, number>> {
+async function rolePorts(
+  { layout, shape, ports }: StartContext,
+  plannedProcesses: readonly PlannedProcess[],
+): Promise<Map<string, number>> {
   const byName = new Map<string, number>();
-  for (const { name, roles, node } of places) {
+  for (const { name, roles, node } of plannedProcesses) {
     if (roles.length > 1) continue;
     const port = await freePort();
     ports.add(port);
     byName.set(processName(name, node?.id), port);
   }
-  for (const role of rolesIn(places)) {
+  for (const role of rolesIn(plannedProcesses)) {
     const { endpoint } = roleOf(role);
     if (!endpoint) continue;
-    const port = await settledPort(layout.portsFile, shape.ports, role, endpoint.name);
+    const port = await stablePort(layout.portsFile, shape.ports, role, endpoint.name);
     ports.add(port);
     byName.set(endpointPort(role), port);
   }
   return byName;
 }
 
-const rolesIn = (places: readonly Place[]): RoleName[] => [...new Set(places.flatMap(({ roles }) => roles))];
+const rolesIn = (plannedProcesses: readonly PlannedProcess[]): RoleName[] => [...new Set(plannedProcesses.flatMap(({ roles }) => roles))];
 
 function endpointEntry(role: RoleName, ports: ReadonlyMap<string, number>): [string, object][] {
   const shown = roleOf(role).endpoint?.shown;

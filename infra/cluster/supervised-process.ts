@@ -132,24 +132,24 @@ export class SupervisedProcess {
   until(condition: () => boolean, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
       const finish = (end: () => void) => {
-        this.#waiters.delete(look);
+        this.#waiters.delete(check);
         signal?.removeEventListener('abort', stop);
         end();
       };
-      const look = () => condition() && finish(resolve);
+      const check = () => condition() && finish(resolve);
       const stop = () => finish(() => reject(signal!.reason));
-      this.#waiters.add(look);
+      this.#waiters.add(check);
       signal?.addEventListener('abort', stop);
       if (signal?.aborted) stop();
-      else look();
+      else check();
     });
   }
 
   async #supervise(run: ProcessRun): Promise<void> {
     let failures = 0;
     for (;;) {
-      const ofTurn = run;
-      void run.leaving.then(() => this.#startNext(ofTurn));
+      const currentRun = run;
+      void run.leaving.then(() => this.#startNext(currentRun));
       const how = await run.ended;
       if (this.#wants('down')) return;
       const upMs = this.readyAtMs === undefined ? 0 : performance.now() - this.readyAtMs;
@@ -225,7 +225,7 @@ export class SupervisedProcess {
   #become(state: ProcessState): void {
     this.state = state;
     this.#onChange();
-    for (const look of [...this.#waiters]) look();
+    for (const check of [...this.#waiters]) check();
   }
 }
 

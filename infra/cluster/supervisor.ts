@@ -67,10 +67,10 @@ export class Supervisor {
   }
 
   /** Stops the matching processes and removes them from the list. */
-  async removeAll(isMeant: (process: SupervisedProcess) => boolean, graceMs: number): Promise<void> {
-    const meant = this.#processes.filter(isMeant);
-    await stopInTiers(meant, graceMs);
-    for (const supervised of meant) this.#processes.splice(this.#processes.indexOf(supervised), 1);
+  async removeAll(matches: (process: SupervisedProcess) => boolean, graceMs: number): Promise<void> {
+    const matching = this.#processes.filter(matches);
+    await stopInTiers(matching, graceMs);
+    for (const supervised of matching) this.#processes.splice(this.#processes.indexOf(supervised), 1);
     this.#onChange();
   }
 

@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@temporalio/client';
 import { messageOf } from '../../services/base/errors.ts';
-import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
 import { SEARCH_ATTRIBUTES as FUXI_SEARCH_ATTRIBUTES } from '../../services/fuxi/contract.ts';
 import { type StorageMark, storageMarkSchema } from '../../services/pangu/core/storage-mark.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import { ClusterError } from '../errors.ts';
 import { writePrivateFile } from './private-file.ts';
 
@@ -66,7 +66,7 @@ export async function temporalCommand(
 const CLI_TYPE = { KEYWORD: 'Keyword', INT: 'Int' } as const;
 
 /** A cluster keeps its first namespace, which has its jobs: a later TEMPORAL_NAMESPACE can be meant for another server. */
-export function settledNamespace(file: string, wanted: string | undefined): string {
+export function stableNamespace(file: string, wanted: string | undefined): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const namespace = wanted || 'default';
   writePrivateFile(file, `${namespace}\n`);
@@ -91,7 +91,7 @@ export async function awaitTemporal({ http }: TemporalPorts, namespace: string, 
 const MARK_KEY = 'feitian-storage';
 
 /** Retention of the histories of closed workflows. The development server's default is one day. */
-const KEPT = `${30 * 86_400}s`;
+const RETENTION = `${30 * 86_400}s`;
 
 /** Reads the mark of the storage that the server's history belongs to (services/pangu/core/storage-mark.ts). */
 export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string): Promise<StorageMark | undefined> {
@@ -113,7 +113,7 @@ export async function writeTemporalMark({ http }: Pick<TemporalPorts, 'http'>, n
   const url = `http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}/update`;
   const body = JSON.stringify({
     updateInfo: { data: { [MARK_KEY]: JSON.stringify(mark) } },
-    config: { workflowExecutionRetentionTtl: KEPT },
+    config: { workflowExecutionRetentionTtl: RETENTION },
   });
   const reply = await fetch(url, { method: 'POST', body });
   if (!reply.ok) throw new ClusterError('StartFailed', `Temporal did not accept the mark of the storage: ${await reply.text()}`);

@@ -12,11 +12,11 @@ import type { Layout } from './layout.ts';
  */
 
 /** Host name in the certificate. With ADDRESSES, it covers all three ways to reach the loopback interface. */
-const MACHINE = 'localhost';
+const HOST_NAME = 'localhost';
 const ADDRESSES = ['127.0.0.1', '::1'];
 
 /** Whether the cluster in this directory uses TLS. Errors: BadConfig, if it exists without TLS and should now use it. */
-export function settleTls(layout: Layout, wanted: boolean | undefined): boolean {
+export function resolveTls(layout: Layout, wanted: boolean | undefined): boolean {
   if (existsSync(join(authorityFiles(layout.dataOf('zhongkui')).authority, 'authority.json'))) return true;
   if (wanted && existsSync(layout.nuwaFile))
     throw new ClusterError(
@@ -30,8 +30,8 @@ export function settleTls(layout: Layout, wanted: boolean | undefined): boolean 
  * Ensures that this host has a valid certificate. The processes normally renew it themselves, through the role `zhongkui`. Call this regularly for
  * cases that they miss, for example when the host was suspended for days.
  */
-export async function certifyMachine({ dataOf, machine: files }: Layout, cluster: string): Promise<void> {
+export async function ensureHostCertificate({ dataOf, machine: files }: Layout, cluster: string): Promise<void> {
   // Imported lazily, because it is slow to load and most clusters have no TLS.
-  const { joinHere } = await import('../security/join-here.ts');
-  await joinHere({ directory: dataOf('zhongkui'), cluster, machine: MACHINE, addresses: ADDRESSES, files });
+  const { joinLocally } = await import('../security/join-locally.ts');
+  await joinLocally({ directory: dataOf('zhongkui'), cluster, machine: HOST_NAME, addresses: ADDRESSES, files });
 }

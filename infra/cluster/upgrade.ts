@@ -7,11 +7,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
-import type { MachineFiles } from '../../services/zhongkui/client.ts';
+import type { HostFiles } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
 import type { Layout } from './layout.ts';
 import { GRACE_MS } from './leftovers.ts';
-import { untilBack } from './nuwa-group.ts';
+import { untilRejoined } from './nuwa-group.ts';
 import { type ProcessSpec, processName } from './process-run.ts';
 import type { SupervisedProcess } from './supervised-process.ts';
 import type { Supervisor } from './supervisor.ts';
@@ -19,7 +19,7 @@ import type { Supervisor } from './supervisor.ts';
 export interface UpgradeOptions {
   layout: Layout;
   /** Host certificate, in a cluster with TLS. */
-  tls?: MachineFiles;
+  tls?: HostFiles;
   /** Supervisor of the running processes. */
   supervisor: Supervisor;
   log: Logger;
@@ -72,12 +72,12 @@ export class Upgrade {
   }
 
   /** Stops the processes that this version no longer has. */
-  async removeOthers(): Promise<void> {
+  async removeUnplanned(): Promise<void> {
     await this.#options.supervisor.removeAll(({ name }) => !this.#planned.has(name), GRACE_MS);
   }
 
   /** Resolves when all changed processes have been restarted with their previous specification. The supervisor retries any that fail. */
-  async goBack(): Promise<void> {
+  async rollBack(): Promise<void> {
     const { supervisor, log } = this.#options;
     for (const { name, before } of this.#changed.splice(0)) {
       try {
@@ -91,7 +91,7 @@ export class Upgrade {
 
   async #replace(process: SupervisedProcess, spec: ProcessSpec): Promise<void> {
     await process.replace(spec, GRACE_MS);
-    if (spec.role === 'nuwa') await untilBack(this.#options, spec.instance!);
+    if (spec.role === 'nuwa') await untilRejoined(this.#options, spec.instance!);
   }
 }
 

@@ -48,10 +48,11 @@ export async function downNodes({ nuwa }: Membership): Promise<string[]> {
   return nodes.filter((node) => !up.includes(node)).sort(compareNames);
 }
 
-export const tellSilent = (silent: readonly string[]): void => void process.stderr.write(`feitian: no answer from ${silent.join(', ')}\n`);
+export const warnUnreachable = (silent: readonly string[]): void =>
+  void process.stderr.write(`feitian: no answer from ${silent.join(', ')}\n`);
 
 /** Lists the instances of an application that have logs on the nodes, named as in `feitian dayu ps`. */
-export async function leftLogs(member: Membership, application: string): Promise<{ node: string; instance: string }[]> {
+export async function listInstanceLogs(member: Membership, application: string): Promise<{ node: string; instance: string }[]> {
   const { found } = await askAgents(member, async (agent, node) =>
     (await agent.logs({ application }, { timeoutMs: AGENT_TIMEOUT_MS })).instances.map((instance) => ({ node, instance })),
   );

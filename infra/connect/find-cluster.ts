@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { sortEntries } from '../cluster/layout.ts';
+import { classifyEntries } from '../cluster/layout.ts';
 
 /** Finds the cluster of a project from its subfolders: the nearest directory `name` here or above that contains a cluster, or else `name` here. */
 export function findCluster(name: string, from: string = process.cwd()): string {
@@ -15,7 +15,7 @@ function holdsCluster(directory: string): boolean {
   try {
     const names = readdirSync(directory);
     // Only accept directories that we own. In a shared one such as /tmp, another user could plant a cluster to receive our files.
-    return (names.includes('cluster.json') || sortEntries(names).begun) && statSync(directory).uid === process.getuid?.();
+    return (names.includes('cluster.json') || classifyEntries(names).begun) && statSync(directory).uid === process.getuid?.();
   } catch {
     return false;
   }

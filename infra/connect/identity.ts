@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
 import type { HeldIdentity } from '../../services/zhongkui/client.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
-import { useCommandTls } from './machine-tls.ts';
+import { useCommandTls } from './command-tls.ts';
 
 /**
  * The identity that a command uses: the key file in `FEITIAN_IDENTITY`, or else the administrator of the cluster, whose key only the owner of the

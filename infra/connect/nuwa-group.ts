@@ -155,7 +155,7 @@ export function viewAsJson({ leader, term, servers, refusal }: GroupView) {
 }
 
 /** Why the group cannot be used: no server answers, or they refuse the caller. */
-export function silenceOf({ servers, refusal }: GroupView): string | undefined {
+export function unavailableReason({ servers, refusal }: GroupView): string | undefined {
   if (refusal !== undefined) return `this command is refused: ${refusal}`;
   if (servers.some(({ status }) => status)) return undefined;
   const reasons = new Set(servers.map(({ problem }) => problem?.replace(/^.*: (?=connect )/, '')).filter(Boolean));
@@ -163,15 +163,15 @@ export function silenceOf({ servers, refusal }: GroupView): string | undefined {
 }
 
 export function assertAnswered(view: GroupView): void {
-  const silence = silenceOf(view);
-  if (silence !== undefined) throw new Error(silence);
+  const reason = unavailableReason(view);
+  if (reason !== undefined) throw new Error(reason);
 }
 
 export type NuwaServerClient = ServiceClient<typeof nuwaService>;
 
 /** A group that has lost its leader elects a new one within seconds, if it can. */
 const LEADER_MS_MAX = 10_000;
-const LEADER_AGAIN_MS = 200;
+const LEADER_RETRY_MS = 200;
 
 /**
  * Runs `call` on the current leader, and retries while the leader changes. Errors: those of the call; no server answers; NotLeader after ten
@@ -194,18 +194,18 @@ export async function atLeader<T>(
     } catch (error) {
       // The leader has just changed. All calls made here can safely be repeated.
       if (!hasCode(error, 'NotLeader', 'Unavailable', 'DeadlineExceeded') || performance.now() > untilMs) throw error;
-      await delay(LEADER_AGAIN_MS);
+      await delay(LEADER_RETRY_MS);
     }
   }
 }
 
 /** The server to take a snapshot from: an up-to-date follower, to spare the leader. */
-export function fullestServer(view: GroupView): ServerView {
+export function snapshotSource(view: GroupView): ServerView {
   assertAnswered(view);
   const { leader, servers } = view;
   if (leader === undefined)
     throw new Error('the group has no leader, so it is unknown what is committed (see which servers answer with: feitian nuwa status)');
   const rank = ({ state, lag = 0 }: ServerView): number => lag + (state === 'leader' ? 1 : 0);
-  const whole = servers.filter(({ state, status }) => (state === 'leader' || state === 'follower') && status?.writable);
-  return whole.sort((a, b) => rank(a) - rank(b))[0]!;
+  const eligible = servers.filter(({ state, status }) => (state === 'leader' || state === 'follower') && status?.writable);
+  return eligible.sort((a, b) => rank(a) - rank(b))[0]!;
 }

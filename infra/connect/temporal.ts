@@ -7,15 +7,15 @@ import { answerOn } from '../terminal/answer.ts';
 import { clusterIn } from './cluster.ts';
 
 /** After this delay, tell the user what the command waits for. */
-const PATIENCE_MS = 2_000;
+const WAIT_NOTICE_MS = 2_000;
 
 /** Connects to the Temporal server of the cluster and runs `use`. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
   const cluster = await clusterIn(dir);
   const config = await temporalConfig(dir, cluster);
   const { connectClient } = await import('../temporal/connect.ts');
-  const tell = setTimeout(() => process.stderr.write(`feitian: waiting for Temporal at ${config.address} …\n`), PATIENCE_MS);
-  const client = await connectClient(config).finally(() => clearTimeout(tell));
+  const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting for Temporal at ${config.address} …\n`), WAIT_NOTICE_MS);
+  const client = await connectClient(config).finally(() => clearTimeout(noticeTimer));
   try {
     return await use(client, cluster);
   } finally {

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import type { Client } from '@temporalio/client';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../services/fuxi/contract.ts';
+import { newJobId } from '../cli/fuxi/job-document.ts';
+import { type JobDisplay, watchJob } from '../cli/fuxi/watch-job.ts';
 import { describeFailure, explainFailure } from '../temporal/failure.ts';
 import { lastProgress } from '../temporal/follow-workflow.ts';
-import { newJobId } from '../cli/fuxi/job-document.ts';
-import { type JobPicture, watchJob } from '../cli/fuxi/watch-job.ts';
 
 const DOCUMENT = new URL('../examples/wordcount.json', import.meta.url);
 
@@ -18,7 +18,7 @@ export interface CountWordsOptions {
   signal: AbortSignal;
   onStart: (job: { id: string; runId: string }) => void;
   onProgress: (progress: JobProgress) => void;
-  picture: JobPicture;
+  picture: JobDisplay;
 }
 
 /** Submits the word count through a plain Temporal client, and watches it until it ends. */

@@ -5,12 +5,12 @@ import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
+import { createJobDisplay } from '../cli/fuxi/watch-job.ts';
+import type { ClusterHandle } from '../cluster/launch.ts';
 import { commandIdentity } from '../connect/identity.ts';
 import { webAddress } from '../connect/temporal.ts';
-import { formatBytes, formatCount, formatMs } from '../terminal/units.ts';
-import { createJobPicture } from '../cli/fuxi/watch-job.ts';
-import type { ClusterHandle } from '../cluster/launch.ts';
 import { connectClient } from '../temporal/connect.ts';
+import { formatBytes, formatCount, formatMs } from '../terminal/units.ts';
 import { type CountedWords, countWords } from './count-words.ts';
 import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
@@ -18,7 +18,7 @@ import { type PutTexts, putTexts } from './put-texts.ts';
 import type { Screen } from './screen.ts';
 import type { Texts } from './texts.ts';
 import { readCounts } from './top-words.ts';
-import { runTour, type Sights } from './tour.ts';
+import { runTour, type TourLinks } from './tour.ts';
 
 const BOOKS = '/books';
 const TOP = 20;
@@ -51,7 +51,7 @@ export async function runDemo(context: DemoContext): Promise<void> {
 
     screen.title('Counting words');
     const fuxiMaster = member.kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`);
-    const picture = createJobPicture(process.stdout);
+    const picture = createJobDisplay(process.stdout);
     const loser = loseNodeInMidJob({
       fuxiMaster,
       hold: (node) => cluster.holdNode(node),
@@ -75,8 +75,8 @@ export async function runDemo(context: DemoContext): Promise<void> {
     if (options.killNode && !(await loser.lost())) throw new Error('the job ended before a node could be killed');
     await showAnswer(context, pangu, put, counted, web);
     if (!options.tour) return;
-    const sights = await runTour({ info, screen, client, pangu, signal, nuwa: member.nuwa, kuafu: member.kuafu });
-    showSights(context, { ...(web ? { 'word count': web } : {}), ...sights });
+    const links = await runTour({ info, screen, client, pangu, signal, nuwa: member.nuwa, kuafu: member.kuafu });
+    showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
   } finally {
     await pangu.close();
     await member.leave();
@@ -121,7 +121,7 @@ async function showAnswer(
   screen.fact('checked', `${formatCount(put.words)} words, equal`);
 }
 
-function showSights({ screen, options, cluster: { info } }: DemoContext, workflows: Sights): void {
+function showLinks({ screen, options, cluster: { info } }: DemoContext, workflows: TourLinks): void {
   screen.title(options.keep ? 'Where to look' : 'Where to look, with `npm run demo -- --tour --keep`');
   for (const [what, address] of Object.entries(workflows)) screen.line(`  ${what.padEnd(18)} ${address}`);
   screen.line(`  ${'Prometheus'.padEnd(18)} ${info.prometheus ?? 'not found on PATH; see docs/operations.md'}`);

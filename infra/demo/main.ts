@@ -64,7 +64,7 @@ async function demo(options: DemoOptions, screen: Screen, texts: Texts, signal: 
     await runDemo({ options, screen, texts, cluster, phases, signal });
     ok = true;
   } finally {
-    if (options.keep && ok) tellHowToLook(options, screen, cluster);
+    if (options.keep && ok) showNextSteps(options, screen, cluster);
     else await takeDown(options, screen, cluster, ok || signal.aborted);
   }
 }
@@ -76,18 +76,18 @@ async function takeDown({ dir }: DemoOptions, screen: Screen, cluster: ClusterHa
     await deleteClusterData(dir);
     screen.done('all stopped', performance.now() - startedMs, 'to look around afterwards, keep it running with `npm run demo -- --keep`');
   } else {
-    screen.line(`  all stopped; logs are in ${here(layoutOf(dir).logs)}`);
+    screen.line(`  all stopped; logs are in ${shortPath(layoutOf(dir).logs)}`);
   }
 }
 
-function tellHowToLook({ dir }: DemoOptions, screen: Screen, cluster: ClusterHandle): void {
+function showNextSteps({ dir }: DemoOptions, screen: Screen, cluster: ClusterHandle): void {
   screen.title('The cluster is still running');
   const { temporal, grafana, prometheus } = cluster.info;
   if (temporal.ui) screen.fact('look', temporal.ui);
   if (grafana) screen.fact('Grafana', grafana);
   if (prometheus) screen.fact('Prometheus', prometheus);
   const feitian = 'npx feitian';
-  const at = `--dir ${here(dir)}`;
+  const at = `--dir ${shortPath(dir)}`;
   screen.fact('jobs', `${feitian} job list ${at}`);
   screen.fact('files', `${feitian} fs ls -l /out/wordcount ${at}`);
   screen.fact('stop', `${feitian} down ${at}`);
@@ -102,7 +102,7 @@ async function makeFresh(dir: string): Promise<void> {
   if (found.length === 0) return;
   const layout = layoutOf(dir);
   if (await lockHolder(layout.lockFile))
-    throw new Error(`a cluster is running in ${here(dir)}; stop it first: npx feitian down --dir ${here(dir)}`);
+    throw new Error(`a cluster is running in ${shortPath(dir)}; stop it first: npx feitian down --dir ${shortPath(dir)}`);
   const ours = await stat(layout.logs).then(
     () => true,
     () => false,
@@ -111,7 +111,7 @@ async function makeFresh(dir: string): Promise<void> {
   await deleteClusterData(dir);
 }
 
-function here(path: string): string {
+function shortPath(path: string): string {
   const short = relative(process.cwd(), path) || '.';
   return short.startsWith('..') ? path : short;
 }

@@ -15,11 +15,11 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { nuwaResolver } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { explainFailure } from '../temporal/failure.ts';
-import { webAddress } from '../connect/temporal.ts';
-import { formatCount } from '../terminal/units.ts';
 import { watchRollout } from '../cli/dayu/watch-rollout.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { webAddress } from '../connect/temporal.ts';
+import { explainFailure } from '../temporal/failure.ts';
+import { formatCount } from '../terminal/units.ts';
 import { releaseHello } from './hello-releases.ts';
 import type { Screen } from './screen.ts';
 import { loadService } from './service-load.ts';
@@ -40,28 +40,28 @@ const NODES_MAX = 3;
 const GATE = { healthyWithinMs: 20_000, bakeMs: 1_500 };
 
 /** Web UI addresses to open after the tour, by title. */
-export type Sights = Record<string, string>;
+export type TourLinks = Record<string, string>;
 
-export async function runTour(context: TourContext): Promise<Sights> {
+export async function runTour(context: TourContext): Promise<TourLinks> {
   const { info, screen, nuwa, kuafu } = context;
   const dayuMaster = kuafu.service(dayuMasterService, `nuwa://${info.name}/${DAYU_MASTER_SERVICE}/`);
   const release = (version: string, environment?: Record<string, string>) => releaseHello({ ...context, dayuMaster }, version, environment);
-  const sights: Sights = {};
+  const links: TourLinks = {};
   const rollOut = async (version: string) => {
     const rolled = await roll(context, version);
-    if (rolled.web) sights[`rollout of ${version}`] = rolled.web;
+    if (rolled.web) links[`rollout of ${version}`] = rolled.web;
     return rolled;
   };
 
   screen.title('Rolling out a service: hello 1.0.0');
   await release('1.0.0');
-  mustBe(await rollOut('1.0.0'), undefined);
+  assertOutcome(await rollOut('1.0.0'), undefined);
 
   screen.title('A new version, 2.0.0, under constant load');
   await release('2.0.0', { GREETING: 'hello again' });
   const load = loadService(nuwaResolver(nuwa, { cluster: info.name }), `nuwa://${info.name}/${serviceName(APPLICATION, 'web')}/`);
   const second = await rollOut('2.0.0').finally(() => load.stop());
-  mustBe(second, undefined);
+  assertOutcome(second, undefined);
   const { requests, failures, byVersion } = load.counts();
   const answers = Object.entries(byVersion).map(([version, count]) => `${formatCount(count)} by ${version}`);
   screen.fact('load', `${formatCount(requests)} requests through Nuwa, ${formatCount(failures.length)} failed (${answers.join(', ')})`);
@@ -70,23 +70,23 @@ export async function runTour(context: TourContext): Promise<Sights> {
   screen.title('A faulty version, 3.0.0, that crashes at its start');
   await release('3.0.0', { BEHAVIOUR: 'crash' });
   const third = await rollOut('3.0.0');
-  mustBe(third, 'RolledBack');
+  assertOutcome(third, 'RolledBack');
   screen.fact('stopped', third.failure!.message.split('\n', 1)[0]!);
   const { placements } = await dayuMaster.application({ application: APPLICATION });
   const versions = [...new Set(placements.map((placement) => placement.version))];
   if (versions.join() !== '2.0.0') throw new Error(`after the rollback nodes should run 2.0.0, not ${versions.join(', ')}`);
   screen.fact('runs', `${APPLICATION} ${versions.join(', ')} on ${placements.map(({ node }) => node).join(', ')}`);
 
-  return sights;
+  return links;
 }
 
-interface Rolled {
+interface RolloutOutcome {
   version: string;
   web?: string;
   failure?: { type: string; message: string };
 }
 
-async function roll({ client, info, signal }: TourContext, version: string): Promise<Rolled> {
+async function roll({ client, info, signal }: TourContext, version: string): Promise<RolloutOutcome> {
   signal.throwIfAborted();
   const nodes = info.nodes.slice(0, NODES_MAX).map(({ id }) => id);
   const document: RolloutDocument = { application: APPLICATION, version, targets: { nodes }, gate: GATE };
@@ -102,7 +102,7 @@ async function roll({ client, info, signal }: TourContext, version: string): Pro
   return { version, ...(web ? { web } : {}), ...(failure ? { failure } : {}) };
 }
 
-function mustBe({ version, failure }: Rolled, type: string | undefined): void {
+function assertOutcome({ version, failure }: RolloutOutcome, type: string | undefined): void {
   if (failure?.type === type) return;
   throw new Error(
     failure ? `the rollout of ${version} failed: ${failure.message}` : `the rollout of ${version} succeeded, but should have failed`,

@@ -17,7 +17,7 @@ export interface DebianOptions {
   mirror?: string;
 }
 
-const inside = (script: string): string => `chroot "$1" sh -ec ${shellWords([script])}`;
+const inChroot = (script: string): string => `chroot "$1" sh -ec ${shellWords([script])}`;
 
 /** @returns a raw disk in the workspace */
 export async function buildDebian({ suite, include = [], mirror }: DebianOptions, workspace: Workspace): Promise<string> {
@@ -28,8 +28,8 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
   const isBootable = process.arch === 'x64';
   const forBoot = [
     `--include=${BOOT_PACKAGES.join(',')}`,
-    `--essential-hook=${inside(INITRD_SCRIPT)}`,
-    `--customize-hook=${inside(GRUB_SCRIPT)}`,
+    `--essential-hook=${inChroot(INITRD_SCRIPT)}`,
+    `--customize-hook=${inChroot(GRUB_SCRIPT)}`,
     `--customize-hook=${shellWords(['download', GRUB_FILES.boot, boot])}`,
     `--customize-hook=${shellWords(['download', GRUB_FILES.core, core])}`,
   ];
@@ -38,7 +38,7 @@ export async function buildDebian({ suite, include = [], mirror }: DebianOptions
     `--include=${[...SYSTEM_PACKAGES, ...include].join(',')}`,
     ...DPKG_OPTIONS.map((option) => `--dpkgopt=${option}`),
     ...(isBootable ? forBoot : []),
-    `--customize-hook=${inside(SYSTEM_SCRIPT)}`,
+    `--customize-hook=${inChroot(SYSTEM_SCRIPT)}`,
   ];
   say(`installing Debian ${suite}; this takes a few minutes`);
   await mmdebstrap([...options, '--', suite, tar, ...(mirror ? [mirror] : [])], workspace.signal);

@@ -43,7 +43,7 @@ export async function* decompress(compression: Compression, bytes: Bytes, signal
   }
   pipeline(input(), child.stdin).catch(() => {}); // if the program stops reading, its stderr has the reason
   yield* child.stdout;
-  const [[exitCode], complaint] = await ended;
+  const [[exitCode], stderr] = await ended;
   if (readError) throw readError;
-  if (exitCode !== 0) throw new EcsError('BadImage', `it is cut off or damaged (${lastLines(complaint, 1)}); copy it again`);
+  if (exitCode !== 0) throw new EcsError('BadImage', `it is cut off or damaged (${lastLines(stderr, 1)}); copy it again`);
 }

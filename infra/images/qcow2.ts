@@ -4,7 +4,7 @@ import { checkDiskBytes } from '../../services/ecs/store-image.ts';
 import { ProgramFailed, run } from './programs.ts';
 
 /** Byte offsets of header fields; see docs/interop/qcow2 in QEMU. */
-const AT = { version: 4, backingFile: 8, size: 24, encryption: 32, incompatibleFeatures: 72, end: 80 };
+const HEADER_OFFSETS = { version: 4, backingFile: 8, size: 24, encryption: 32, incompatibleFeatures: 72, end: 80 };
 const EXTERNAL_DATA_FILE = 4n;
 /** Exit code of `qemu-img check` for leaked clusters, which waste space but harm no data. */
 const EXIT_LEAKS = 3;
@@ -13,15 +13,15 @@ const damaged = (reason: string): EcsError => new EcsError('BadImage', `this qco
 
 /** Call this before qemu-img sees the file: it would open any local file that the header names. Errors: BadImage. */
 export function checkQcow2Header(head: Buffer): void {
-  if (head.length < AT.end) throw damaged('its header is incomplete');
+  if (head.length < HEADER_OFFSETS.end) throw damaged('its header is incomplete');
   const refuse = (what: string): never => {
     throw new EcsError('BadImage', `this qcow2 file ${what}; make a complete, plain one with: qemu-img convert -O qcow2`);
   };
-  if (head.readBigUInt64BE(AT.backingFile) !== 0n) refuse('has a backing file');
-  if (head.readUInt32BE(AT.version) >= 3 && head.readBigUInt64BE(AT.incompatibleFeatures) & EXTERNAL_DATA_FILE)
+  if (head.readBigUInt64BE(HEADER_OFFSETS.backingFile) !== 0n) refuse('has a backing file');
+  if (head.readUInt32BE(HEADER_OFFSETS.version) >= 3 && head.readBigUInt64BE(HEADER_OFFSETS.incompatibleFeatures) & EXTERNAL_DATA_FILE)
     refuse('has an external data file');
-  if (head.readUInt32BE(AT.encryption) !== 0) refuse('is encrypted');
-  checkDiskBytes(Number(head.readBigUInt64BE(AT.size)));
+  if (head.readUInt32BE(HEADER_OFFSETS.encryption) !== 0) refuse('is encrypted');
+  checkDiskBytes(Number(head.readBigUInt64BE(HEADER_OFFSETS.size)));
 }
 
 /** Both paths must be absolute, because qemu-img takes `name:` for a protocol. Errors: BadImage. */

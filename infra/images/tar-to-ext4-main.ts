@@ -38,8 +38,8 @@ process.umask(0o022);
 try {
   await checkEnd(tar);
   const { tree } = await unpackRoot(tar, directory, { keepsOwners: true }).catch((error) => {
-    const isOfThisMachine = hasErrno(error, 'ENOSPC', 'EDQUOT', 'EIO', 'EPERM', 'EACCES', 'EINVAL');
-    throw isOfThisMachine ? error : new EcsError('BadImage', `it can't be unpacked: ${messageOf(error)}`);
+    const isHostError = hasErrno(error, 'ENOSPC', 'EDQUOT', 'EIO', 'EPERM', 'EACCES', 'EINVAL');
+    throw isHostError ? error : new EcsError('BadImage', `it can't be unpacked: ${messageOf(error)}`);
   });
   await checkSystem(tree);
   await makeExt4(join(directory, 'root'), disk, Number(offset));

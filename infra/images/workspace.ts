@@ -16,15 +16,15 @@ export interface Workspace {
 /** Runs `use` with a temporary directory below `parent` (default: TMPDIR), and removes it afterwards, even after Ctrl-C. */
 export function inWorkspace<T>(use: (workspace: Workspace) => Promise<T>, parent?: string): Promise<T> {
   return untilInterrupted(async (signal) => {
-    const place = resolve(parent ?? tmpdir());
-    const directory = await mkdtemp(join(place, 'feitian-image-'));
+    const parentDirectory = resolve(parent ?? tmpdir());
+    const directory = await mkdtemp(join(parentDirectory, 'feitian-image-'));
     try {
       return await use({ directory, signal });
     } catch (error) {
       if (signal.aborted) throw new Error('interrupted; nothing was kept', { cause: error });
       if (!/no space left on device/i.test(messageOf(error))) throw error;
       const advice = parent === undefined ? 'free some space, or set TMPDIR to a directory on a larger disk' : 'free some space';
-      throw new Error(`the disk of ${place} is full; ${advice}`, { cause: error });
+      throw new Error(`the disk of ${parentDirectory} is full; ${advice}`, { cause: error });
     } finally {
       await rm(directory, { recursive: true, force: true });
     }

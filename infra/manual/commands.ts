@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 
 /** Options of all commands, which the page describes by hand. */
-const EVERYWHERE = ['--dir', '--json', '--help'];
+const GLOBAL_OPTIONS = ['--dir', '--json', '--help'];
 /** An option with the same description in at least this many commands is listed only once. */
 const SHARED_BY_MIN = 8;
 
 /** Markdown links to the pages that explain each command group. */
-export type PagesOf = Readonly<Record<string, string>>;
+export type PagesByGroup = Readonly<Record<string, string>>;
 
 /** Generates a Markdown reference of all commands of a program, purely from commander's help. */
-export function describeCommands(program: Command, pagesOf: PagesOf): string {
+export function describeCommands(program: Command, pagesOf: PagesByGroup): string {
   const commands = commandsOf(program).toSorted((a, b) => a.name().localeCompare(b.name()));
   const overview = commands.map((each) => [linkTo(each), each.description(), pagesOf[each.name()] ?? '']);
   const shared = sharedOptions(program);
@@ -66,7 +66,7 @@ function optionsOf(command: Command): string[] {
   const help = command.createHelp();
   return help
     .visibleOptions(command)
-    .filter(({ long }) => !EVERYWHERE.includes(long ?? ''))
+    .filter(({ long }) => !GLOBAL_OPTIONS.includes(long ?? ''))
     .map((option) => `\`${help.optionTerm(option)}\`\n${help.optionDescription(option)}`);
 }
 

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { ROLES } from '../roles/all.ts';
-import { describeCommands, type PagesOf } from './commands.ts';
+import { describeCommands, type PagesByGroup } from './commands.ts';
 import { describeContainer } from './containers.ts';
 import { describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
@@ -14,7 +14,7 @@ const ROOT = new URL('../../', import.meta.url);
 
 const COMPOSE = 'infra/compose.yaml';
 
-const PAGES_OF: PagesOf = {
+const PAGES_BY_GROUP: PagesByGroup = {
   app: '[Web apps](apps.md)',
   archive: '[Backup](backup.md#any-moment)',
   backup: '[Backup](backup.md)',
@@ -52,12 +52,12 @@ export async function generatedPages(): Promise<Page[]> {
   const program = await loadProgram();
   const compose = await readFile(new URL(COMPOSE, ROOT), 'utf8');
   const [before, , after] = compose.split(/^.*<!-- (?:generated: roles|end) -->$/m);
-  const ofHand = `${before}${after}`;
+  const handWritten = `${before}${after}`;
   const containers = [...ROLES.values()].filter(
-    ({ name, needs, isOptional }) => !needs.node && !isOptional && !ofHand.includes(`[run, ${name}]`),
+    ({ name, needs, isOptional }) => !needs.node && !isOptional && !handWritten.includes(`[run, ${name}]`),
   );
   const parts: Record<string, Record<string, string>> = {
-    'docs/command-line.md': { commands: describeCommands(program, PAGES_OF) },
+    'docs/command-line.md': { commands: describeCommands(program, PAGES_BY_GROUP) },
     'docs/configuration.md': { roles: describeRoles(ROLE_FACTS), settings: describeSettings(SETTINGS) },
     [COMPOSE]: { roles: containers.map(describeContainer).join('\n\n') },
   };

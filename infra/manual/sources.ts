@@ -24,13 +24,16 @@ export async function loadProgram(): Promise<Command> {
 }
 
 /** Descriptions of the defaults that depend on the host. */
-const OF_THE_MACHINE: Readonly<Record<string, string>> = { FEITIAN_CPU: 'all processors', FEITIAN_MEMORY_MIB: 'half of the memory' };
+const HOST_DEPENDENT_DEFAULTS: Readonly<Record<string, string>> = {
+  FEITIAN_CPU: 'all processors',
+  FEITIAN_MEMORY_MIB: 'half of the memory',
+};
 
 export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map(({ flag, variable, about, schema, repeats }) => ({
   flag: flag.split(' ')[0]!,
   variable: flag.includes('<') ? variable : `${variable}=on`,
   default:
-    OF_THE_MACHINE[variable] ??
+    HOST_DEPENDENT_DEFAULTS[variable] ??
     [schema.safeParse(undefined).data]
       .flat()
       .filter((value) => typeof value === 'string')

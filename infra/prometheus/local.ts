@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { parse, stringify } from 'yaml';
-import { type AlertmanagerConfig, type Notify, withPeople } from './notify.ts';
+import { type AlertmanagerConfig, type Notify, withRecipients } from './notify.ts';
 
 /** Addresses (`host:port`) and files of a local cluster. */
-export interface LocalPlaces {
+export interface LocalEndpoints {
   shennong: string;
   /** Path of the alert rules. */
   rules: string;
@@ -37,7 +37,7 @@ interface StaticConfig {
 }
 
 /** prometheus.yml with the addresses of a local cluster. */
-export async function localPrometheusConfig({ shennong, rules, httpTokenFile, alertmanager }: LocalPlaces): Promise<string> {
+export async function localPrometheusConfig({ shennong, rules, httpTokenFile, alertmanager }: LocalEndpoints): Promise<string> {
   const config = (await read('prometheus.yml')) as PrometheusConfig;
   config.rule_files = [rules];
   if (alertmanager) config.alerting = { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] };
@@ -62,7 +62,7 @@ export async function localAlertmanagerConfig({
   shennong,
   httpTokenFile,
   notify,
-}: Pick<LocalPlaces, 'shennong' | 'httpTokenFile'> & { notify?: Notify | undefined }): Promise<string> {
+}: Pick<LocalEndpoints, 'shennong' | 'httpTokenFile'> & { notify?: Notify | undefined }): Promise<string> {
   const config = (await read('alertmanager.yml')) as AlertmanagerConfig;
   for (const { webhook_configs } of config.receivers as unknown as ShennongReceiver[])
     for (const hook of webhook_configs)
@@ -70,7 +70,7 @@ export async function localAlertmanagerConfig({
         url: `http://${shennong}${new URL(hook.url).pathname}`,
         http_config: { authorization: bearerOf(httpTokenFile) },
       });
-  return stringify(withPeople(config, notify));
+  return stringify(withRecipients(config, notify));
 }
 
 async function read(name: string): Promise<object> {

@@ -15,9 +15,9 @@ export type Notify = z.output<typeof notifySchema>;
 /** File with the recipients. It is separate from Alertmanager's configuration, which each start of the cluster rewrites. */
 export const NOTIFY_FILE = 'notify.json';
 
-const PEOPLE = 'people';
+const RECEIVER_NAME = 'people';
 /** Alerts that fire together are grouped into one message, which is repeated only while they keep firing. */
-const ROUTE = { receiver: PEOPLE, group_by: ['alertname'], group_wait: '10s', group_interval: '1m', repeat_interval: '4h' };
+const ROUTE = { receiver: RECEIVER_NAME, group_by: ['alertname'], group_wait: '10s', group_interval: '1m', repeat_interval: '4h' };
 const SUMMARIES = '{{ range .Alerts }}{{ .Status }}: {{ .Annotations.summary }}\n{{ .Annotations.description }}\n{{ end }}';
 
 export interface AlertmanagerConfig {
@@ -34,12 +34,12 @@ export async function readNotify(file: string): Promise<Notify | undefined> {
 }
 
 /** @returns the configuration with its recipients replaced by these */
-export function withPeople({ route, receivers, ...others }: AlertmanagerConfig, notify: Notify | undefined): AlertmanagerConfig {
+export function withRecipients({ route, receivers, ...others }: AlertmanagerConfig, notify: Notify | undefined): AlertmanagerConfig {
   const { routes: _, ...top } = route;
-  const own = receivers.filter(({ name }) => name !== PEOPLE);
+  const own = receivers.filter(({ name }) => name !== RECEIVER_NAME);
   if (!notify || notify.to.length === 0) return { ...others, route: top, receivers: own };
   const routes = [{ receiver: top.receiver, continue: true }, ROUTE];
-  return { ...others, route: { ...top, routes }, receivers: [...own, { name: PEOPLE, ...configsOf(notify) }] };
+  return { ...others, route: { ...top, routes }, receivers: [...own, { name: RECEIVER_NAME, ...configsOf(notify) }] };
 }
 
 /** The settings of an Alertmanager receiver that notifies all recipients. */

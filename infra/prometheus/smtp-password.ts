@@ -8,7 +8,7 @@ import { writePrivateFile } from '../cluster/private-file.ts';
 import { NOTIFY_FILE, type Notify, readNotify } from './notify.ts';
 
 /** How often the password file is checked for changes. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 /** Path of the copy in Alertmanager's directory. */
 const copyIn = (directory: string): string => join(directory, 'smtp-password');
@@ -26,9 +26,9 @@ export async function copyPassword(directory: string, { smtp }: Notify): Promise
 
 /** Keeps the copy up to date for as long as this process runs. While the password file is unreadable, the last copy stays in use. */
 export function followPassword(directory: string): void {
-  const look = async (): Promise<void> => {
+  const refresh = async (): Promise<void> => {
     const notify = await readNotify(join(directory, NOTIFY_FILE));
     if (notify) await copyPassword(directory, notify);
   };
-  setInterval(() => void look().catch(() => {}), LOOK_MS).unref();
+  setInterval(() => void refresh().catch(() => {}), POLL_MS).unref();
 }

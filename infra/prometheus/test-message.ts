@@ -18,7 +18,7 @@ import type { Environment } from '../temporal-config.ts';
 import { configsOf, type Notify } from './notify.ts';
 
 /** Mail servers may delay their response to an unknown client by some seconds. */
-const ANSWER_MS = 30_000;
+const TIMEOUT_MS = 30_000;
 
 export interface TestMessage {
   to: string;
@@ -35,12 +35,12 @@ export async function sendTestMessages(program: string, notify: Notify, cluster:
   const args = [`--config.file=${config}`, `--storage.path=${directory}`, `--web.listen-address=${address}`, '--cluster.listen-address='];
   const alertmanager = spawn(program, [...args, '--log.level=debug', '--log.format=json'], { env, stdio: ['ignore', 'ignore', 'pipe'] });
   const closed = once(alertmanager, 'close');
-  const late = setTimeout(() => alertmanager.kill('SIGKILL'), ANSWER_MS);
+  const late = setTimeout(() => alertmanager.kill('SIGKILL'), TIMEOUT_MS);
   const posting = new AbortController();
   try {
     void postAlert(address, cluster, posting.signal).catch(() => {});
-    const answers = await readAnswers(alertmanager, notify.to.length);
-    return notify.to.map((to, i) => ({ to, ...(answers.get(receiverOf(i)) ?? { error: `no answer within ${ANSWER_MS / 1000} s` }) }));
+    const answers = await readOutcomes(alertmanager, notify.to.length);
+    return notify.to.map((to, i) => ({ to, ...(answers.get(receiverOf(i)) ?? { error: `no answer within ${TIMEOUT_MS / 1000} s` }) }));
   } finally {
     posting.abort();
     clearTimeout(late);
@@ -77,7 +77,7 @@ async function postAlert(address: string, cluster: string, signal: AbortSignal):
 }
 
 /** The outcome of the first attempt, by receiver. Throws with Alertmanager's last log line if it exits unexpectedly. */
-async function readAnswers(
+async function readOutcomes(
   alertmanager: ChildProcessByStdio<null, null, Readable>,
   count: number,
 ): Promise<Map<string, { error?: string }>> {
@@ -85,7 +85,7 @@ async function readAnswers(
   let last = '';
   for await (const line of createInterface({ input: alertmanager.stderr })) {
     last = line;
-    const answer = answerIn(line);
+    const answer = parseOutcome(line);
     if (answer && !answers.has(answer.receiver)) answers.set(answer.receiver, answer.error === undefined ? {} : { error: answer.error });
     if (answers.size === count) return answers;
   }
@@ -94,7 +94,7 @@ async function readAnswers(
 }
 
 /** Parses the outcome of an attempt from a line of Alertmanager's log, if it has one. Versions 0.21 to 0.34 use the same wording. */
-export function answerIn(line: string): { receiver: string; error?: string } | undefined {
+export function parseOutcome(line: string): { receiver: string; error?: string } | undefined {
   const { msg, receiver, err } = parseLine(line);
   if (receiver && msg === 'Notify success') return { receiver };
   if (receiver && msg?.startsWith('Notify attempt failed') && err) return { receiver, error: err };

@@ -1,12 +1,12 @@
 import { access } from 'node:fs/promises';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { NodeProvider } from '../../activities/dayu/node-services.ts';
-import { askControl, type ControlQuestion } from '../cluster/control.ts';
+import { askControl, type ControlRequestInput } from '../cluster/control.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
 
 /** Transient errors, after which the activity is retried. */
-const AGAIN: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
+const RETRYABLE_CODES: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
 
 /**
  * Provisions and removes nodes. In a local cluster (FEITIAN_DIR) the launcher does this through its control socket; in other clusters an operator
@@ -15,13 +15,13 @@ const AGAIN: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
 export function createNodeProvider(dir: string | undefined): NodeProvider {
   const layout = dir === undefined ? undefined : layoutOf(dir);
   /** @returns false if there is no local cluster */
-  const ask = async (question: ControlQuestion): Promise<boolean> => {
+  const ask = async (request: ControlRequestInput): Promise<boolean> => {
     if (!layout || !(await exists(layout.recordFile))) return false;
     try {
-      await askControl(layout.controlSocket, question);
+      await askControl(layout.controlSocket, request);
       return true;
     } catch (error) {
-      if (!(error instanceof ClusterError) || AGAIN.includes(error.code)) throw error;
+      if (!(error instanceof ClusterError) || RETRYABLE_CODES.includes(error.code)) throw error;
       throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason, cause: error });
     }
   };

@@ -1,20 +1,20 @@
 import { Worker } from '@temporalio/worker';
-import { beating } from '../../activities/beating.ts';
 import { createDeploy } from '../../activities/dayu/deploy.ts';
 import { createLeaveTubo } from '../../activities/dayu/leave-tubo.ts';
 import { createObserve } from '../../activities/dayu/observe.ts';
 import { createRemoveApplication } from '../../activities/dayu/remove-application.ts';
 import { createRunBatch } from '../../activities/fuxi/run-batch.ts';
+import { withHeartbeats } from '../../activities/heartbeats.ts';
 import type { NodeActivities } from '../../activities/index.ts';
 import { createPrepareDatabaseNode, createRejectedDatabaseParameters } from '../../activities/rds/prepare-node.ts';
 import { createLogger } from '../../services/base/log.ts';
-import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import type { InstancesUse } from '../../services/dayu/agent/agent.ts';
 import { startDayuAgent } from '../../services/dayu/agent/server.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { startTubo, type Tubo } from '../../services/fuxi/tubo/server.ts';
-import { tellNode } from '../../services/shennong/client.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
+import { reportNodeMetrics } from '../../services/shennong/client.ts';
 import { clearOldLogs } from '../cluster/limit-logs.ts';
 import { databasePrograms } from '../setup/database-programs.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
@@ -52,7 +52,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     prepareDatabaseNode: createPrepareDatabaseNode(databasePrograms(node.id)),
     rejectedDatabaseParameters: createRejectedDatabaseParameters(databasePrograms(node.id)),
     probeMachineNode: probeNode,
-    cleanLogs: ({ olderThanMs }) => beating(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
+    cleanLogs: ({ olderThanMs }) => withHeartbeats(() => clearOldLogs(config.dataDir, Date.now() - olderThanMs)),
   };
   const worker = await Worker.create({
     connection,
@@ -71,7 +71,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     shutdownForceTime: '10 seconds',
   });
   const running = runUntilStopped(worker, log);
-  const stopTelling = tellNode(config);
+  const stopReporting = reportNodeMetrics(config);
 
   let stopped: Promise<void> | undefined;
   const stop = async (agentStopped: Promise<void>): Promise<void> => {
@@ -79,13 +79,13 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     // Services may need time to stop, independently of the worker.
     await Promise.all([running, agentStopped]);
     await tubo.stop();
-    stopTelling();
+    stopReporting();
     await workflows.close();
     await connection.close();
   };
   return {
     address: tubo.address,
-    stop: () => (stopped ??= stop(agent.letGo())),
+    stop: () => (stopped ??= stop(agent.detach())),
     end: () => (stopped ??= stop(agent.stop())),
   };
 }

@@ -1,11 +1,10 @@
 import { type NativeConnection, Worker } from '@temporalio/worker';
 import { createActivities } from '../../activities/index.ts';
 import { createLogger } from '../../services/base/log.ts';
-import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
-import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
-import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { connectObjects } from '../../services/datasets/files/object-files.ts';
 import { SharedFiles } from '../../services/datasets/files/shared-files.ts';
+import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, dayuAgentService, dayuMasterService } from '../../services/dayu/contract.ts';
+import { FEITIAN_QUEUE, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { createSqlPlanner } from '../../services/fuxi/sql/plan-sql.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
@@ -18,21 +17,21 @@ import { OTS_SERVICE } from '../../services/ots/contract.ts';
 import { otsWorkService } from '../../services/ots/work-contract.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import { MASTER_SERVICE, masterService } from '../../services/pangu/master-contract.ts';
+import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
 import { flushDatabaseLogs } from '../backup/database-logs.ts';
-import { withClonedDisks } from '../backup/machine-disks.ts';
+import { withClonedDisks } from '../backup/guest-disks.ts';
 import { startReportingBackups } from '../backup/report-backups.ts';
 import { createBackupSources } from '../backup/sources.ts';
-import { launchersProcesses } from '../cluster/launchers-processes.ts';
-import { createNodeProvider } from './node-provider.ts';
-import { startCaringForDatabases } from '../temporal/care-for-databases.ts';
-import { startCaringForMachines } from '../temporal/care-for-machines.ts';
+import { launcherProcesses } from '../cluster/launcher-processes.ts';
 import { startCleaningEndedJobs } from '../temporal/clean-ended-jobs.ts';
 import { startCleaningFailedJobs } from '../temporal/clean-failed-jobs.ts';
 import { startCleaningSentPrograms } from '../temporal/clean-sent-programs.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
 import { startDailyOssWork } from '../temporal/daily-oss-work.ts';
+import { startDatabaseMaintenance } from '../temporal/maintain-databases.ts';
+import { startGuestMaintenance } from '../temporal/maintain-guests.ts';
 import { runUntilStopped } from '../temporal/run-worker.ts';
 import { isRunning, runStatus } from '../temporal/running-workflows.ts';
 import { prepareRuntime } from '../temporal/runtime.ts';
@@ -41,6 +40,7 @@ import { startRemedies } from '../temporal/start-remedies.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { startWantedRepairs } from '../temporal/wanted-repairs.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
+import { createNodeProvider } from './node-provider.ts';
 
 /** The role `worker`: runs the workflows and all activities that are not bound to a node. Any number of workers can run in parallel. */
 export async function start(config: RoleConfig): Promise<RunningRole> {
@@ -98,7 +98,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
         fieldsOf: (scheduleId, timezone) => readScheduleFields(client, scheduleId, timezone),
         hasStarted: async (workflowId) => (await runStatus(client, workflowId)) !== undefined,
       },
-      supervised: launchersProcesses(process.env.FEITIAN_DIR),
+      supervised: launcherProcesses(process.env.FEITIAN_DIR),
       backupSources,
       flushDatabaseLogs: () => flushDatabaseLogs({ ...member, log }),
       withClonedDisks: (set, readTables) => withClonedDisks({ ...member, pangu, log }, set, readTables),
@@ -113,9 +113,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: member.nuwa, client, log });
-  const cleaning = [
-    startCaringForDatabases({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
-    startCaringForMachines({ nuwa: member.nuwa, kuafu: member.kuafu, dayuMaster, client, log }),
+  const loops = [
+    startDatabaseMaintenance({ nuwa: member.nuwa, kuafu: member.kuafu, pangu, client, log }),
+    startGuestMaintenance({ nuwa: member.nuwa, kuafu: member.kuafu, dayuMaster, client, log }),
     startRemedies({ shennong, client, log }),
     startDailyOssWork({ ossWork, client, log }),
     startCleaningEndedJobs({ pangu, client, log }),
@@ -128,7 +128,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     // The SDK handles the signal too, and may have started the shutdown already.
     if (worker.getState() === 'RUNNING') worker.shutdown();
     await running;
-    await Promise.all([repairs.stop(), backups.stop(), ...cleaning.map((loop) => loop.stop())]);
+    await Promise.all([repairs.stop(), backups.stop(), ...loops.map((loop) => loop.stop())]);
     await pangu.close();
     await member.leave();
     await client.connection.close();

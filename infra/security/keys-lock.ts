@@ -11,10 +11,10 @@ import { ClusterError } from '../errors.ts';
 const LOCK = 'changes.lock';
 /** A change writes a few files. The longest, making the keys of a large deployment, takes seconds. */
 const WAIT_MS_MAX = 60_000;
-const LOOK_AGAIN_MS = 20;
+const RETRY_MS = 20;
 
 /** Runs `change` while holding the lock. `change` must not lock the same directory again. Errors: KeysBusy, after a minute. */
-export async function inKeys<T>(directory: string, change: () => Promise<T>): Promise<T> {
+export async function withKeysLock<T>(directory: string, change: () => Promise<T>): Promise<T> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const path = join(directory, LOCK);
   const untilMs = performance.now() + WAIT_MS_MAX;
@@ -26,7 +26,7 @@ export async function inKeys<T>(directory: string, change: () => Promise<T>): Pr
       const advice = `If it hangs, end it with "kill -KILL ${pid}", which frees the lock`;
       throw new ClusterError('KeysBusy', `process ${pid} has been changing the keys in ${directory} for a minute. ${advice}`);
     }
-    await delay(LOOK_AGAIN_MS * (1 + Math.random()));
+    await delay(RETRY_MS * (1 + Math.random()));
   }
   try {
     return await change();

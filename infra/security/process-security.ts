@@ -38,7 +38,7 @@ export interface ProcessSecurityOptions {
 export async function openSecurity(options: ProcessSecurityOptions): Promise<ProcessSecurity> {
   const { cluster, security, startsFirst, creator, log } = options;
   const identity = await openIdentity(security.identityFile, { log });
-  const untell = reportToken(identity);
+  const stopReporting = reportToken(identity);
   const guard = await openGuard({ cluster, trustFile: security.trustFile, trustStale: startsFirst, log });
   let nuwa: NuwaClient | undefined;
   const followAt = async (addresses: readonly string[]): Promise<NuwaClient> => {
@@ -70,7 +70,7 @@ export async function openSecurity(options: ProcessSecurityOptions): Promise<Pro
     leave,
     async close() {
       guard.close();
-      untell();
+      stopReporting();
       identity.close();
       await leave();
     },

@@ -8,7 +8,7 @@ import { joinCluster } from '../../services/nuwa/client.ts';
 import { formatPublicKey, identityOf, readKeyFile, writeKeyFile } from '../../services/zhongkui/client.ts';
 import { tokensService, ZHONGKUI_TOKENS_SERVICE } from '../../services/zhongkui/tokens-contract.ts';
 
-const LOOK_MS = { min: 1_000, max: 3_600_000 };
+const CHECK_INTERVAL_MS = { min: 1_000, max: 3_600_000 };
 
 interface Renewal {
   file: string;
@@ -27,19 +27,19 @@ export function keepTokenFresh(options: Renewal): void {
     const leftMs = expiresAtMs - Date.now();
     if (leftMs < (expiresAtMs - notBeforeMs) / 2)
       try {
-        const next = await ask(options, { id, publicKey: formatPublicKey(keyPair) });
+        const next = await requestToken(options, { id, publicKey: formatPublicKey(keyPair) });
         // An operator may have replaced the key file meanwhile.
         if ((await readKeyFile(file)).token === token) await writeKeyFile(file, { keyPair, token: next });
         log.info({ file }, 'token.renewed');
       } catch (error) {
         log.warn({ file, expires: new Date(expiresAtMs).toISOString(), error: messageOf(error) }, 'token.not_renewed');
       }
-    return leftMs < 0 ? LOOK_MS.max : Math.min(LOOK_MS.max, Math.max(LOOK_MS.min, leftMs / 10));
+    return leftMs < 0 ? CHECK_INTERVAL_MS.max : Math.min(CHECK_INTERVAL_MS.max, Math.max(CHECK_INTERVAL_MS.min, leftMs / 10));
   };
-  startLoop({ name: 'token.renew', intervalMs: LOOK_MS.max, firstMs: 0, clock: systemClock, log, round });
+  startLoop({ name: 'token.renew', intervalMs: CHECK_INTERVAL_MS.max, firstMs: 0, clock: systemClock, log, round });
 }
 
-async function ask(options: Renewal, request: { id: string; publicKey: string }): Promise<string> {
+async function requestToken(options: Renewal, request: { id: string; publicKey: string }): Promise<string> {
   const { kuafu, leave } = await joinCluster(options);
   try {
     return (await kuafu.service(tokensService, `nuwa://${options.cluster}/${ZHONGKUI_TOKENS_SERVICE}/`).renew(request)).token;

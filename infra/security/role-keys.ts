@@ -2,7 +2,7 @@ import { hasCode } from '../../services/base/errors.ts';
 import { ensureIdentity, ensureIssuer, keyDirectory, readTrustFile, writeTrustFile } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
 import { isRoleName, ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
-import { inKeys } from './keys-lock.ts';
+import { withKeysLock } from './keys-lock.ts';
 import { adminGrants, grantsOfAll } from './role-grants.ts';
 
 /**
@@ -28,7 +28,7 @@ const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
 /** The processes of a deployment that need a key. Errors: BadConfig, which lists all problems. */
 export function processesOf({ nodes = [], nuwaServers = [], together = {} }: Deployment): KeyedProcess[] {
-  const ofNodes = ROLE_NAMES.filter((role) => roleOf(role).needs.node);
+  const nodeRoles = ROLE_NAMES.filter((role) => roleOf(role).needs.node);
   const problems = [...nodes, ...nuwaServers, ...Object.keys(together)]
     .filter((name) => !NAME.test(name))
     .map((name) => `${JSON.stringify(name)} is not a valid name: use lower-case letters, digits and dashes`);
@@ -42,7 +42,7 @@ export function processesOf({ nodes = [], nuwaServers = [], together = {} }: Dep
   return [
     ...alone.map((role) => ({ name: role, roles: [role] })),
     ...nuwaServers.map((id) => ({ name: `nuwa/${id}`, roles: ['nuwa'] as const })),
-    ...nodes.map((id) => ({ name: `node/${id}`, roles: ofNodes })),
+    ...nodes.map((id) => ({ name: `node/${id}`, roles: nodeRoles })),
     ...Object.entries(together).map(([name, roles]) => ({ name, roles: roles as RoleName[] })),
   ];
 }
@@ -69,7 +69,7 @@ export interface RoleKeys {
 
 /** Errors: KeyExists (the keys belong to another cluster), KeyUnsafe. */
 export function ensureRoleKeys(options: RoleKeysOptions, nowMs: number): Promise<RoleKeys> {
-  return inKeys(options.keys, () => ensureAll(options, nowMs));
+  return withKeysLock(options.keys, () => ensureAll(options, nowMs));
 }
 
 async function ensureAll(

@@ -10,20 +10,20 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
   const base = env.XDG_CACHE_HOME || (home && join(home, '.cache'));
   const uid = process.getuid!();
   const shared = join(tmpdir(), `feitian-${uid}`);
-  const places = [...(base ? [join(base, 'feitian')] : []), shared];
-  for (const place of places) {
+  const candidates = [...(base ? [join(base, 'feitian')] : []), shared];
+  for (const candidate of candidates) {
     try {
-      await mkdir(place, { recursive: true, mode: 0o700 });
-      await access(place, constants.W_OK | constants.X_OK);
+      await mkdir(candidate, { recursive: true, mode: 0o700 });
+      await access(candidate, constants.W_OK | constants.X_OK);
       // Any user can create this directory in the shared temporary directory, and plant programs that we would run. So check its owner.
-      if (place === shared && !(await isOwn(place, uid))) continue;
-      keepFresh(place);
-      return place;
+      if (candidate === shared && !(await isOwn(candidate, uid))) continue;
+      keepFresh(candidate);
+      return candidate;
     } catch {
       // Try the next candidate.
     }
   }
-  throw new Error(`no directory for programs is writable: ${places.join(', ')}`);
+  throw new Error(`no directory for programs is writable: ${candidates.join(', ')}`);
 }
 
 /** Undefined for a user id without a name, as some containers have. */

@@ -19,9 +19,9 @@ const PGBOUNCER_FOR_POOL = { minorMin: 21, purpose: '--pool' };
 const PGBOUNCER_FOR_REPLICATION = { minorMin: 23, purpose: '--pool together with a user who has --access replication' };
 
 /** `host` names this host in error messages. */
-export function databasePrograms(machine: string): DatabasePrograms {
+export function databasePrograms(host: string): DatabasePrograms {
   const missing = (what: string, cause: unknown): RdsError =>
-    new RdsError('ProgramMissing', `${machine} ${what}: ${messageOf(cause)}`, { cause });
+    new RdsError('ProgramMissing', `${host} ${what}: ${messageOf(cause)}`, { cause });
   return {
     runAs: postgresUser,
 
@@ -38,8 +38,8 @@ export function databasePrograms(machine: string): DatabasePrograms {
         const advice = `Install it for the build in ${other.bin}, or drop the extension`;
         throw missing(`lacks the extension ${names} for Postgres ${version}`, `the database uses it. ${advice}`);
       }
-      const ways = `Install it there (on Debian: the package postgresql-${version}), or name its directory in ${BUILDS_VARIABLE}`;
-      throw missing(`lacks Postgres ${version}${tools ? ' with its tools' : ''}`, `${why}. ${ways}`);
+      const howToInstall = `Install it there (on Debian: the package postgresql-${version}), or name its directory in ${BUILDS_VARIABLE}`;
+      throw missing(`lacks Postgres ${version}${tools ? ' with its tools' : ''}`, `${why}. ${howToInstall}`);
     },
 
     async patroni() {
@@ -60,8 +60,8 @@ export function databasePrograms(machine: string): DatabasePrograms {
       const runAs = await postgresUser();
       let found = 'it has none';
       for (const path of await onPath('pgbouncer', { PATH: `${process.env.PATH}:/usr/sbin` })) {
-        const asked = await runProgram(path, ['--version'], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
-        const [version, major, minor] = /(\d+)\.(\d+)/.exec(asked?.stdout ?? '') ?? [];
+        const output = await runProgram(path, ['--version'], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
+        const [version, major, minor] = /(\d+)\.(\d+)/.exec(output?.stdout ?? '') ?? [];
         if (Number(major) > 1 || Number(minor) >= minorMin) return path;
         if (version) found = `it has ${version}`;
       }

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';
-import type { Way } from './fetch.ts';
+import type { Fetcher } from './fetch.ts';
 
 /** A build took six minutes on two cores. */
 const BUILD_MS_MAX = 20 * 60_000;
 
 /** Builds a program from a Go module. The built program does not know its version, so the version of the module is used. */
-export function fetchWithGo(modulePath: string, version: string, program: string): Way {
+export function fetchWithGo(modulePath: string, version: string, program: string): Fetcher {
   return {
     title: `go install ${modulePath}@v${version}`,
     async fetch(directory) {

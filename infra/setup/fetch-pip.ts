@@ -2,7 +2,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import type { Way } from './fetch.ts';
+import type { Fetcher } from './fetch.ts';
 
 const PYTHONS = ['python3', 'python'];
 const DOWNLOAD_MS_MAX = 5 * 60_000;
@@ -13,7 +13,7 @@ const DOWNLOAD_MS_MAX = 5 * 60_000;
  *
  * @param version the tested version; if it does not exist, the newest is used
  */
-export function fetchWithPip(distribution: string, version: string, program: string): Way {
+export function fetchWithPip(distribution: string, version: string, program: string): Fetcher {
   return {
     title: `pip download ${distribution}`,
     async fetch(directory) {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../services/base/errors.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import type { Way } from './fetch.ts';
+import type { Fetcher } from './fetch.ts';
 
 /** Without a network, give up after this time without a first byte, so that the start is not delayed. */
 const FIRST_BYTES_MS_MAX = 6_000;
@@ -17,7 +17,7 @@ const DOWNLOADER = fileURLToPath(new URL('./sdk-download.mjs', import.meta.url))
  * Uses the download of the Temporal SDK. The SDK has no function for downloading only, but a test environment with `cached-download` downloads
  * the server that it starts. This runs in a child process, which is killed if nothing arrives.
  */
-export function fetchWithSdk(server: 'dev-server' | 'time-skipping'): Way {
+export function fetchWithSdk(server: 'dev-server' | 'time-skipping'): Fetcher {
   return {
     title: "the Temporal SDK's download (@temporalio/testing)",
     async fetch(directory) {

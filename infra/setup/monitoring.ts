@@ -10,29 +10,29 @@ import { onPath } from './on-path.ts';
 
 export type MonitoringProgram = 'prometheus' | 'alertmanager' | 'grafana';
 
-interface Known {
+interface ProgramInfo {
   /** Names of the program, which differ between the packages of its authors and of Debian. */
   names: readonly string[];
   /** Recognizes the output of `--version`. */
-  says: RegExp;
+  versionPattern: RegExp;
   /** One line of advice. */
   howToGet: string;
 }
 
-export const MONITORING_PROGRAMS: Readonly<Record<MonitoringProgram, Known>> = {
+export const MONITORING_PROGRAMS: Readonly<Record<MonitoringProgram, ProgramInfo>> = {
   prometheus: {
     names: ['prometheus'],
-    says: /^prometheus, version (\S+)/m,
+    versionPattern: /^prometheus, version (\S+)/m,
     howToGet: 'not on PATH: apt install prometheus, brew install prometheus, or prometheus.io/download',
   },
   alertmanager: {
     names: ['alertmanager', 'prometheus-alertmanager'],
-    says: /^alertmanager, version (\S+)/m,
+    versionPattern: /^alertmanager, version (\S+)/m,
     howToGet: 'not on PATH: apt install prometheus-alertmanager, or prometheus.io/download',
   },
   grafana: {
     names: ['grafana', 'grafana-server'],
-    says: /^(?:grafana version|Version) (\S+)/im,
+    versionPattern: /^(?:grafana version|Version) (\S+)/im,
     howToGet:
       'not on PATH: brew install grafana, or grafana.com/grafana/download; or put the dashboards into yours: npx feitian dashboards --push URL',
   },
@@ -45,10 +45,10 @@ export interface FoundMonitoring {
 
 /** The first program on PATH that runs and has the expected output. */
 export async function findMonitoring(what: MonitoringProgram, env: Environment = process.env): Promise<FoundMonitoring | undefined> {
-  const { names, says } = MONITORING_PROGRAMS[what];
+  const { names, versionPattern: says } = MONITORING_PROGRAMS[what];
   for (const path of (await Promise.all(names.map((name) => onPath(name, env)))).flat()) {
-    const said = await runProgram(path, ['--version'], { timeoutMs: 20_000 }).catch(() => ({ stdout: '', stderr: '' }));
-    const version = says.exec(`${said.stdout}\n${said.stderr}`)?.[1];
+    const output = await runProgram(path, ['--version'], { timeoutMs: 20_000 }).catch(() => ({ stdout: '', stderr: '' }));
+    const version = says.exec(`${output.stdout}\n${output.stderr}`)?.[1];
     if (version) return { path, version };
   }
   return undefined;
@@ -71,11 +71,11 @@ export async function grafanaHome(path: string, env: Environment = process.env):
   ];
   for (const home of candidates) {
     if (!home) continue;
-    const there = await access(join(home, 'conf', 'defaults.ini')).then(
+    const exists = await access(join(home, 'conf', 'defaults.ini')).then(
       () => true,
       () => false,
     );
-    if (there) return home;
+    if (exists) return home;
   }
   return undefined;
 }

@@ -69,43 +69,44 @@ async function hydrated(native: string): Promise<string> {
 /** A copy (60 MB) that all users can read, made once per version. */
 async function copied(native: string, version: string): Promise<string> {
   const home = join(await publicDirectory(), 'programs');
-  const place = join(home, `postgres-${version}-${process.platform}-${process.arch}`);
-  const made = await stat(join(place, 'bin')).catch(() => undefined);
+  const directory = join(home, `postgres-${version}-${process.platform}-${process.arch}`);
+  const made = await stat(join(directory, 'bin')).catch(() => undefined);
   if (made) {
-    const hasLostFiles = await restoreMissing(native, place);
-    if (hasLostFiles || !isOpen(made)) await openTree(place);
-    return place;
+    const hasLostFiles = await restoreMissing(native, directory);
+    if (hasLostFiles || !isWorldReadable(made)) await makeWorldReadable(directory);
+    return directory;
   }
-  const aside = await mkdtemp(join(home, `.${basename(place)}.`));
+  const staging = await mkdtemp(join(home, `.${basename(directory)}.`));
   try {
-    await cp(native, aside, { recursive: true, verbatimSymlinks: true });
-    await makeLinks(aside);
-    await openTree(aside);
-    await rename(aside, place).catch((error) => {
+    await cp(native, staging, { recursive: true, verbatimSymlinks: true });
+    await makeLinks(staging);
+    await makeWorldReadable(staging);
+    await rename(staging, directory).catch((error) => {
       if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error; // otherwise another process has made the same copy first
     });
   } finally {
-    await rm(aside, { recursive: true, force: true });
+    await rm(staging, { recursive: true, force: true });
   }
-  return place;
+  return directory;
 }
 
 /** Restores the files of a copy that the system's cleanup of the temporary directory has deleted. @returns whether any were missing */
-async function restoreMissing(native: string, place: string): Promise<boolean> {
-  const present = new Set(await readdir(place, { recursive: true }));
+async function restoreMissing(native: string, directory: string): Promise<boolean> {
+  const present = new Set(await readdir(directory, { recursive: true }));
   const missing = (await readdir(native, { recursive: true })).filter((name) => !present.has(name));
-  for (const name of missing) await cp(join(native, name), join(place, name), { recursive: true, verbatimSymlinks: true, force: false });
-  await makeLinks(place);
+  for (const name of missing)
+    await cp(join(native, name), join(directory, name), { recursive: true, verbatimSymlinks: true, force: false });
+  await makeLinks(directory);
   return missing.length > 0;
 }
 
-const isOpen = ({ mode }: { mode: number }): boolean => (mode & 0o555) === 0o555;
+const isWorldReadable = ({ mode }: { mode: number }): boolean => (mode & 0o555) === 0o555;
 
 /** Lets all users read and run everything in a directory. A copy that was made with a strict umask is closed to them. */
-async function openTree(path: string): Promise<void> {
+async function makeWorldReadable(path: string): Promise<void> {
   for (const entry of await readdir(path, { withFileTypes: true })) {
     const inside = join(path, entry.name);
-    if (entry.isDirectory()) await openTree(inside);
+    if (entry.isDirectory()) await makeWorldReadable(inside);
     else if (entry.isFile()) await chmod(inside, (await stat(inside)).mode & 0o100 ? 0o755 : 0o644);
   }
   await chmod(path, 0o755);
@@ -129,25 +130,25 @@ async function makeLinks(native: string): Promise<void> {
  */
 export async function publicDirectory(): Promise<string> {
   const uid = process.getuid!();
-  const places = [...(uid === 0 ? ['/var/lib/feitian', '/var/lib/feitian-root'] : []), join(tmpdir(), `feitian-public-${uid}`)];
-  for (const place of places) {
+  const candidates = [...(uid === 0 ? ['/var/lib/feitian', '/var/lib/feitian-root'] : []), join(tmpdir(), `feitian-public-${uid}`)];
+  for (const directory of candidates) {
     try {
-      if (!(await becomesPublic(place, uid))) continue;
-      for (const name of ['programs', 'data']) await becomesPublic(join(place, name), uid);
-      keepFresh(place);
-      return place;
+      if (!(await ensurePublicDirectory(directory, uid))) continue;
+      for (const name of ['programs', 'data']) await ensurePublicDirectory(join(directory, name), uid);
+      keepFresh(directory);
+      return directory;
     } catch {
       // Try the next candidate.
     }
   }
-  throw new Error(`no directory for a copy can be used: ${places.join(', ')}`);
+  throw new Error(`no directory for a copy can be used: ${candidates.join(', ')}`);
 }
 
 /** Makes a directory that everybody can enter, whatever the umask. @returns false if another user could have put something into it */
-async function becomesPublic(path: string, uid: number): Promise<boolean> {
+async function ensurePublicDirectory(path: string, uid: number): Promise<boolean> {
   await mkdir(path, { recursive: true, mode: 0o755 });
   const found = await lstat(path);
   if (found.uid !== uid || !found.isDirectory() || (found.mode & 0o022) !== 0) return false;
-  if (!isOpen(found)) await chmod(path, 0o755);
+  if (!isWorldReadable(found)) await chmod(path, 0o755);
   return true;
 }

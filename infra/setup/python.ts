@@ -8,13 +8,13 @@ export interface Python {
   version: string;
 }
 
-const ASK = 'import sys; assert sys.version_info >= (3, 9); print("%d.%d" % sys.version_info[:2], sys.executable)';
+const VERSION_SCRIPT = 'import sys; assert sys.version_info >= (3, 9); print("%d.%d" % sys.version_info[:2], sys.executable)';
 
 /** The first Python of version 3.9 or newer that this user can run. */
 export async function findPython(runAs: UserIds | undefined): Promise<Python> {
   for (const candidate of await onPath('python3', process.env)) {
-    const asked = await runProgram(candidate, ['-c', ASK], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
-    const [, version, path] = /^(\S+) (.+)$/m.exec(asked?.stdout ?? '') ?? [];
+    const output = await runProgram(candidate, ['-c', VERSION_SCRIPT], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);
+    const [, version, path] = /^(\S+) (.+)$/m.exec(output?.stdout ?? '') ?? [];
     if (version && path) return { path, version };
   }
   throw new Error(`python3 (3.9 or newer) is not on PATH${runAs ? ', where the user postgres can run it' : ''}`);

@@ -43,7 +43,7 @@ export function roleUnit(roles: readonly RoleName[], facts: UnitFacts): Unit {
       'WatchdogSec=90',
       'WatchdogSignal=SIGKILL',
       'NotifyAccess=all',
-      ...(main === 'tubo' ? OF_TUBO : []),
+      ...(main === 'tubo' ? TUBO_DIRECTIVES : []),
     ],
   });
 }
@@ -57,7 +57,7 @@ const DISABLE_CONTROLLERS = [
 
 const DELEGATE = ['# With --fence, Tubo makes control groups below that of this unit.', 'Delegate=yes'];
 
-const OF_TUBO = [
+const TUBO_DIRECTIVES = [
   '# Services go on through a restart or a crash of Tubo. At a stop or a power-off, Tubo ends them in good order.',
   'KillMode=process',
   'KillSignal=SIGINT',

@@ -8,11 +8,11 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { FAILED_JOBS_DIRECTORY, JOBS_DIRECTORY, jobDirectory, SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 
-const LOOK_MS = 15_000;
+const POLL_MS = 15_000;
 /** Number of runs per query to Temporal. */
 const RUNS_AT_ONCE = 50;
 /** Directories in the same parent that do not belong to a run. */
-const OTHERS = [FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY];
+const NON_RUN_DIRECTORIES = [FAILED_JOBS_DIRECTORY, SENT_PROGRAMS_DIRECTORY];
 
 export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {
   const round = async (): Promise<void> => {
@@ -26,14 +26,14 @@ export function startCleaningEndedJobs({ pangu, client, log }: { pangu: PanguCli
       log.info({ error: messageOf(error) }, 'job.files-not-looked-at');
     }
   };
-  return startLoop({ name: 'job.clean', intervalMs: LOOK_MS, clock: systemClock, log, round });
+  return startLoop({ name: 'job.clean', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
 async function runsWithFiles(pangu: PanguClient): Promise<string[]> {
   const runs: string[] = [];
   try {
     for await (const { path } of pangu.readdir(JOBS_DIRECTORY))
-      if (!OTHERS.some((other) => path.endsWith(other))) runs.push(path.slice(path.lastIndexOf('/') + 1));
+      if (!NON_RUN_DIRECTORIES.some((other) => path.endsWith(other))) runs.push(path.slice(path.lastIndexOf('/') + 1));
   } catch (error) {
     if (!hasCode(error, 'ENOENT')) throw error; // no job has run yet
   }

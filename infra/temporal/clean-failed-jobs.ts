@@ -6,11 +6,11 @@ import { FAILED_JOBS_DIRECTORY, FAILED_KEPT_MS } from '../../services/fuxi/contr
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { oldEntries } from './old-entries.ts';
 
-const LOOK_MS = 600_000;
+const POLL_MS = 600_000;
 
 export function startCleaningFailedJobs({ pangu, log }: { pangu: PanguClient; log: Logger }): Loop {
   const round = (): Promise<void> => cleanFailedJobs({ pangu, log, before: Date.now() - FAILED_KEPT_MS });
-  return startLoop({ name: 'job.clean-failed', intervalMs: LOOK_MS, clock: systemClock, log, round });
+  return startLoop({ name: 'job.clean-failed', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
 export async function cleanFailedJobs({ pangu, log, before }: { pangu: PanguClient; log: Logger; before: number }): Promise<void> {

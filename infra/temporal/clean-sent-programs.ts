@@ -13,12 +13,12 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import { oldEntries } from './old-entries.ts';
 import { OPEN } from './running-workflows.ts';
 
-const LOOK_MS = 3_600_000;
+const POLL_MS = 3_600_000;
 const KEPT_MS = 60 * 86_400_000;
 
 export function startCleaningSentPrograms({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {
   const round = (): Promise<void> => cleanSentPrograms({ pangu, client, log, before: new Date(Date.now() - KEPT_MS) });
-  return startLoop({ name: 'job.clean-programs', intervalMs: LOOK_MS, clock: systemClock, log, round });
+  return startLoop({ name: 'job.clean-programs', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
 export async function cleanSentPrograms({

@@ -1,8 +1,8 @@
 import { NativeConnection } from '@temporalio/worker';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
-import { connectionOptions, untilItAnswers } from './connect.ts';
+import { connectionOptions, connectWithRetry } from './connect.ts';
 
 /** In a separate file, because loading the code for workers takes half a second of CPU time, which plain clients do not need. */
 export function connectWorker(config: TemporalConfig): Promise<NativeConnection> {
-  return untilItAnswers(config, async () => NativeConnection.connect(await connectionOptions(config)));
+  return connectWithRetry(config, async () => NativeConnection.connect(await connectionOptions(config)));
 }

@@ -22,13 +22,13 @@ export async function lazyClient(config: TemporalConfig): Promise<Client> {
 
 export async function connectClient(config: TemporalConfig): Promise<Client> {
   const channelArgs = channelArgsOf(config);
-  const connection = await untilItAnswers(config, async () =>
+  const connection = await connectWithRetry(config, async () =>
     Connection.connect({ ...(await connectionOptions(config)), channelArgs, connectTimeout: '5 seconds' }),
   );
   return new Client({ connection, namespace: config.namespace });
 }
 
-export async function untilItAnswers<T>({ address }: TemporalConfig, connect: () => Promise<T>): Promise<T> {
+export async function connectWithRetry<T>({ address }: TemporalConfig, connect: () => Promise<T>): Promise<T> {
   const untilMs = systemClock.monotonicMs() + WAIT_MS;
   for (let attempt = 1; ; attempt++) {
     try {

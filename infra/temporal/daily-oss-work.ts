@@ -7,7 +7,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_WORKFLOWS, type ossWorkService } from '../../services/oss/work-contract.ts';
 import { isExpiryPaused } from '../backup/restored-file.ts';
 
-const ASK_MS = 10 * 60_000;
+const POLL_MS = 10 * 60_000;
 
 /**
  * Once a day, starts the workflows that object storage needs: for lifecycle rules, and to free the space of deleted objects. Every worker polls; the
@@ -40,5 +40,5 @@ export function startDailyOssWork({
       }
     }
   };
-  return startLoop({ name: 'oss.daily_work', intervalMs: ASK_MS, clock: systemClock, log, round });
+  return startLoop({ name: 'oss.daily_work', intervalMs: POLL_MS, clock: systemClock, log, round });
 }

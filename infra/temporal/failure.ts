@@ -1,5 +1,5 @@
 import { describeProblem } from '../../services/base/problems.ts';
-import { shownLines } from '../terminal/shown.ts';
+import { sanitizeText } from '../terminal/sanitize.ts';
 
 /**
  * Explains why a job failed. Temporal wraps a failure once for each boundary that it crosses (workflow, child workflow, activity). The useful one
@@ -26,8 +26,8 @@ const WRAPPERS = ['WorkflowFailedError', 'ChildWorkflowFailure', 'ActivityFailur
 export function explainFailure(error: unknown): JobFailure {
   const chain: Failure[] = [];
   for (let each = error; each instanceof Error && chain.length < 20; each = each.cause) chain.push(each);
-  const told = chain.filter((each) => !WRAPPERS.includes(each.name));
-  const [first, ...rest] = told.length > 0 ? told : chain;
+  const informative = chain.filter((each) => !WRAPPERS.includes(each.name));
+  const [first, ...rest] = informative.length > 0 ? informative : chain;
   if (!first) return { type: 'Error', message: String(error), because: [] };
   const because = [...new Set(rest.map((each) => each.message))].filter((message) => !first.message.includes(message));
   const failure: JobFailure = { type: first.type ?? first.name, message: first.message, because };
@@ -37,7 +37,7 @@ export function explainFailure(error: unknown): JobFailure {
 }
 
 export function describeFailure(failure: JobFailure): string {
-  return shownLines(textOf(failure));
+  return sanitizeText(textOf(failure));
 }
 
 function textOf({ type, message, because, problems }: JobFailure): string {

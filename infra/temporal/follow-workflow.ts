@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
-import type { Picture } from '../terminal/picture.ts';
+import type { ProgressDisplay } from '../terminal/progress-display.ts';
 
 const INTERVAL_MS = 300;
 /** Limits how long a stopped worker delays the display. */
@@ -10,7 +10,7 @@ const QUERY_TIMEOUT_MS = 3_000;
 const LAST_QUERY_TIMEOUT_MS = 15_000;
 
 /** Returns `undefined` when no worker answers or the workflow does not know the query yet. */
-export async function ask<Answer>(handle: WorkflowHandle, query: string, timeoutMs = QUERY_TIMEOUT_MS): Promise<Answer | undefined> {
+export async function tryQuery<Answer>(handle: WorkflowHandle, query: string, timeoutMs = QUERY_TIMEOUT_MS): Promise<Answer | undefined> {
   try {
     return await handle.client.withDeadline(Date.now() + timeoutMs, () => handle.query<Answer>(query));
   } catch {
@@ -19,7 +19,7 @@ export async function ask<Answer>(handle: WorkflowHandle, query: string, timeout
 }
 
 export function queryProgress<Progress>(handle: WorkflowHandle, timeoutMs?: number): Promise<Progress | undefined> {
-  return ask(handle, 'progress', timeoutMs);
+  return tryQuery(handle, 'progress', timeoutMs);
 }
 
 /** Sends an update. If the workflow rejects it, throws the workflow's own error without Temporal's wrapper. */
@@ -62,7 +62,7 @@ interface FollowOptions {
  */
 export async function followWorkflow(
   handle: WorkflowHandle,
-  look: () => Promise<boolean | undefined>,
+  poll: () => Promise<boolean | undefined>,
   { intervalMs = INTERVAL_MS, signal }: FollowOptions = {},
 ): Promise<boolean> {
   const { ended, stop } = awaitEnd(handle);
@@ -70,9 +70,9 @@ export async function followWorkflow(
   try {
     for (;;) {
       // Waits first, because a query right after the start delays short jobs by two seconds.
-      const over = await Promise.race([ended, delay(intervalMs, false, { ref: false, signal }).catch(() => false)]);
+      const isOver = await Promise.race([ended, delay(intervalMs, false, { ref: false, signal }).catch(() => false)]);
       if (signal?.aborted) return false;
-      if ((await look()) || over) return over;
+      if ((await poll()) || isOver) return isOver;
     }
   } finally {
     signal?.removeEventListener('abort', stop);
@@ -84,21 +84,25 @@ export async function followWorkflow(
 /** Like `followWorkflow`, but queries the workflow's progress and passes it to `onProgress`. */
 export function followProgress<Progress>(
   handle: WorkflowHandle,
-  seen: (progress: Progress) => boolean | undefined | Promise<undefined>,
+  onProgress: (progress: Progress) => boolean | undefined | Promise<undefined>,
   options?: FollowOptions,
 ): Promise<boolean> {
-  const look = async (): Promise<boolean | undefined> => {
+  const poll = async (): Promise<boolean | undefined> => {
     const progress = await queryProgress<Progress>(handle);
-    return progress && (await seen(progress));
+    return progress && (await onProgress(progress));
   };
-  return followWorkflow(handle, look, options);
+  return followWorkflow(handle, poll, options);
 }
 
 /** Draws the progress of a workflow until the workflow has ended or the signal aborts. */
-export async function showProgress<Progress>(handle: WorkflowHandle, picture: Picture<Progress>, options?: FollowOptions): Promise<void> {
+export async function showProgress<Progress>(
+  handle: WorkflowHandle,
+  display: ProgressDisplay<Progress>,
+  options?: FollowOptions,
+): Promise<void> {
   try {
-    await followProgress<Progress>(handle, (progress) => void picture.show(progress), options);
+    await followProgress<Progress>(handle, (progress) => void display.show(progress), options);
   } finally {
-    picture.stop();
+    display.stop();
   }
 }

@@ -18,7 +18,7 @@ const CLOSE_EVENT = 2;
 
 export function createJobRuns(client: Client): JobRunsPort {
   const inputs = new Map<string, unknown>();
-  const keptInputOf = async (run: WorkflowExecutionInfo): Promise<unknown> => {
+  const cachedInputOf = async (run: WorkflowExecutionInfo): Promise<unknown> => {
     if (inputs.size > INPUTS_KEPT_MAX) inputs.clear();
     const input = inputs.has(run.runId) ? inputs.get(run.runId) : await inputOf(client, run);
     inputs.set(run.runId, input);
@@ -30,12 +30,12 @@ export function createJobRuns(client: Client): JobRunsPort {
       const ofJob = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND (FeitianJobName = ${quoted(name)} OR FeitianJobName IS NULL)`;
       const query = `${OPEN} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
       const runs: LedgerRun[] = [];
-      for await (const run of client.workflow.list({ query })) runs.push(...runsOf(run, await keptInputOf(run), name));
+      for await (const run of client.workflow.list({ query })) runs.push(...runsOf(run, await cachedInputOf(run), name));
       return runs;
     },
     async *abruptEnds(sinceMs) {
-      const beforeItsName = "ExecutionStatus IN ('Failed', 'Canceled') AND FeitianJobName IS NULL";
-      const isAbrupt = `(ExecutionStatus IN ('Terminated', 'TimedOut') OR (${beforeItsName}))`;
+      const endedUnnamed = "ExecutionStatus IN ('Failed', 'Canceled') AND FeitianJobName IS NULL";
+      const isAbrupt = `(ExecutionStatus IN ('Terminated', 'TimedOut') OR (${endedUnnamed}))`;
       const query = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND CloseTime > '${new Date(sinceMs).toISOString()}' AND ${isAbrupt}`;
       for await (const run of client.workflow.list({ query })) yield { runId: run.runId, read: () => recordOfEnd(client, run) };
     },

@@ -22,11 +22,11 @@ export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): 
 /** The cron expression of a job document, which must be valid and have a schedule. */
 export const cronOf = ({ schedule, timezone = 'UTC' }: Fields): Cron => ({
   ...parseCron(scheduleSchema.parse(schedule).cron),
-  timeZone: withCapitals(timezone as string),
+  timeZone: canonicalTimeZone(timezone as string),
 });
 
 /** Normalises the case of a time zone: Temporal knows Europe/Berlin, but not europe/berlin. */
-function withCapitals(timeZone: string): string {
+function canonicalTimeZone(timeZone: string): string {
   const known = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   return known.toLowerCase() === timeZone.toLowerCase() ? known : timeZone;
 }

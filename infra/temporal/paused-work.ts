@@ -41,7 +41,7 @@ async function pausedSchedules(client: Client): Promise<PausedSchedule[]> {
   const found: PausedSchedule[] = [];
   for await (const { scheduleId, state } of client.schedule.list()) {
     if (state.note !== PAUSE_REASON) continue;
-    const now = await client.schedule.getHandle(scheduleId).describe().catch(unlessGone);
+    const now = await client.schedule.getHandle(scheduleId).describe().catch(ignoreNotFound);
     if (now && isPausedByRestore(now.state)) found.push({ scheduleId, workflowType: now.action.workflowType });
   }
   return found.sort((a, b) => (a.scheduleId < b.scheduleId ? -1 : 1));
@@ -56,7 +56,7 @@ async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
   const byRunId = new Map<string, Run & { type: string; parent: string | undefined }>();
   for await (const { workflowId, runId, type, status, parentExecution } of client.workflow.list({ query: OPEN })) {
     if (status.name !== 'PAUSED') continue;
-    const now = await client.workflow.getHandle(workflowId, runId).describe().catch(unlessGone);
+    const now = await client.workflow.getHandle(workflowId, runId).describe().catch(ignoreNotFound);
     if (now?.status.name === 'PAUSED' && now.raw.workflowExtendedInfo?.pauseInfo?.reason === PAUSE_REASON)
       byRunId.set(runId, { workflowId, runId, type, parent: parentExecution?.runId ?? undefined });
   }
@@ -86,10 +86,10 @@ export async function resumeWorkflow({ workflowService, options: { namespace } }
 /** Terminates instead of cancelling, because a cancellation would have to resume the workflow, whose pending activities would then start. */
 export async function terminateWorkflow(client: Client, workflow: PausedWorkflow): Promise<void> {
   for (const { workflowId, runId } of [workflow, ...workflow.children].toReversed())
-    await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(unlessGone);
+    await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
 }
 
 /** Ignores not-found errors. Compares names instead of classes, because commands load the client only when they need it. */
-export function unlessGone(error: Error): undefined {
+export function ignoreNotFound(error: Error): undefined {
   if (error.name !== 'WorkflowNotFoundError' && error.name !== 'ScheduleNotFoundError') throw error;
 }

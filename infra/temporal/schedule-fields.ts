@@ -33,8 +33,8 @@ export function scheduleFields(spec: Spec, timezone: string | undefined): Schedu
   if (calendars.length + intervals.length !== 1 || spec.excludeStructuredCalendar?.length) return zone;
   const cron = calendars[0] ? cronOfCalendar(calendars[0]) : cronOfInterval(intervals[0]!);
   // Intervals have no time zone.
-  const [ofTimes, ofJob] = [(calendars[0] && spec.timezoneName) || 'UTC', timezone ?? (spec.timezoneName || 'UTC')];
-  const meansTheSame = ofTimes === ofJob || (cron?.endsWith(' * * * *') && areWholeHoursApart(ofTimes, ofJob));
+  const [scheduleZone, jobZone] = [(calendars[0] && spec.timezoneName) || 'UTC', timezone ?? (spec.timezoneName || 'UTC')];
+  const meansTheSame = scheduleZone === jobZone || (cron?.endsWith(' * * * *') && areWholeHoursApart(scheduleZone, jobZone));
   return cron && meansTheSame ? { ...zone, schedule: { cron } } : zone;
 }
 

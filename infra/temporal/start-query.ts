@@ -13,12 +13,12 @@ export async function startQuery(client: Client, workflowId: string, document: Q
     staticSummary: document.sql.replace(/\s+/g, ' ').trim().slice(0, 100),
   });
   return {
-    async result(signal, seen) {
+    async result(signal, onProgress) {
       const cancel = (): void => void handle.cancel().catch(() => {}); // the workflow has already ended
       signal.addEventListener('abort', cancel, { once: true });
       try {
         if (signal.aborted) cancel();
-        if (seen) await followStages(client, handle, seen);
+        if (onProgress) await followStages(client, handle, onProgress);
         return (await handle.result()) as JobResult;
       } catch (error) {
         const { type, message } = explainFailure(error);
@@ -30,10 +30,10 @@ export async function startQuery(client: Client, workflowId: string, document: Q
   };
 }
 
-async function followStages(client: Client, handle: WorkflowHandle, seen: (progress: JobProgress) => void): Promise<void> {
+async function followStages(client: Client, handle: WorkflowHandle, onProgress: (progress: JobProgress) => void): Promise<void> {
   await followProgress<QueryProgress>(handle, async ({ job }) => {
     const progress = job && (await queryProgress<JobProgress>(client.workflow.getHandle(job.workflowId, job.runId)));
-    if (progress) seen(progress);
+    if (progress) onProgress(progress);
     return undefined;
   });
 }

@@ -10,7 +10,7 @@ import type { shennongService } from '../../services/shennong/contract.ts';
 import { remedyId, troubleOf } from '../../services/shennong/core/troubles.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
 
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 export function startRemedies({
   shennong,
@@ -36,5 +36,5 @@ export function startRemedies({
   };
   // A cluster need not have a Shennong.
   const isPassing = (error: unknown): boolean => hasCode(error, 'Unavailable', 'DeadlineExceeded');
-  return startLoop({ name: 'remedies', intervalMs: LOOK_MS, clock: systemClock, isPassing, log, round });
+  return startLoop({ name: 'remedies', intervalMs: POLL_MS, clock: systemClock, isPassing, log, round });
 }

@@ -5,12 +5,12 @@
 import { randomBytes } from 'node:crypto';
 import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, WorkflowStartOptions } from '@temporalio/client';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import type { Verb, VerbOptions } from '../cli/shared/verb.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
+import { type Temporal, webAddress, withTemporal } from '../connect/temporal.ts';
 import { print, printJson, SilentFailure } from '../terminal/action.ts';
 import { describeFailure, explainFailure } from './failure.ts';
 import { lastProgress } from './follow-workflow.ts';
-import { type Temporal, webAddress, withTemporal } from '../connect/temporal.ts';
-import type { Verb, VerbOptions } from '../cli/shared/verb.ts';
 
 export interface StartOptions extends VerbOptions {
   id?: string;
@@ -49,7 +49,7 @@ export function startedOf(
   return { id, runId, ui: webAddress(cluster, id, runId) };
 }
 
-export function tellStarted(started: Started, { json }: VerbOptions): void {
+export function printStarted(started: Started, { json }: VerbOptions): void {
   if (json) printJson(started);
   else print(started.ui ? `${started.id}\n${started.ui}` : started.id);
 }
@@ -70,10 +70,10 @@ export async function startAndFollow(
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await start(client, cluster);
     const started = startedOf(cluster, handle);
-    if (!options.json) tellStarted(started, options);
+    if (!options.json) printStarted(started, options);
     if (options.wait || options.watch || (await hasEndedEarly?.(handle)))
       return await untilEnd(handle, started, options, { client, cluster });
-    if (options.json) tellStarted(started, options);
+    if (options.json) printStarted(started, options);
   });
 }
 
@@ -85,7 +85,7 @@ interface End<Progress, Result> {
 }
 
 /** Builds `untilEnd` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isGood` is false. */
-export function tellEnd<Progress, Result>(kind: {
+export function createEndReporter<Progress, Result>(kind: {
   watch(handle: WorkflowHandle): Promise<void>;
   describe(end: End<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
   /** @default always true */

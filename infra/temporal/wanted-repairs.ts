@@ -12,13 +12,13 @@ import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.t
  * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
  * this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters repair by themselves.
  */
-const ASK_MS = 5_000;
+const POLL_MS = 5_000;
 /** Minimum time between two repairs, so that one that could not copy everything is not started again at once. */
 const START_MS = 60_000;
 
 export function startWantedRepairs(
   { panguMaster, client, log }: { panguMaster: ServiceClient<MasterContract>; client: Client; log: Logger },
-  { askMs = ASK_MS }: { askMs?: number } = {},
+  { askMs = POLL_MS }: { askMs?: number } = {},
 ): { stop(): Promise<void> } {
   const stopping = new AbortController();
   const run = async (): Promise<void> => {

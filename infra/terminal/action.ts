@@ -3,7 +3,7 @@
  * 2 wrong usage.
  */
 import { FeitianError, messageOf } from '../../services/base/errors.ts';
-import { shownLines } from './shown.ts';
+import { sanitizeText } from './sanitize.ts';
 
 /** Wrong usage: exit code 2. */
 export class UsageError extends Error {}
@@ -44,24 +44,24 @@ export function action<Args extends unknown[]>(run: (...args: Args) => Promise<v
       await run(...args);
     } catch (error) {
       process.exitCode = error instanceof UsageError ? 2 : 1;
-      if (!(error instanceof SilentFailure)) process.stderr.write(`feitian: ${asTyped(shownLines(describeError(error)))}\n`);
+      if (!(error instanceof SilentFailure)) process.stderr.write(`feitian: ${withNpxPrefix(sanitizeText(describeError(error)))}\n`);
     }
   };
 }
 
 /** Rewrites `feitian …` commands in a text to `npx feitian …` when run through npx, where `feitian` is usually not on the PATH. */
-export function asTyped(text: string): string {
+export function withNpxPrefix(text: string): string {
   return process.env.npm_command === 'exec' ? text.replace(/(?<!npx )\bfeitian (?=[a-z])/g, 'npx feitian ') : text;
 }
 
 export function describeError(error: unknown): string {
   const hint = error instanceof FeitianError ? HINTS[error.code] : undefined;
-  const message = `${messageOf(error)}${causeAtTemporal(error)}`;
+  const message = `${messageOf(error)}${temporalCause(error)}`;
   return hint ? `${message} (${hint})` : message;
 }
 
 /** The message of a Temporal client error only says which call failed. The reason is in its cause. */
-function causeAtTemporal(error: unknown): string {
+function temporalCause(error: unknown): string {
   if (!(error instanceof Error) || error.name !== 'ServiceError' || !(error.cause instanceof Error)) return '';
   const { details } = error.cause as { details?: string };
   return `: ${details || error.cause.message}`;
@@ -76,4 +76,4 @@ export function printJson(value: unknown): void {
 }
 
 /** Writes progress or a remark to standard error. */
-export const say = (line: string): void => void process.stderr.write(`${asTyped(shownLines(line))}\n`);
+export const say = (line: string): void => void process.stderr.write(`${withNpxPrefix(sanitizeText(line))}\n`);

@@ -2,8 +2,9 @@
  * Separates a command's logic from its output. The handler is a plain function that returns data: `--json` prints that data, and a `text` function
  * formats it for people. Each subsystem defines once how its commands connect (see `onPangu`).
  */
-import { action, print, printJson, SilentFailure } from './action.ts';
+
 import type { VerbOptions } from '../cli/shared/verb.ts';
+import { action, print, printJson, SilentFailure } from './action.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each verb has its own arguments
 type Any = any;
@@ -37,9 +38,9 @@ export function answer<F extends Run>(run: F, ...[text, isGood]: Show<ReturnType
 }
 
 /** Pairs a result's `--json` data with a text that cannot be derived from that data. Display it with `textOf`. */
-export const told = (text: string, data: object) => ({ text, toJSON: () => data });
-export type Told = ReturnType<typeof told>;
-export const textOf = ({ text }: Told): string => text;
+export const resultWithText = (text: string, data: object) => ({ text, toJSON: () => data });
+export type ResultWithText = ReturnType<typeof resultWithText>;
+export const textOf = ({ text }: ResultWithText): string => text;
 
 export type RunOn<Service> = (service: Service, ...args: Any[]) => Any;
 export type ArgsAfter<F> = F extends (service: Any, ...args: infer Args) => unknown ? Args : never;

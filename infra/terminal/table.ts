@@ -1,5 +1,5 @@
 import { alignRows, type ColumnStyle } from '../../services/base/columns.ts';
-import { shownName } from './shown.ts';
+import { sanitizeLine } from './sanitize.ts';
 
 export interface Column extends ColumnStyle {
   title: string;
@@ -16,6 +16,6 @@ export const columnOf = (column: Column | string): Column => (typeof column === 
 /** Formats a table with a line of titles. */
 export function renderTable(columns: readonly (Column | string)[], rows: readonly (readonly string[])[]): string {
   const styles = columns.map(columnOf);
-  const shown = rows.map((row) => row.map((cell, i) => (styles[i]?.coloured ? cell : shownName(cell))));
+  const shown = rows.map((row) => row.map((cell, i) => (styles[i]?.coloured ? cell : sanitizeLine(cell))));
   return alignRows([styles.map(({ title }) => title), ...shown], styles).join('\n');
 }

@@ -18,24 +18,24 @@ export type FindKey = (accessKeyId: string) => Promise<Found>;
 /** TTL of the key cache: a revocation takes effect everywhere within this time. */
 export const KEY_FRESH_MS = 5_000;
 /** Maximum number of cache entries. Unknown ids are cached too, so this bounds the memory that requests with random ids can take. */
-const REMEMBERED_MAX = 10_000;
+const CACHE_ENTRIES_MAX = 10_000;
 
-interface Remembered {
+interface CacheEntry {
   readonly found: Promise<Found>;
   readonly untilMs: number;
 }
 
 /** Creates the lookup of access keys by id, with a short-lived cache in front of the database. */
 export function createFindKey(db: Queryable, clusterKey: Buffer, clock: Pick<Clock, 'monotonicMs' | 'nowMs'> = systemClock): FindKey {
-  const remembered = new Map<string, Remembered>();
+  const cache = new Map<string, CacheEntry>();
   const findStored: FindKey = (accessKeyId) => {
     const nowMs = clock.monotonicMs();
-    const known = remembered.get(accessKeyId);
-    if (known && nowMs < known.untilMs) return known.found;
-    if (remembered.size >= REMEMBERED_MAX) remembered.clear();
+    const cached = cache.get(accessKeyId);
+    if (cached && nowMs < cached.untilMs) return cached.found;
+    if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
     const found = readKey(db, accessKeyId, clusterKey);
-    remembered.set(accessKeyId, { found, untilMs: nowMs + KEY_FRESH_MS });
-    found.catch(() => remembered.delete(accessKeyId));
+    cache.set(accessKeyId, { found, untilMs: nowMs + KEY_FRESH_MS });
+    found.catch(() => cache.delete(accessKeyId));
     return found;
   };
   return async (id) => {

@@ -12,8 +12,8 @@ export const formatScope = ({ date, region, service }: Omit<Credential, 'accessK
 export function signingKey(secret: string, credential: Credential): KeyObject {
   const { accessKeyId, date, region, service } = credential;
   const scope = formatScope(credential);
-  const known = keys.get(accessKeyId);
-  if (known && known.scope === scope && known.secret === secret) return known.key;
+  const cached = keys.get(accessKeyId);
+  if (cached && cached.scope === scope && cached.secret === secret) return cached.key;
   const steps = [date, region, service, 'aws4_request'];
   const key = createSecretKey(steps.reduce<Buffer>((before, step) => hmac(before, step).digest(), Buffer.from(`AWS4${secret}`)));
   if (keys.size >= KEYS_MAX) keys.clear();
@@ -29,6 +29,6 @@ export const sign = (key: KeyObject, text: string): string => hmac(key, text).di
 export const sha256 = (text: string): string => createHash('sha256').update(text, 'latin1').digest('hex');
 
 /** Constant-time comparison. */
-export function isSameSignature(given: string, right: string): boolean {
-  return given.length === right.length && timingSafeEqual(Buffer.from(given, 'latin1'), Buffer.from(right, 'latin1'));
+export function isSameSignature(given: string, expected: string): boolean {
+  return given.length === expected.length && timingSafeEqual(Buffer.from(given, 'latin1'), Buffer.from(expected, 'latin1'));
 }

@@ -20,9 +20,9 @@ import { connectForBackup } from './connect.ts';
 import { ArchiveError, type ArchiveStatus } from './contract.ts';
 import { readDatabaseFacts } from './database-facts.ts';
 import { isSegment, SEGMENT_BYTES } from './log-names.ts';
-import { expired, joined, spansOf } from './moments.ts';
 import { type QuietSince, quietSince } from './quiet.ts';
 import { answerRequests } from './requests.ts';
+import { expiredFiles, mergeSpans, spansOf } from './spans.ts';
 import {
   isSameLogFile,
   MARKER,
@@ -39,7 +39,7 @@ import {
   storeLogFile,
   writeSeries,
 } from './stored-series.ts';
-import { following, isHistory, parseHistory } from './timelines.ts';
+import { isHistory, onNewestTimeline, parseHistory } from './timelines.ts';
 
 export interface ArchiverOptions {
   cluster: string;
@@ -61,18 +61,18 @@ export interface ArchiverOptions {
   /** @default a day */
   baseEveryMs?: number;
   /** How often to poll the database and check for due work. @default 30 s */
-  lookEveryMs?: number;
+  pollEveryMs?: number;
   /** Below this much free space on Postgres's disk, WAL that cannot be stored is dropped. @default 512 MiB, Postgres's usual WAL size */
   freeBytesMin?: number;
 }
 
-type Part = 'log' | 'look' | 'base';
+type ProblemKind = 'log' | 'look' | 'base';
 
 /** Delay before retrying a failed poll, for example during a restart of the database. */
-const LOOK_AGAIN_MS = 2_000;
+const POLL_RETRY_MS = 2_000;
 
 export class Archiver {
-  readonly #options: ArchiverOptions & Required<Pick<ArchiverOptions, 'baseEveryMs' | 'lookEveryMs' | 'freeBytesMin'>>;
+  readonly #options: ArchiverOptions & Required<Pick<ArchiverOptions, 'baseEveryMs' | 'pollEveryMs' | 'freeBytesMin'>>;
   readonly #sql: postgres.Sql;
   readonly #stopping = new AbortController();
   readonly #onStored = new Set<() => void>();
@@ -81,18 +81,18 @@ export class Archiver {
   #series: Series | undefined;
   /** Earlier series, which can still be restored or have to be removed. */
   #older: Series[] = [];
-  #lookNow = new AbortController();
+  #pollNow = new AbortController();
   #opening: Promise<Series> | undefined;
   /** Serializes base backups. */
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
   #quiet: QuietSince;
   /** Current failures, which are independent: storing WAL (`log`), reaching the database or the store (`look`), base backups (`base`). */
-  readonly #problems = new Map<Part, NonNullable<ArchiveStatus['problem']>>();
+  readonly #problems = new Map<ProblemKind, NonNullable<ArchiveStatus['problem']>>();
   /** WAL was dropped, so the next stored file starts a new series. */
-  #hasHole = false;
+  #hasGap = false;
 
   constructor(options: ArchiverOptions) {
-    this.#options = { baseEveryMs: 86_400_000, lookEveryMs: 30_000, freeBytesMin: 512 * 1_048_576, ...options };
+    this.#options = { baseEveryMs: 86_400_000, pollEveryMs: 30_000, freeBytesMin: 512 * 1_048_576, ...options };
     this.#sql = connectForBackup(options.databaseUrl);
   }
 
@@ -100,17 +100,17 @@ export class Archiver {
   start({ answers = true } = {}): void {
     const { dataDir, runAs, log } = this.#options;
     const { signal } = this.#stopping;
-    const answering = answers ? [answerRequests({ dataDir, runAs, signal }, (file, path) => this.take(file, path))] : [];
-    this.#work = [...answering, this.#keepLooking()].map((work) => work.catch((error) => log.error({ error }, 'archive.broken_off')));
+    const answering = answers ? [answerRequests({ dataDir, runAs, signal }, (file, path) => this.archiveFile(file, path))] : [];
+    this.#work = [...answering, this.#pollLoop()].map((work) => work.catch((error) => log.error({ error }, 'archive.broken_off')));
   }
 
   /** Makes a base backup after any running one, unless the series already has one and `isNew` is false. Resolves when it can be restored. */
   async backUp(isNew: boolean): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       const series = await this.#open();
       if (isNew || spansOf([series]).length === 0) await this.#makeBaseBackup(series);
       this.#problems.delete('base');
-      await this.#tell();
+      await this.#reportStatus();
     });
   }
 
@@ -123,9 +123,9 @@ export class Archiver {
     await this.#untilStored(series, closed!.segment as string);
   }
 
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => {});
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(work);
+    this.#queue = done.catch(() => {});
     return done;
   }
 
@@ -136,18 +136,18 @@ export class Archiver {
   }
 
   /** Archives one WAL file. Postgres deletes the file when this returns `ok`. */
-  async take(file: string, path: string): Promise<string> {
+  async archiveFile(file: string, path: string): Promise<string> {
     try {
       await this.#store(file, path);
       this.#problems.delete('log');
       this.#problems.delete('look');
-      await this.#tell();
+      await this.#reportStatus();
       return 'ok';
     } catch (error) {
-      await this.#fails('log', error);
+      await this.#reportFailure('log', error);
       const { bavail, bsize } = await statfs(this.#options.dataDir);
       if (bavail * bsize >= this.#options.freeBytesMin) throw error;
-      this.#hasHole = true;
+      this.#hasGap = true;
       this.#options.log.error({ file }, 'archive.log_dropped');
       return 'ok';
     }
@@ -157,16 +157,16 @@ export class Archiver {
     const { store, log } = this.#options;
     let series = await this.#open();
     const known = series.log.get(file);
-    if (known && !this.#hasHole) {
+    if (known && !this.#hasGap) {
       // Postgres repeats a request whose answer it missed.
       if (await isSameLogFile(store, known, path)) return;
       if (this.#options.followsTimelines && (await this.#isAbandoned(file, series))) return;
       log.warn({ file, series: series.id }, 'archive.other_bytes');
     }
-    if (known || this.#hasHole) series = await this.#begin();
+    if (known || this.#hasGap) series = await this.#begin();
     series.log.set(file, await storeLogFile(store, series.id, file, path));
     if (isHistory(file)) series.history = await readHistory(store, series);
-    for (const look of [...this.#onStored]) look();
+    for (const check of [...this.#onStored]) check();
   }
 
   /**
@@ -177,7 +177,7 @@ export class Archiver {
     const directory = join(this.#options.dataDir, 'pg_wal');
     const newest = (await readdir(directory)).filter(isHistory).sort().at(-1);
     if (!isSegment(file) || newest === undefined) return false;
-    return following(parseHistory(newest, await readFile(join(directory, newest), 'utf8'), segmentBytes), file) !== file;
+    return onNewestTimeline(parseHistory(newest, await readFile(join(directory, newest), 'utf8'), segmentBytes), file) !== file;
   }
 
   /** Returns the series that is being written. Fails when the archive or the database cannot be reached; the next file tries again. */
@@ -211,10 +211,10 @@ export class Archiver {
     await writeSeries(this.#options.store, id, facts);
     this.#options.onSeries?.(id);
     if (this.#series) this.#older.push(this.#series);
-    this.#hasHole = false;
+    this.#hasGap = false;
     this.#quiet = undefined;
     this.#options.log.info({ series: id }, 'archive.series_began');
-    this.#lookNow.abort(); // make a base backup now: without one, nothing of the new series can be restored
+    this.#pollNow.abort(); // make a base backup now: without one, nothing of the new series can be restored
     return (this.#series = { id, ...facts, bases: [], log: new Map() });
   }
 
@@ -222,22 +222,22 @@ export class Archiver {
     return { cluster: this.#options.cluster, ...(await readDatabaseFacts(this.#options.dataDir)) };
   }
 
-  async #keepLooking(): Promise<void> {
+  async #pollLoop(): Promise<void> {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
-      this.#lookNow = new AbortController();
-      const now = AbortSignal.any([signal, this.#lookNow.signal]);
-      await this.#inTurn(() => this.#look()).catch((error) => this.#fails('look', error));
-      const { lookEveryMs } = this.#options;
-      await delay(this.#problems.has('look') ? Math.min(lookEveryMs, LOOK_AGAIN_MS) : lookEveryMs, undefined, { signal: now }).catch(
+      this.#pollNow = new AbortController();
+      const now = AbortSignal.any([signal, this.#pollNow.signal]);
+      await this.#enqueue(() => this.#poll()).catch((error) => this.#reportFailure('look', error));
+      const { pollEveryMs } = this.#options;
+      await delay(this.#problems.has('look') ? Math.min(pollEveryMs, POLL_RETRY_MS) : pollEveryMs, undefined, { signal: now }).catch(
         () => {},
       );
     }
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const series = await this.#open();
-    await this.#lookWhetherQuiet(series);
+    await this.#recordIdleTime(series);
     this.#problems.delete('look');
     const newest = spansOf([series]).at(-1);
     if (!newest || newest.missing !== undefined || newest.fromMs + this.#options.baseEveryMs <= Date.now()) {
@@ -246,13 +246,13 @@ export class Archiver {
         await this.#removeExpired();
         this.#problems.delete('base');
       } catch (error) {
-        return await this.#fails('base', error);
+        return await this.#reportFailure('base', error);
       }
     }
-    await this.#tell();
+    await this.#reportStatus();
   }
 
-  async #lookWhetherQuiet(series: Series): Promise<void> {
+  async #recordIdleTime(series: Series): Promise<void> {
     const atMs = Date.now();
     const [found] = await this.#sql`select pg_snapshot_xmin(now)::text as oldest, pg_snapshot_xmax(now)::text as next,
       pg_walfile_name(pg_current_wal_insert_lsn()) as segment from pg_current_snapshot() as now`;
@@ -289,18 +289,18 @@ export class Archiver {
     const { signal } = this.#stopping;
     await new Promise<void>((resolve, reject) => {
       const end = (finish: () => void): void => {
-        this.#onStored.delete(look);
-        signal.removeEventListener('abort', look);
+        this.#onStored.delete(check);
+        signal.removeEventListener('abort', check);
         finish();
       };
-      const look = (): void => {
+      const check = (): void => {
         if (signal.aborted) end(() => reject(signal.reason));
         else if (series !== this.#series) end(() => reject(new ArchiveError('NotPossible', 'a part of the log is missing')));
         else if (series.log.has(segment)) end(resolve);
       };
-      this.#onStored.add(look);
-      signal.addEventListener('abort', look);
-      look();
+      this.#onStored.add(check);
+      signal.addEventListener('abort', check);
+      check();
     });
   }
 
@@ -315,13 +315,13 @@ export class Archiver {
   async #removeExpired(): Promise<void> {
     const { store, keepMs, log } = this.#options;
     const all = [...this.#older, this.#series!];
-    const { bases, log: files } = expired(all, Date.now() - keepMs());
+    const { bases, log: files } = expiredFiles(all, Date.now() - keepMs());
     for (const { series, id } of bases) for (const file of [MANIFEST, FILES]) await store.remove(`${prefixOf(series)}base/${id}/${file}`);
     for (const name of files) await store.remove(name);
-    const gone = new Set(files);
+    const removed = new Set(files);
     for (const series of all) {
       series.bases = series.bases.filter(({ id }) => !bases.some((base) => base.series === series.id && base.id === id));
-      for (const { file, name } of [...series.log.values()]) if (gone.has(name)) series.log.delete(file);
+      for (const { file, name } of [...series.log.values()]) if (removed.has(name)) series.log.delete(file);
     }
     const isEmpty = (series: Series): boolean => series.bases.length + series.log.size === 0;
     for (const { id } of this.#older.filter(isEmpty)) await removeSeries(store, id);
@@ -329,16 +329,16 @@ export class Archiver {
     if (bases.length + files.length > 0) log.info({ bases: bases.length, files: files.length }, 'archive.expired');
   }
 
-  async #fails(what: Part, error: unknown): Promise<void> {
+  async #reportFailure(what: ProblemKind, error: unknown): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     const message = reasonOf(error);
     const known = this.#problems.get(what);
     if (message !== known?.message) this.#options.log.error({ error, what }, 'archive.fails');
     this.#problems.set(what, { message, sinceMs: known?.sinceMs ?? Date.now(), ...(what === 'base' ? { isBase: true } : {}) });
-    await this.#tell();
+    await this.#reportStatus();
   }
 
-  async #tell(): Promise<void> {
+  async #reportStatus(): Promise<void> {
     const { dataDir, onStatus } = this.#options;
     const series = this.#series ? [...this.#older, this.#series] : this.#older;
     const marks = await readdir(join(dataDir, 'pg_wal', 'archive_status')).catch(() => []);
@@ -347,7 +347,7 @@ export class Archiver {
     const waiting = marks.filter((name) => name.endsWith('.ready')).length;
     onStatus({
       // Unknown until the archive has been read.
-      ...(this.#series ? { moments: joined(spans), baseAtMs: spans.at(-1)?.fromMs } : {}),
+      ...(this.#series ? { moments: mergeSpans(spans), baseAtMs: spans.at(-1)?.fromMs } : {}),
       waitingBytes: waiting * (this.#series?.segmentBytes ?? SEGMENT_BYTES),
       ...(problem ? { problem } : {}),
     });

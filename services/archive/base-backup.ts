@@ -14,7 +14,7 @@ import { z } from 'zod';
 import { gzipped, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import { hasErrno } from '../base/errno.ts';
-import { liftLimits } from './connect.ts';
+import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
 import { isDatabaseEntry } from './database-facts.ts';
 import { segmentBefore } from './log-names.ts';
@@ -50,7 +50,7 @@ export interface BaseBackupOptions {
 
 export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseManifest> {
   const { sql, dataDir, store, prefix, segmentBytes, untilStored, signal } = options;
-  await liftLimits(sql);
+  await disableTimeouts(sql);
   const [server] = await sql`select current_setting('server_version') as version, pg_backup_start('feitian', fast => true)`;
   const files: CopiedFile[] = [];
   let ended: { label: string; map: string; lsn: string; at: Date } | undefined;
@@ -80,8 +80,17 @@ export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseMa
 }
 
 /** Contents of these directories belong to the running server or are created at its next start. The directories themselves must exist. */
-const EMPTIED = new Set(['pg_wal', 'pg_replslot', 'pg_dynshmem', 'pg_notify', 'pg_serial', 'pg_snapshots', 'pg_stat_tmp', 'pg_subtrans']);
-const LEFT_OUT = new Set([
+const COPIED_EMPTY = new Set([
+  'pg_wal',
+  'pg_replslot',
+  'pg_dynshmem',
+  'pg_notify',
+  'pg_serial',
+  'pg_snapshots',
+  'pg_stat_tmp',
+  'pg_subtrans',
+]);
+const EXCLUDED = new Set([
   'postmaster.pid',
   'postmaster.opts',
   'backup_label',
@@ -92,8 +101,8 @@ const LEFT_OUT = new Set([
   'standby.signal',
   REQUESTS_DIRECTORY,
 ]);
-const isLeftOut = (path: string): boolean =>
-  LEFT_OUT.has(path) || !isDatabaseEntry(path) || basename(path).startsWith('pgsql_tmp') || basename(path).startsWith('pg_internal.init');
+const isExcluded = (path: string): boolean =>
+  EXCLUDED.has(path) || !isDatabaseEntry(path) || basename(path).startsWith('pgsql_tmp') || basename(path).startsWith('pg_internal.init');
 
 const CONTROL_FILE = 'global/pg_control';
 const BLOCK = 512;
@@ -105,7 +114,7 @@ async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<
     else if (path !== CONTROL_FILE) yield* tarOfFile(dataDir, path, files);
   }
   yield headerOf({ path: 'pg_wal/archive_status/', size: 0, mode: 0o700, type: 'Directory' });
-  yield* tarOfText(CONTROL_FILE, await readWhole(join(dataDir, CONTROL_FILE)), files);
+  yield* tarOfText(CONTROL_FILE, await readUntilStable(join(dataDir, CONTROL_FILE)), files);
 }
 
 async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: string; isDirectory: boolean }> {
@@ -115,15 +124,15 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
   });
   for (const entry of entries) {
     const path = parent === '' ? entry.name : `${parent}/${entry.name}`;
-    if (isLeftOut(path)) continue;
+    if (isExcluded(path)) continue;
     if (entry.isSymbolicLink() && parent === 'pg_tblspc')
       throw new ArchiveError(
         'NotPossible',
         `the database has a tablespace outside of its directory (pg_tblspc/${entry.name}), which the archive does not copy`,
       );
-    const isDirectory = entry.isDirectory() || EMPTIED.has(path);
+    const isDirectory = entry.isDirectory() || COPIED_EMPTY.has(path);
     yield { path, isDirectory };
-    if (isDirectory && !EMPTIED.has(path)) yield* walk(dataDir, path);
+    if (isDirectory && !COPIED_EMPTY.has(path)) yield* walk(dataDir, path);
   }
 }
 
@@ -164,7 +173,7 @@ function* tarOfText(path: string, text: string | Buffer, files: CopiedFile[]): G
 }
 
 /** Reads a file that Postgres overwrites in place. Two identical reads in a row show that the read was not torn. */
-async function readWhole(path: string): Promise<Buffer> {
+async function readUntilStable(path: string): Promise<Buffer> {
   for (let last = await readFile(path); ; ) {
     const again = await readFile(path);
     if (again.equals(last)) return again;

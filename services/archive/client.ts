@@ -9,10 +9,10 @@ export {
   invalidateCollations,
   rebuildForUnicode,
 } from './collations.ts';
-export { liftLimits } from './connect.ts';
-export { isSegment, placeOf } from './log-names.ts';
-export { joined, type Span, spanFor, spansOf } from './moments.ts';
+export { disableTimeouts } from './connect.ts';
+export { isSegment, segmentPosition } from './log-names.ts';
 export { replayLog } from './replay-log.ts';
 export { answerRequests, archiveCommand, REQUESTS_DIRECTORY } from './requests.ts';
+export { mergeSpans, type Span, spanFor, spansOf } from './spans.ts';
 export { MARKER, readSeries } from './stored-series.ts';
 export { readManifest, unpackBase } from './unpack-base.ts';

@@ -8,7 +8,7 @@
 import type postgres from 'postgres';
 import { messageOf } from '../base/errors.ts';
 import { quantity } from '../base/units.ts';
-import { liftLimits } from './connect.ts';
+import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
 
 type Sql = postgres.Sql;
@@ -82,7 +82,7 @@ export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: ()
 }
 
 async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise<void>): Promise<number> {
-  await liftLimits(sql);
+  await disableTimeouts(sql);
   const changed = (await collationsInUse(sql)).filter(hasChanged);
   const lacking = changed.find(({ actual }) => actual === null);
   if (lacking)
@@ -120,7 +120,7 @@ export async function hasOtherVersions(sql: Sql): Promise<boolean> {
 
 /** Rebuilds indexes that depend on Unicode classes or case, which vary by major version. @returns their number. Errors: NotPossible. */
 export async function rebuildForUnicode(sql: Sql, database: string): Promise<number> {
-  await liftLimits(sql);
+  await disableTimeouts(sql);
   const affected = sql`indexprs is not null or indpred is not null or (0 <> any (indcollation) and ${FIRST_USER_OID} <= any (indclass))`;
   return await rebuild(sql, affected, `this version of Postgres has another version of Unicode, and in the database ${database}`);
 }

@@ -17,7 +17,7 @@ export function connectForBackup(url: string): postgres.Sql {
 }
 
 /** Disables the timeouts of the server or the role, which would abort a long backup. */
-const NO_LIMITS = {
+const NO_TIMEOUTS = {
   statement_timeout: '0',
   lock_timeout: '0',
   transaction_timeout: '0',
@@ -43,8 +43,8 @@ function statementFor(settings: Readonly<Record<string, string>>, isLocal: boole
 }
 
 /** Disables the timeouts of a direct (not pooled) connection. */
-export async function liftLimits(sql: Sql): Promise<void> {
-  await sql.unsafe(statementFor(NO_LIMITS, false));
+export async function disableTimeouts(sql: Sql): Promise<void> {
+  await sql.unsafe(statementFor(NO_TIMEOUTS, false));
 }
 
 /**
@@ -52,5 +52,5 @@ export async function liftLimits(sql: Sql): Promise<void> {
  * They end with the transaction, so the pooler's next client does not inherit them.
  */
 export async function prepareTransaction(sql: Sql): Promise<void> {
-  await sql.unsafe(statementFor({ ...NO_LIMITS, ...FORMATS }, true));
+  await sql.unsafe(statementFor({ ...NO_TIMEOUTS, ...FORMATS }, true));
 }

@@ -4,7 +4,7 @@
  * Each writing transaction takes the next transaction id. If none is running and the next id is the same as in an earlier sample, nothing was
  * committed in between. So the WAL as of the earlier sample is still complete.
  */
-export interface Look {
+export interface TransactionSample {
   atMs: number;
   /** Id of the oldest running transaction, or the next id when none runs. */
   oldest: string;
@@ -14,9 +14,9 @@ export interface Look {
 }
 
 /** The first sample of the current idle period. `undefined` while transactions run. */
-export type QuietSince = Pick<Look, 'next' | 'segment'> | undefined;
+export type QuietSince = Pick<TransactionSample, 'next' | 'segment'> | undefined;
 
-export function quietSince(before: QuietSince, { oldest, next, segment }: Look): QuietSince {
+export function quietSince(before: QuietSince, { oldest, next, segment }: TransactionSample): QuietSince {
   if (before?.next === next) return before;
   return oldest === next ? { next, segment } : undefined;
 }

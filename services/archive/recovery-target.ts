@@ -6,7 +6,7 @@ import type { BackupStore } from '../backup/contract.ts';
 import { FeitianError, messageOf } from '../base/errors.ts';
 import { ArchiveError } from './contract.ts';
 import { formatLsn, type LogRecord, PAGE_BYTES, parseLsn, RecordReader } from './log-records.ts';
-import type { LogFile, Span } from './moments.ts';
+import type { LogFile, Span } from './spans.ts';
 import { openLogFile } from './stored-series.ts';
 
 export interface RecoveryTarget {
@@ -17,16 +17,16 @@ export interface RecoveryTarget {
 }
 
 /** `label`: the `backup_label` of the span's base backup. Errors: Damaged, RecoveryFailed. */
-export async function recoveryTarget(store: BackupStore, span: Span, label: string, momentMs: number): Promise<RecoveryTarget> {
+export async function recoveryTarget(store: BackupStore, span: Span, label: string, targetMs: number): Promise<RecoveryTarget> {
   const startLsn = parseLsn(/^START WAL LOCATION: (\S+)/m.exec(label)![1]!);
-  const momentUs = BigInt(Math.floor(momentMs)) * 1_000n;
+  const targetUs = BigInt(Math.floor(targetMs)) * 1_000n;
   const reader = new RecordReader();
   let target: RecoveryTarget | undefined;
   for (const segment of span.segments)
     for await (const record of recordsOf(store, segment, reader)) {
       if (record.kind === 'backupEnd' && record.startLsn === startLsn) target = { lsn: formatLsn(record.lsn) };
       if (record.kind !== 'transaction' || target === undefined) continue;
-      if (record.atUs > momentUs) return target;
+      if (record.atUs > targetUs) return target;
       target = { lsn: formatLsn(record.lsn), atMs: Number(record.atUs) / 1_000 };
     }
   if (target === undefined) throw new ArchiveError('Damaged', `the log lacks the end of the base backup ${span.base.id}`);

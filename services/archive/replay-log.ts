@@ -6,9 +6,9 @@ import { pipeline } from 'node:stream/promises';
 import type { BackupStore } from '../backup/contract.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { isSegment, timelineOf } from './log-names.ts';
-import type { Span } from './moments.ts';
 import { type RecoveryTarget, recoveryTarget } from './recovery-target.ts';
 import { ABSENT, answerRequests, REQUESTS_DIRECTORY, RESTORE_COMMAND } from './requests.ts';
+import type { Span } from './spans.ts';
 import { openLogFile } from './stored-series.ts';
 
 export interface Replay {
@@ -23,7 +23,7 @@ export interface Replay {
 export type Recover<T> = (settings: Readonly<Record<string, string>>, target?: RecoveryTarget) => Promise<T>;
 
 export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise<T> {
-  const { store, span, moment, dataDir, runAs } = replay;
+  const { store, span, moment: pointInTime, dataDir, runAs } = replay;
   const [first, last] = [timelineOf(span.base.firstSegment), timelineOf(span.segments.at(-1)!.file)];
   const settings = {
     // Accept connections only when recovery is complete.
@@ -36,10 +36,10 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
     recovery_target_timeline: last === first ? 'current' : String(last),
   };
   const stopping = new AbortController();
-  const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => give(replay, file, path));
+  const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => serveLogFile(replay, file, path));
   try {
-    if (moment === 'latest') return await recover(settings);
-    const target = await recoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), moment);
+    if (pointInTime === 'latest') return await recover(settings);
+    const target = await recoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), pointInTime);
     return await recover(
       { ...settings, recovery_target_lsn: target.lsn, recovery_target_inclusive: 'on', recovery_target_action: 'promote' },
       target,
@@ -52,7 +52,7 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
 }
 
 /** Serves only the span's WAL files, because a running database keeps adding files to the archive. */
-async function give({ store, span, runAs }: Replay, file: string, path: string): Promise<string> {
+async function serveLogFile({ store, span, runAs }: Replay, file: string, path: string): Promise<string> {
   const found = isSegment(file) ? span.segments.find((segment) => segment.file === file) : span.series.log.get(file);
   if (!found) return ABSENT;
   await pipeline(openLogFile(store, found), createWriteStream(path, { mode: 0o600 }));

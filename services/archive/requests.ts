@@ -24,7 +24,7 @@ export const ABSENT = 'absent';
 const WAIT_TENTHS_MAX = 600;
 
 /** Postgres distinguishes two failures when it fetches WAL: exit code 1 means that the WAL ends here, and a code above 125 aborts recovery. */
-function askCommand(directory: string, failureStatus: number): string {
+function requestCommand(directory: string, failureStatus: number): string {
   const request = `r=${directory}/%f.$$`;
   const ask = 'echo "%p" >$r.new && mv $r.new $r.ask && n=0';
   const answer = `read -r a <$r.answer; rm -f $r.answer; case $a in ok) exit 0;; ${ABSENT}) exit 1;; *) echo "$a" >&2; exit ${failureStatus};; esac`;
@@ -32,16 +32,16 @@ function askCommand(directory: string, failureStatus: number): string {
   return `${request}; ${ask} && { ${wait}; echo "the archive does not answer" >&2; }; exit ${failureStatus}`;
 }
 
-export const archiveCommand = (directory = REQUESTS_DIRECTORY): string => askCommand(directory, 1);
-export const RESTORE_COMMAND = askCommand(REQUESTS_DIRECTORY, 255);
+export const archiveCommand = (directory = REQUESTS_DIRECTORY): string => requestCommand(directory, 1);
+export const RESTORE_COMMAND = requestCommand(REQUESTS_DIRECTORY, 255);
 
 /** Stores or fetches a WAL file. `path` is absolute. @returns `ok` or ABSENT. An error is reported to Postgres. */
 export type AnswerRequest = (file: string, path: string) => Promise<string>;
 
 /** Polling interval, in case the system does not report changes of the directory. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
-interface Asked {
+interface AnswerOptions {
   dataDir: string;
   /** Directory for the requests, relative to `dataDir`. @default REQUESTS_DIRECTORY */
   requests?: string;
@@ -51,7 +51,7 @@ interface Asked {
 
 /** Answers requests one after another until `signal` aborts. */
 export async function answerRequests(
-  { dataDir, requests = REQUESTS_DIRECTORY, runAs, signal }: Asked,
+  { dataDir, requests = REQUESTS_DIRECTORY, runAs, signal }: AnswerOptions,
   answer: AnswerRequest,
 ): Promise<void> {
   const directory = join(dataDir, requests);
@@ -59,7 +59,7 @@ export async function answerRequests(
   if (runAs) await chown(directory, runAs.uid, runAs.gid);
   let wake = (): void => {};
   const watcher = watch(directory, () => wake()).on('error', () => {});
-  const timer = setInterval(() => wake(), LOOK_MS);
+  const timer = setInterval(() => wake(), POLL_MS);
   const stop = (): void => wake();
   signal.addEventListener('abort', stop);
   try {
@@ -67,9 +67,9 @@ export async function answerRequests(
       const changed = new Promise<void>((resolve) => {
         wake = resolve;
       });
-      const asked = (await readdir(directory)).filter((name) => name.endsWith('.ask')).sort();
-      for (const name of asked) if (!signal.aborted) await answerOne({ dataDir, runAs }, join(directory, name), answer);
-      if (asked.length === 0) await changed;
+      const pending = (await readdir(directory)).filter((name) => name.endsWith('.ask')).sort();
+      for (const name of pending) if (!signal.aborted) await answerOne({ dataDir, runAs }, join(directory, name), answer);
+      if (pending.length === 0) await changed;
     }
   } finally {
     signal.removeEventListener('abort', stop);
@@ -78,7 +78,7 @@ export async function answerRequests(
   }
 }
 
-async function answerOne({ dataDir, runAs }: Pick<Asked, 'dataDir' | 'runAs'>, ask: string, answer: AnswerRequest): Promise<void> {
+async function answerOne({ dataDir, runAs }: Pick<AnswerOptions, 'dataDir' | 'runAs'>, ask: string, answer: AnswerRequest): Promise<void> {
   const path = (await readFile(ask, 'utf8').catch(() => '')).trim();
   await rm(ask, { force: true });
   if (path === '') return; // the command gave up

@@ -17,7 +17,7 @@ import { gunzipped, gzipped, readJson, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import { newId } from '../base/ids.ts';
 import { baseManifestSchema, MANIFEST } from './base-backup.ts';
-import type { BaseBackup, LogFile, Series } from './moments.ts';
+import type { BaseBackup, LogFile, Series } from './spans.ts';
 import { type History, isHistory, parseHistory } from './timelines.ts';
 
 const ARCHIVE = 'archive/';

@@ -4,7 +4,7 @@
  *
  * The segment with that LSN exists on both timelines. The new timeline's copy includes the common prefix, so it replaces the other copy.
  */
-import { onTimeline, placeAt, placeOf, timelineOf } from './log-names.ts';
+import { onTimeline, segmentPosition, segmentPositionAt, timelineOf } from './log-names.ts';
 
 export interface History {
   timeline: number;
@@ -16,13 +16,13 @@ export const isHistory = (file: string): boolean => /^[0-9A-F]{8}\.history$/.tes
 
 export function parseHistory(file: string, text: string, segmentBytes: number): History {
   const lines = [...text.matchAll(/^(\d+)\t([0-9A-F]+\/[0-9A-F]+)\t/gm)];
-  const ancestors = lines.map(([, timeline, lsn]) => ({ timeline: Number(timeline), endsAt: placeAt(lsn!, segmentBytes) }));
+  const ancestors = lines.map(([, timeline, lsn]) => ({ timeline: Number(timeline), endsAt: segmentPositionAt(lsn!, segmentBytes) }));
   return { timeline: timelineOf(file), ancestors };
 }
 
 /** The segment at the same position on the path to the newest timeline. Returns `segment` itself unless it was abandoned. */
-export function following(history: History | undefined, segment: string): string {
+export function onNewestTimeline(history: History | undefined, segment: string): string {
   if (!history || timelineOf(segment) >= history.timeline) return segment;
-  const place = placeOf(segment);
-  return onTimeline(history.ancestors.find(({ endsAt }) => place < endsAt)?.timeline ?? history.timeline, place);
+  const position = segmentPosition(segment);
+  return onTimeline(history.ancestors.find(({ endsAt }) => position < endsAt)?.timeline ?? history.timeline, position);
 }

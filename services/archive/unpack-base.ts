@@ -12,7 +12,7 @@ import { hasCode, messageOf } from '../base/errors.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { type BaseManifest, baseManifestSchema, FILES, MANIFEST } from './base-backup.ts';
 import { ArchiveError } from './contract.ts';
-import type { Span } from './moments.ts';
+import type { Span } from './spans.ts';
 import { prefixOf } from './stored-series.ts';
 
 const prefixOfBase = ({ series, base }: Span): string => `${prefixOf(series.id)}base/${base.id}/`;

@@ -9,8 +9,8 @@ import { S3Store } from './s3-store.ts';
 export { gunzipped, gzipped, readLines, storeLines } from './indexes.ts';
 export { type LastBackup, readLastBackup, writeLastBackup } from './last-backup.ts';
 export { PanguStore } from './pangu-store.ts';
-export { isWrongPlace } from './place-failure.ts';
 export * from './sets.ts';
+export { isWrongLocation } from './store-failure.ts';
 export { readStored, storeFile } from './stored-files.ts';
 export { BackupError, DirectoryStore, directoryOf };
 
@@ -34,8 +34,8 @@ export function storeAddress(given: string): string {
   if (isS3(address)) parseS3Address(address);
   else if (address.startsWith('file:')) directoryOf(address);
   else {
-    const ways = 'use a directory, or object storage such as s3://BUCKET/PREFIX?endpoint=https://storage.example';
-    throw new BackupError('BadStore', `cannot store backups at ${given}: ${ways}`);
+    const hint = 'use a directory, or object storage such as s3://BUCKET/PREFIX?endpoint=https://storage.example';
+    throw new BackupError('BadStore', `cannot store backups at ${given}: ${hint}`);
   }
   return address;
 }

@@ -19,7 +19,7 @@ export const BACKUP_SCHEDULE_ID = 'cluster-backup';
 export const RESTORED = 'Restored';
 
 /** Failure type for problems that an operator can fix while the backup waits, such as a full disk. */
-export const MENDABLE = 'Mendable';
+export const FIXABLE = 'Mendable';
 
 /** The only argument of `clusterBackup`. */
 export const backupSchema = z.strictObject({
@@ -105,7 +105,7 @@ export interface ChunksStep {
  */
 export interface BackupStore {
   /** The path or URL of the store, for messages. */
-  readonly place: string;
+  readonly location: string;
   /** Stores a file. It becomes visible only when it is complete, and replaces an existing file with the same name. */
   put(name: string, content: AsyncIterable<Uint8Array>): Promise<void>;
   /** Reads a file, starting at byte `start`. Errors: NotStored. @default start 0 */

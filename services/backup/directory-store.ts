@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import type { BackupStore, ListedFile } from './contract.ts';
 import { BackupError } from './errors.ts';
 import { badName, partsOfName } from './file-name.ts';
-import { placeFailure } from './place-failure.ts';
+import { storeFailure } from './store-failure.ts';
 
 const TEMPORARY = 'tmp';
 /** A temporary file that has not changed for this long is abandoned. Active writes change their file much more often. */
@@ -32,25 +32,25 @@ export function directoryOf(address: string): string {
 }
 
 export class DirectoryStore implements BackupStore {
-  readonly place: string;
+  readonly location: string;
 
   constructor(root: string) {
-    this.place = root;
+    this.location = root;
   }
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const target = this.#pathOf(name);
-    const temporary = join(this.place, TEMPORARY, randomUUID());
-    await this.#own(mkdir(dirname(temporary), { recursive: true, mode: 0o700 }));
+    const temporary = join(this.location, TEMPORARY, randomUUID());
+    await this.#withStoreErrors(mkdir(dirname(temporary), { recursive: true, mode: 0o700 }));
     try {
-      const file = await this.#own(open(temporary, 'wx', 0o600));
+      const file = await this.#withStoreErrors(open(temporary, 'wx', 0o600));
       try {
-        for await (const piece of content) await this.#own(file.writeFile(piece));
-        await this.#own(file.sync());
+        for await (const piece of content) await this.#withStoreErrors(file.writeFile(piece));
+        await this.#withStoreErrors(file.sync());
       } finally {
-        await this.#own(file.close());
+        await this.#withStoreErrors(file.close());
       }
-      await this.#own(this.#publish(temporary, target));
+      await this.#withStoreErrors(this.#publish(temporary, target));
     } catch (error) {
       await rm(temporary, { force: true }).catch(() => {}); // the first error is more informative
       throw error;
@@ -61,24 +61,24 @@ export class DirectoryStore implements BackupStore {
     try {
       yield* createReadStream(this.#pathOf(name), { start, highWaterMark: READ_BYTES }) as AsyncIterable<Uint8Array>;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw placeFailure(this.place, error);
-      throw new BackupError('NotStored', `${name} is not in ${this.place}`, { cause: error });
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw storeFailure(this.location, error);
+      throw new BackupError('NotStored', `${name} is not in ${this.location}`, { cause: error });
     }
   }
 
   async has(name: string): Promise<boolean> {
     const found = await stat(this.#pathOf(name)).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return undefined;
-      throw placeFailure(this.place, error);
+      throw storeFailure(this.location, error);
     });
     return found !== undefined;
   }
 
   async *list(prefix: string): AsyncIterable<ListedFile> {
-    const directory = join(this.place, prefix);
+    const directory = join(this.location, prefix);
     const entries = await readdir(directory, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return [];
-      throw placeFailure(this.place, error);
+      throw storeFailure(this.location, error);
     });
     for (const entry of entries) {
       const name = `${prefix}${entry.name}`;
@@ -86,17 +86,17 @@ export class DirectoryStore implements BackupStore {
       if (entry.isDirectory()) yield* this.list(`${name}/`);
       else if (entry.isFile()) {
         // The file may be deleted at the same time.
-        const found = await stat(join(this.place, name)).catch(() => undefined);
+        const found = await stat(join(this.location, name)).catch(() => undefined);
         if (found) yield { name, bytes: found.size };
       }
     }
   }
 
   async remove(name: string): Promise<void> {
-    await this.#own(rm(this.#pathOf(name), { force: true }));
+    await this.#withStoreErrors(rm(this.#pathOf(name), { force: true }));
     // Delete empty parent directories too.
     for (let above = dirname(name); above !== '.'; above = dirname(above)) {
-      const removed = await rmdir(join(this.place, above)).then(
+      const removed = await rmdir(join(this.location, above)).then(
         () => true,
         () => false,
       );
@@ -105,7 +105,7 @@ export class DirectoryStore implements BackupStore {
   }
 
   async clearAbandoned(nowMs: number): Promise<void> {
-    const temporary = join(this.place, TEMPORARY);
+    const temporary = join(this.location, TEMPORARY);
     for (const name of await readdir(temporary).catch(() => [])) {
       const path = join(temporary, name);
       const found = await stat(path).catch(() => undefined);
@@ -116,7 +116,7 @@ export class DirectoryStore implements BackupStore {
   #pathOf(name: string): string {
     const parts = partsOfName(name);
     if (parts[0] === TEMPORARY) throw badName(name);
-    return join(this.place, ...parts);
+    return join(this.location, ...parts);
   }
 
   async #publish(temporary: string, target: string): Promise<void> {
@@ -126,9 +126,9 @@ export class DirectoryStore implements BackupStore {
   }
 
   /** Converts file system errors of `work` to PlaceFailed, which tells them apart from errors of the content stream. */
-  #own<T>(work: Promise<T>): Promise<T> {
+  #withStoreErrors<T>(work: Promise<T>): Promise<T> {
     return work.catch((error) => {
-      throw placeFailure(this.place, error);
+      throw storeFailure(this.location, error);
     });
   }
 

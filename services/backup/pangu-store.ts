@@ -8,12 +8,12 @@ import { BackupError } from './errors.ts';
 import { partsOfName } from './file-name.ts';
 
 export class PanguStore implements BackupStore {
-  readonly place: string;
+  readonly location: string;
   readonly #pangu: PanguClient;
 
   constructor(pangu: PanguClient, directory: string) {
     this.#pangu = pangu;
-    this.place = directory;
+    this.location = directory;
   }
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -25,7 +25,7 @@ export class PanguStore implements BackupStore {
       yield* this.#pangu.createReadStream(this.#pathOf(name), { start }) as AsyncIterable<Uint8Array>;
     } catch (error) {
       if (!hasCode(error, 'ENOENT')) throw error;
-      throw new BackupError('NotStored', `${name} is not in ${this.place}`, { cause: error });
+      throw new BackupError('NotStored', `${name} is not in ${this.location}`, { cause: error });
     }
   }
 
@@ -35,7 +35,7 @@ export class PanguStore implements BackupStore {
 
   async *list(prefix: string): AsyncIterable<ListedFile> {
     try {
-      for await (const { path, type, size } of this.#pangu.readdir(posix.join(this.place, prefix, '.'))) {
+      for await (const { path, type, size } of this.#pangu.readdir(posix.join(this.location, prefix, '.'))) {
         const name = `${prefix}${posix.basename(path)}`;
         if (type === 'directory') yield* this.list(`${name}/`);
         else yield { name, bytes: size };
@@ -48,7 +48,7 @@ export class PanguStore implements BackupStore {
   /** Also removes parent directories that become empty. */
   async remove(name: string): Promise<void> {
     const options = { force: true, skipTrash: true };
-    for (let path = this.#pathOf(name); path.length >= this.place.length; path = posix.dirname(path))
+    for (let path = this.#pathOf(name); path.length >= this.location.length; path = posix.dirname(path))
       if (!(await this.#pangu.rm(path, options).then(() => true, unless('ENOTEMPTY')))) return;
   }
 
@@ -56,6 +56,6 @@ export class PanguStore implements BackupStore {
   async clearAbandoned(): Promise<void> {}
 
   #pathOf(name: string): string {
-    return posix.join(this.place, ...partsOfName(name));
+    return posix.join(this.location, ...partsOfName(name));
   }
 }

@@ -22,7 +22,7 @@ const PARTS_AT_ONCE = 2;
 const ABANDONED_MS = 2 * 86_400_000;
 const TRIES = 5;
 const CONNECT_MS = 10_000;
-const SILENT_MS = 120_000;
+const IDLE_TIMEOUT_MS = 120_000;
 
 /** Explanations for errors that a user must fix. Other errors, such as an unreachable server, may be temporary. */
 const REASONS: Readonly<Record<string, string>> = {
@@ -36,9 +36,9 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Errors that mean that the requested object does not exist. They are handled by the callers. */
-const ANSWERS = ['NoSuchKey', 'NotFound', 'InvalidRange'];
+const NOT_FOUND_ERRORS = ['NoSuchKey', 'NotFound', 'InvalidRange'];
 /** HTTP status codes of permanent errors. Others may be temporary. */
-const REFUSALS = [400, 401, 403, 404];
+const PERMANENT_STATUSES = [400, 401, 403, 404];
 /** S3 services use different error names for a lack of space. */
 const FULL = /Quota|StorageFull|InsufficientStorage/;
 const UNREACHABLE = ['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT'];
@@ -50,21 +50,21 @@ interface Opened {
 }
 
 export class S3Store implements BackupStore {
-  readonly place: string;
+  readonly location: string;
   readonly #address: S3Address;
   #opened: Promise<Opened> | undefined;
 
   constructor(address: S3Address) {
     this.#address = address;
-    this.place = `s3://${address.bucket}/${address.prefix}`;
+    this.location = `s3://${address.bucket}/${address.prefix}`;
   }
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
     const { Upload } = await import('@aws-sdk/lib-storage');
-    await this.#ask(({ client }) =>
+    await this.#request(({ client }) =>
       new Upload({
         client,
-        params: { ...this.#named(name), Body: Readable.from(content, { objectMode: false }) },
+        params: { ...this.#objectOf(name), Body: Readable.from(content, { objectMode: false }) },
         partSize: PART_BYTES,
         queueSize: PARTS_AT_ONCE,
       }).done(),
@@ -75,16 +75,16 @@ export class S3Store implements BackupStore {
     let position = start;
     let version: string | undefined;
     for (let tries = 1; ; tries++) {
-      const { Body, ETag } = await this.#ask(({ sdk, client }) =>
+      const { Body, ETag } = await this.#request(({ sdk, client }) =>
         client.send(
           new sdk.GetObjectCommand({
-            ...this.#named(name),
+            ...this.#objectOf(name),
             ...(position > 0 ? { Range: `bytes=${position}-` } : {}),
             ...(version ? { IfMatch: version } : {}),
           }),
         ),
       ).catch((error: Error) => {
-        if (error.name === 'NoSuchKey') throw new BackupError('NotStored', `${name} is not in ${this.place}`, { cause: error });
+        if (error.name === 'NoSuchKey') throw new BackupError('NotStored', `${name} is not in ${this.location}`, { cause: error });
         if (error.name === 'InvalidRange') return { Body: undefined, ETag: undefined }; // the object ends before `start`
         throw error;
       });
@@ -105,7 +105,7 @@ export class S3Store implements BackupStore {
   }
 
   async has(name: string): Promise<boolean> {
-    return await this.#ask(({ sdk, client }) => client.send(new sdk.HeadObjectCommand(this.#named(name)))).then(
+    return await this.#request(({ sdk, client }) => client.send(new sdk.HeadObjectCommand(this.#objectOf(name)))).then(
       () => true,
       (error: Error) => {
         if (error.name === 'NotFound') return false;
@@ -118,7 +118,7 @@ export class S3Store implements BackupStore {
     const { bucket, prefix: root } = this.#address;
     let after: string | undefined;
     do {
-      const { Contents = [], NextContinuationToken } = await this.#ask(({ sdk, client }) =>
+      const { Contents = [], NextContinuationToken } = await this.#request(({ sdk, client }) =>
         client.send(new sdk.ListObjectsV2Command({ Bucket: bucket, Prefix: `${root}${prefix}`, ContinuationToken: after })),
       );
       for (const { Key, Size } of Contents) if (Key) yield { name: Key.slice(root.length), bytes: Size ?? 0 };
@@ -127,25 +127,25 @@ export class S3Store implements BackupStore {
   }
 
   async remove(name: string): Promise<void> {
-    await this.#ask(({ sdk, client }) => client.send(new sdk.DeleteObjectCommand(this.#named(name))));
+    await this.#request(({ sdk, client }) => client.send(new sdk.DeleteObjectCommand(this.#objectOf(name))));
   }
 
   async clearAbandoned(nowMs: number): Promise<void> {
     const { bucket, prefix } = this.#address;
-    const { Uploads = [] } = await this.#ask(({ sdk, client }) =>
+    const { Uploads = [] } = await this.#request(({ sdk, client }) =>
       client.send(new sdk.ListMultipartUploadsCommand({ Bucket: bucket, Prefix: prefix })),
     );
     for (const { Key, UploadId, Initiated } of Uploads) {
       if (!Initiated || Initiated.getTime() > nowMs - ABANDONED_MS) continue;
-      await this.#ask(({ sdk, client }) => client.send(new sdk.AbortMultipartUploadCommand({ Bucket: bucket, Key, UploadId })));
+      await this.#request(({ sdk, client }) => client.send(new sdk.AbortMultipartUploadCommand({ Bucket: bucket, Key, UploadId })));
     }
   }
 
-  #named(name: string): { Bucket: string; Key: string } {
+  #objectOf(name: string): { Bucket: string; Key: string } {
     return { Bucket: this.#address.bucket, Key: `${this.#address.prefix}${partsOfName(name).join('/')}` };
   }
 
-  async #ask<T>(request: (opened: Opened) => Promise<T>): Promise<T> {
+  async #request<T>(request: (opened: Opened) => Promise<T>): Promise<T> {
     this.#opened ??= this.#open().catch((error) => {
       this.#opened = undefined;
       throw error;
@@ -154,26 +154,26 @@ export class S3Store implements BackupStore {
       return await request(await this.#opened);
     } catch (error) {
       const { name, code, $metadata } = error as { name: string; code?: string; $metadata?: { httpStatusCode?: number } };
-      if (ANSWERS.includes(name)) throw error;
+      if (NOT_FOUND_ERRORS.includes(name)) throw error;
       const failure =
         code && UNREACHABLE.includes(code) ? 'the service cannot be reached' : FULL.test(name) ? 'there is no space left' : undefined;
-      if (failure) throw new BackupError('PlaceFailed', `${this.place}: ${failure} (${messageOf(error)})`, { cause: error });
-      const isRefusal = REFUSALS.includes($metadata?.httpStatusCode ?? 0);
+      if (failure) throw new BackupError('PlaceFailed', `${this.location}: ${failure} (${messageOf(error)})`, { cause: error });
+      const isRefusal = PERMANENT_STATUSES.includes($metadata?.httpStatusCode ?? 0);
       const reason = REASONS[name] ?? (isRefusal ? 'the service rejected the request' : undefined);
       if (reason === undefined) throw error;
-      throw new BackupError('BadStore', `${this.place}: ${reason} (${messageOf(error)})`, { cause: error });
+      throw new BackupError('BadStore', `${this.location}: ${reason} (${messageOf(error)})`, { cause: error });
     }
   }
 
   async #open(): Promise<Opened> {
     const settings = await findS3Settings(this.#address).catch((cause) => {
-      throw new BackupError('BadStore', `${this.place}: ${messageOf(cause)}`, { cause });
+      throw new BackupError('BadStore', `${this.location}: ${messageOf(cause)}`, { cause });
     });
     const sdk = await import('@aws-sdk/client-s3');
     const client = new sdk.S3Client({
       ...settings,
       maxAttempts: TRIES,
-      requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: SILENT_MS },
+      requestHandler: { connectionTimeout: CONNECT_MS, socketTimeout: IDLE_TIMEOUT_MS },
     });
     return { sdk, client };
   }

@@ -47,22 +47,22 @@ export async function writeJson(store: BackupStore, name: string, value: unknown
 const ARCHIVE = 'archive/';
 
 /** Makes this cluster the owner of the store, if it has no owner or if `takeOver` is set. Errors: BadStore. */
-export async function ownStore(store: BackupStore, owner: Owner, takeOver = false): Promise<void> {
+export async function claimStore(store: BackupStore, owner: Owner, takeOver = false): Promise<void> {
   const found = await readJson(store, OWNER_FILE, ownerSchema);
   if (!found) {
     for await (const { name } of store.list(''))
       if (!name.startsWith(ARCHIVE))
         throw new BackupError(
           'BadStore',
-          `${store.place} already contains other files, such as ${name}. Use an empty location, or one with backups`,
+          `${store.location} already contains other files, such as ${name}. Use an empty location, or one with backups`,
         );
   } else {
     if (found.cluster === owner.cluster && found.storage === owner.storage) return;
     if (!takeOver) {
       const whose = found.cluster === owner.cluster ? 'another cluster of this name' : `the cluster ${found.cluster}`;
-      const ways =
+      const hint =
         'Use another location. If that cluster no longer exists, for example because this one was restored from it, use --take-over';
-      throw new BackupError('BadStore', `${store.place} contains backups of ${whose}. ${ways}`);
+      throw new BackupError('BadStore', `${store.location} contains backups of ${whose}. ${hint}`);
     }
   }
   await writeJson(store, OWNER_FILE, { format: FORMAT, ...owner });
@@ -70,7 +70,7 @@ export async function ownStore(store: BackupStore, owner: Owner, takeOver = fals
 
 /** Errors: BadStore, if there are no backups. */
 export async function assertStore(store: BackupStore): Promise<void> {
-  if (!(await readJson(store, OWNER_FILE, ownerSchema))) throw new BackupError('BadStore', `${store.place} contains no backups`);
+  if (!(await readJson(store, OWNER_FILE, ownerSchema))) throw new BackupError('BadStore', `${store.location} contains no backups`);
 }
 
 /** Names of all sets, finished or not, the oldest first. */
@@ -127,19 +127,19 @@ const stateOf = ({ set, manifest }: FoundSet): SetState => {
 export async function removeOldSets(store: BackupStore, keep: number, onFile: () => void = () => {}): Promise<string[]> {
   const removed = setsToRemove((await findSets(store)).map(stateOf), keep);
   for (const set of removed) await removeSet(store, set);
-  await removeUnnamedChunks(store, onFile);
+  await removeUnreferencedChunks(store, onFile);
   return removed;
 }
 
-async function removeUnnamedChunks(store: BackupStore, onFile: () => void): Promise<void> {
-  const named = new Set<string>();
+async function removeUnreferencedChunks(store: BackupStore, onFile: () => void): Promise<void> {
+  const referenced = new Set<string>();
   for (const { manifest } of await findSets(store)) {
     if (!manifest || isLeftOut(manifest.parts.files)) continue;
-    for (const file of manifest.parts.files.indexes) for await (const { object } of readIndex(store, file)) named.add(object);
+    for (const file of manifest.parts.files.indexes) for await (const { object } of readIndex(store, file)) referenced.add(object);
   }
-  const unnamed: string[] = [];
-  for await (const { name } of store.list(CHUNKS)) if (!named.has(name)) unnamed.push(name);
-  for (const name of unnamed) {
+  const unreferenced: string[] = [];
+  for await (const { name } of store.list(CHUNKS)) if (!referenced.has(name)) unreferenced.push(name);
+  for (const name of unreferenced) {
     await store.remove(name);
     onFile();
   }

@@ -52,7 +52,7 @@ export function parseCron(text: string): Cron {
   const [, timeZone = 'UTC', times = ''] = /^\s*(?:(?:CRON_)?TZ=(\S*)\s+)?(.*?)\s*(?:\s#.*)?$/s.exec(text) ?? [];
   if (!isTimeZone(timeZone)) throw new CronError(`there is no time zone "${timeZone}"; one is called Europe/Berlin, for example`);
   const fields = (SHORT_FORMS[times.toLowerCase()] ?? times).split(/\s+/);
-  if (fields.length !== 5) throw new CronError(notFive(times, fields));
+  if (fields.length !== 5) throw new CronError(fieldCountProblem(times, fields));
   const [minute, hour, day, month, weekday] = fields as [string, string, string, string, string];
   const cron: Cron = {
     minutes: valuesOf(minute, MINUTE),
@@ -85,7 +85,7 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-function notFive(times: string, { length }: readonly string[]): string {
+function fieldCountProblem(times: string, { length }: readonly string[]): string {
   const five = 'write five fields: minute, hour, day of the month, month and day of the week';
   if (times.startsWith('@')) return `"${times}" is not known here; ${five}, or one of ${Object.keys(SHORT_FORMS).join(', ')}`;
   const why = length === 6 || length === 7 ? '; seconds and years cannot be given' : '';

@@ -35,7 +35,7 @@ export function openDatabase(url: string, options: { connectionsMax?: number; se
     types: { bigint: { to: 20, from: [20], parse: Number, serialize: String } },
     onnotice: () => {},
   });
-  return { db: drizzle({ client: preparing(client) }), close: () => client.end({ timeout: 5 }) };
+  return { db: drizzle({ client: withPreparedStatements(client) }), close: () => client.end({ timeout: 5 }) };
 }
 
 /**
@@ -58,7 +58,7 @@ export async function acceptedSettings(url: string, settings: Record<string, str
  * Makes the client use named prepared statements, which Postgres parses and plans only once per connection. Drizzle sends unnamed ones. Statements
  * must not contain literal values, or their number would be unbounded. Drizzle's templates never contain any.
  */
-function preparing<T extends postgres.Sql>(client: T): T {
+function withPreparedStatements<T extends postgres.Sql>(client: T): T {
   const unsafe = client.unsafe.bind(client);
   const patched: Record<string, unknown> = {
     unsafe: (text: string, parameters?: [], options?: object) =>
@@ -66,7 +66,7 @@ function preparing<T extends postgres.Sql>(client: T): T {
   };
   if ('begin' in client) {
     const begin = client.begin.bind(client) as (work: (tx: postgres.TransactionSql) => Promise<unknown>) => Promise<unknown>;
-    patched.begin = (work: (tx: postgres.TransactionSql) => Promise<unknown>) => begin((tx) => work(preparing(tx as never)));
+    patched.begin = (work: (tx: postgres.TransactionSql) => Promise<unknown>) => begin((tx) => work(withPreparedStatements(tx as never)));
   }
   return Object.assign(client, patched);
 }
@@ -122,7 +122,7 @@ const PROTOCOL_VIOLATION = '08P01';
  * Whether Postgres did not answer or the connection was lost. The statement may or may not have been executed. Class 08 means connection errors,
  * 57P0x a server that is stopping or starting, and 53300 too many connections.
  */
-export function isDatabaseAway(error: unknown): boolean {
+export function isDatabaseUnavailable(error: unknown): boolean {
   // Feitian's own error codes may look like those of the driver.
   if (error instanceof FeitianError) return false;
   const state = sqlState(error);

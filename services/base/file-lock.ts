@@ -16,20 +16,20 @@ export type LockOutcome = { acquired: true } | { acquired: false; holder: Proces
 /** To release the lock, delete the file. */
 export async function acquireLock(path: string): Promise<LockOutcome> {
   const nonce = randomBytes(6).toString('hex'); // makes the contents of every lock file unique
-  const mine = `${path}.${nonce}`;
+  const ownFile = `${path}.${nonce}`;
   const startTime = (await processStartTime(process.pid))!;
   try {
-    await writeFile(mine, JSON.stringify({ pid: process.pid, startTime, nonce }), { mode: 0o600 });
+    await writeFile(ownFile, JSON.stringify({ pid: process.pid, startTime, nonce }), { mode: 0o600 });
     for (;;) {
-      if (await linked(mine, path)) return { acquired: true };
+      if (await tryLink(ownFile, path)) return { acquired: true };
       const found = await readOrNone(path);
       if (found === undefined) continue;
       const holder = await livingHolder(found);
       if (holder) return { acquired: false, holder };
-      if (await replaced(path, found, mine)) return { acquired: true };
+      if (await tryReplaceStale(path, found, ownFile)) return { acquired: true };
     }
   } finally {
-    await rm(mine, { force: true });
+    await rm(ownFile, { force: true });
   }
 }
 
@@ -40,18 +40,18 @@ export async function lockHolder(path: string): Promise<ProcessIdentity | undefi
 }
 
 async function livingHolder(text: string): Promise<ProcessIdentity | undefined> {
-  const holder = text.startsWith('{') ? (JSON.parse(text) as ProcessIdentity) : await oldHolder(text);
+  const holder = text.startsWith('{') ? (JSON.parse(text) as ProcessIdentity) : await parseLegacyHolder(text);
   return holder && (await isSameProcess(holder.pid, holder.startTime)) ? holder : undefined;
 }
 
 /** Parses the lock format of Nuwa 0.1, `<pid> <start>`, where `<start>` is only the last part of the current start time format. */
-async function oldHolder(text: string): Promise<ProcessIdentity | undefined> {
+async function parseLegacyHolder(text: string): Promise<ProcessIdentity | undefined> {
   const [, pid, start] = /^(\d+) (.+)$/.exec(text) ?? [];
   const startTime = await processStartTime(Number(pid));
   return start !== undefined && startTime?.endsWith(`-${start}`) ? { pid: Number(pid), startTime } : undefined;
 }
 
-async function replaced(path: string, dead: string, mine: string): Promise<boolean> {
+async function tryReplaceStale(path: string, dead: string, ownFile: string): Promise<boolean> {
   const guard = `${path}.${createHash('sha256').update(dead).digest('hex').slice(0, 16)}`;
   const { acquired } = await acquireLock(guard);
   if (!acquired) {
@@ -60,14 +60,14 @@ async function replaced(path: string, dead: string, mine: string): Promise<boole
   }
   try {
     if ((await readOrNone(path)) !== dead) return false;
-    await rename(mine, path);
+    await rename(ownFile, path);
     return true;
   } finally {
     await rm(guard, { force: true });
   }
 }
 
-async function linked(from: string, to: string): Promise<boolean> {
+async function tryLink(from: string, to: string): Promise<boolean> {
   try {
     await link(from, to);
     return true;

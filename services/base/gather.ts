@@ -7,10 +7,10 @@ export interface GatherOptions<Item, Result> {
   /** Processes one batch. Returns one result per item, in the same order. */
   work(items: Item[]): Promise<Result[]>;
   /** Fallback for each item of a failed batch, because it is unknown which item caused the error. */
-  alone(item: Item, error: unknown): Promise<Result>;
-  atOnce: number;
+  onItemFailed(item: Item, error: unknown): Promise<Result>;
+  concurrency: number;
   /** Maximum number of items in a batch. */
-  most: number;
+  batchSizeMax: number;
 }
 
 interface Waiting<Item, Result> {
@@ -28,7 +28,7 @@ export class Gather<Item, Result> {
     this.#options = options;
   }
 
-  ask(item: Item): Promise<Result> {
+  add(item: Item): Promise<Result> {
     return new Promise((resolve) => {
       this.#waiting.push({ item, resolve });
       this.#schedule();
@@ -36,11 +36,11 @@ export class Gather<Item, Result> {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#underWay >= this.#options.atOnce) return;
+    if (this.#scheduled || this.#underWay >= this.#options.concurrency) return;
     this.#scheduled = true;
     setImmediate(() => {
       this.#scheduled = false;
-      void this.#run(this.#waiting.splice(0, this.#options.most));
+      void this.#run(this.#waiting.splice(0, this.#options.batchSizeMax));
     });
   }
 
@@ -51,7 +51,7 @@ export class Gather<Item, Result> {
       const results = await this.#options.work(group.map(({ item }) => item));
       for (const [i, { resolve }] of group.entries()) resolve(results[i]!);
     } catch (error) {
-      for (const { item, resolve } of group) resolve(this.#options.alone(item, error));
+      for (const { item, resolve } of group) resolve(this.#options.onItemFailed(item, error));
     }
     this.#underWay--;
     if (this.#waiting.length > 0) this.#schedule();

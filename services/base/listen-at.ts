@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { reachableHost } from './reachable-host.ts';
 
 /** Short, because clients are refused between the old process closing its port and this one binding it. An attempt takes 0.1 ms. */
-const LOOK_MS = 1;
+const RETRY_MS = 1;
 const PORT_MS_MAX = 10_000;
 
 /**
@@ -27,7 +27,7 @@ export async function listenAt(server: Server, listen: string, onPortTaken?: () 
       untilMs ??= performance.now() + PORT_MS_MAX;
       if (performance.now() > untilMs) throw error;
     }
-    await delay(LOOK_MS);
+    await delay(RETRY_MS);
   }
 }
 

@@ -34,20 +34,20 @@ export const UNTIL_WOKEN_MS = 3_600_000;
 export function startLoop(options: LoopOptions): Loop {
   const { name, intervalMs, firstMs = intervalMs, signal, isPassing = () => false, clock, log, round } = options;
   const stopping = new AbortController();
-  const over = signal ? AbortSignal.any([signal, stopping.signal]) : stopping.signal;
+  const stopSignal = signal ? AbortSignal.any([signal, stopping.signal]) : stopping.signal;
   let woken = new AbortController();
   const pause = async (ms: number): Promise<void> => {
-    if (ms > 0) await clock.sleep(ms, AbortSignal.any([over, woken.signal])).catch(() => {});
+    if (ms > 0) await clock.sleep(ms, AbortSignal.any([stopSignal, woken.signal])).catch(() => {});
     woken = new AbortController();
   };
   const run = async (): Promise<void> => {
     await pause(firstMs);
-    while (!over.aborted) {
+    while (!stopSignal.aborted) {
       let waitMs = intervalMs;
       try {
-        waitMs = (await round(over)) ?? intervalMs;
+        waitMs = (await round(stopSignal)) ?? intervalMs;
       } catch (error) {
-        if (!over.aborted) log[isPassing(error) ? 'info' : 'warn']({ error: messageOf(error) }, `${name}.failed`);
+        if (!stopSignal.aborted) log[isPassing(error) ? 'info' : 'warn']({ error: messageOf(error) }, `${name}.failed`);
       }
       await pause(waitMs);
     }

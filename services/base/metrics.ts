@@ -55,31 +55,31 @@ export interface Sample<Label extends string = string> {
   value: number;
   suffix?: string;
 }
-type Tell<Label extends string> = () => Iterable<Sample<Label>> | Promise<Iterable<Sample<Label>>>;
-interface Told<Label extends string> {
+type Collector<Label extends string> = () => Iterable<Sample<Label>> | Promise<Iterable<Sample<Label>>>;
+interface CollectedMetric<Label extends string> {
   get(): Promise<{ values: { labels: Partial<Record<Label, string | number>>; value: number }[] }>;
 }
 
-const tellers = new WeakMap<object, Set<Tell<string>>>();
+const collectorsByMetric = new WeakMap<object, Set<Collector<string>>>();
 
 /**
  * Registers a collector that computes a metric's values only when it is scraped. A metric can have several collectors; values with the same labels
  * are summed. @returns a function that removes the collector.
  */
-export function tellWhenAsked<Label extends string>(metric: Told<Label>, tell: Tell<NoInfer<Label>>): () => void {
-  const telling: Set<Tell<string>> = tellers.get(metric) ?? new Set();
-  if (!tellers.has(metric)) {
-    tellers.set(metric, telling);
+export function collectOnScrape<Label extends string>(metric: CollectedMetric<Label>, collector: Collector<NoInfer<Label>>): () => void {
+  const collectors: Set<Collector<string>> = collectorsByMetric.get(metric) ?? new Set();
+  if (!collectorsByMetric.has(metric)) {
+    collectorsByMetric.set(metric, collectors);
     const { name, help, type, aggregator } = metric as unknown as Record<'name' | 'help' | 'type' | 'aggregator', string>;
     const get = async () => {
-      const told = await Promise.all([...telling].map(async (each) => [...(await each())]));
-      return { name, help, type, aggregator, values: addUp(name!, told.flat()) };
+      const samples = await Promise.all([...collectors].map(async (each) => [...(await each())]));
+      return { name, help, type, aggregator, values: addUp(name!, samples.flat()) };
     };
     // prom-client calls `getForPromString` instead of `get` for histograms.
     Object.assign(metric, { get, getForPromString: get });
   }
-  telling.add(tell);
-  return () => void telling.delete(tell);
+  collectors.add(collector);
+  return () => void collectors.delete(collector);
 }
 
 function addUp(name: string, samples: readonly Sample[]): object[] {

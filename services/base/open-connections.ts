@@ -3,7 +3,7 @@ import type { ServerHttp2Session } from 'node:http2';
 import { Server as NetServer, type Socket } from 'node:net';
 
 /** Interval at which idle connections are closed during shutdown. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Delay before idle connections are closed. A request already on its way is still answered, with `Connection: close`. */
 const IDLE_MS = 1_000;
 
@@ -41,7 +41,7 @@ export class OpenConnections {
     for (const session of this.#sessions) session.close();
     // An HTTP/2 server has no `closeIdleConnections`, so its idle connections are closed after `graceMs`.
     const idleUntilMs = performance.now() + IDLE_MS;
-    const idle = setInterval(() => performance.now() >= idleUntilMs && this.#server.closeIdleConnections?.(), LOOK_MS);
+    const idle = setInterval(() => performance.now() >= idleUntilMs && this.#server.closeIdleConnections?.(), POLL_MS);
     const late = setTimeout(() => {
       for (const socket of this.#sockets) socket.destroy();
     }, graceMs);

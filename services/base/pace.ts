@@ -23,7 +23,7 @@ export class Pace {
     return Math.min(max, this.#perSecond);
   }
 
-  async did(objects: number, bytes: number): Promise<void> {
+  async record(objects: number, bytes: number): Promise<void> {
     this.objects += objects;
     this.bytes += bytes;
     const aheadMs = (this.objects / this.#perSecond) * 1_000 - (performance.now() - this.#beganAtMs);

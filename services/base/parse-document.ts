@@ -7,7 +7,7 @@ import { assertUniqueKeys } from './unique-keys.ts';
  */
 const PARTS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2000-\u200b\u3000]|[“”„‟‘’：，｛｝［］]/g;
 const ASCII: Readonly<Record<string, string>> = { '：': ':', '，': ',', '｛': '{', '｝': '}', '［': '[', '］': ']' };
-const ODD = /[“”„‟‘’：，｛｝［］]/;
+const LOOKALIKE = /[“”„‟‘’：，｛｝［］]/;
 
 /**
  * Parses a user's document, as JSON or YAML. JSON may have comments and trailing commas. If `JSON.parse` fails, the YAML parser is used: it accepts
@@ -35,7 +35,7 @@ export async function parseDocument(written: string): Promise<unknown> {
 function plainJson(text: string): string {
   return text.replaceAll(PARTS, (part, offset: number) => {
     if (part[0] === '"' || part[0] === "'") return part;
-    if (ODD.test(part[0]!)) throw oddCharacter(part, text.slice(0, offset).split('\n').length);
+    if (LOOKALIKE.test(part[0]!)) throw lookalikeError(part, text.slice(0, offset).split('\n').length);
     return part.replaceAll(/./g, ' ');
   });
 }
@@ -46,33 +46,33 @@ async function parseYaml(text: string): Promise<object> {
   const document = yaml.parseDocument(text, { lineCounter, merge: true });
   const [error] = document.errors;
   if (error) {
-    refuseOddCharacter(text, error.linePos?.[0].line);
+    refuseLookalike(text, error.linePos?.[0].line);
     // The parser reports a missing colon as a key that spans several lines.
     if (error.code === 'MULTILINE_IMPLICIT_KEY') throw new Error(`a colon is missing at line ${error.linePos?.[0].line}`);
     // Keep only the first line of the message, which has the position. The rest is a source excerpt.
     throw new Error(error.message.replace(/:?\n.*/s, '').replace(/; please use \S+/, ''));
   }
   yaml.visit(document, {
-    Scalar: (_, node) => refuseOddQuote(node, lineCounter),
+    Scalar: (_, node) => refuseCurlyQuote(node, lineCounter),
     Alias: (_, node) => refuseUnknownAlias(node, document, lineCounter),
   });
   const value: unknown = document.toJS();
   if (typeof value === 'object' && value !== null) return value;
-  refuseOddCharacter(text);
+  refuseLookalike(text);
   throw new Error('it has no fields');
 }
 
 /** Throws if the text has a lookalike of ASCII punctuation, such as a curly quote: the likely cause of the parse failure. */
-function refuseOddCharacter(text: string, onlyLine?: number): void {
+function refuseLookalike(text: string, onlyLine?: number): void {
   for (const [i, line] of text.split('\n').entries()) {
-    const odd = onlyLine === undefined || onlyLine === i + 1 ? ODD.exec(line) : null;
-    if (odd) throw oddCharacter(odd[0], i + 1);
+    const odd = onlyLine === undefined || onlyLine === i + 1 ? LOOKALIKE.exec(line) : null;
+    if (odd) throw lookalikeError(odd[0], i + 1);
   }
 }
 
 /** Rejects a value in curly quotes, which YAML would treat as part of the text. */
-function refuseOddQuote({ type, source = '', range }: Scalar, lines: LineCounter): void {
-  if (type === 'PLAIN' && /^[“”„‟‘’]/.test(source)) throw oddCharacter(source[0]!, lines.linePos(range![0]).line);
+function refuseCurlyQuote({ type, source = '', range }: Scalar, lines: LineCounter): void {
+  if (type === 'PLAIN' && /^[“”„‟‘’]/.test(source)) throw lookalikeError(source[0]!, lines.linePos(range![0]).line);
 }
 
 /** Rejects an unquoted glob such as `*.txt`, which YAML parses as an alias. */
@@ -81,4 +81,4 @@ function refuseUnknownAlias(alias: Alias, document: Document, lines: LineCounter
   throw new Error(`*${alias.source} must be in quotes, as it begins with *, at line ${lines.linePos(alias.range![0]).line}`);
 }
 
-const oddCharacter = (odd: string, line: number): Error => new Error(`${odd} must be written ${ASCII[odd] ?? '"'} at line ${line}`);
+const lookalikeError = (odd: string, line: number): Error => new Error(`${odd} must be written ${ASCII[odd] ?? '"'} at line ${line}`);

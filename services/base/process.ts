@@ -98,18 +98,18 @@ async function processesMarked(mark: string): Promise<ProcessIdentity[]> {
 }
 
 /** Killed processes normally exit within milliseconds. Only an overloaded host takes longer. */
-export const GONE_MS_MAX = 5_000;
-const LOOK_EVERY_MS = 20;
+export const EXIT_MS_MAX = 5_000;
+const POLL_MS = 20;
 
 /** Waits until all processes have ended. @returns those that are still running after `maxMs`. */
-export async function untilGone(processes: readonly ProcessIdentity[], maxMs: number): Promise<ProcessIdentity[]> {
+export async function waitForExit(processes: readonly ProcessIdentity[], maxMs: number): Promise<ProcessIdentity[]> {
   const untilMs = performance.now() + maxMs;
   let left = [...processes];
   for (;;) {
     const alive = await Promise.all(left.map(({ pid, startTime }) => isSameProcess(pid, startTime)));
     left = left.filter((_, index) => alive[index]);
     if (left.length === 0 || performance.now() > untilMs) return left;
-    await delay(LOOK_EVERY_MS);
+    await delay(POLL_MS);
   }
 }
 
@@ -122,7 +122,7 @@ export async function killMarked(mark: string): Promise<ProcessIdentity[]> {
     const marked = await processesMarked(mark);
     if (marked.length === 0) return [];
     for (const { pid, startTime } of marked) if (await isSameProcess(pid, startTime)) sendSignal(pid, 'SIGKILL');
-    const left = await untilGone(marked, GONE_MS_MAX);
+    const left = await waitForExit(marked, EXIT_MS_MAX);
     if (left.length > 0) return left;
   }
   return [];

@@ -21,7 +21,7 @@ export class Repeats {
     this.#log = log;
   }
 
-  tell(kind: string, level: 'info' | 'warn', fields: Record<string, unknown>): void {
+  record(kind: string, level: 'info' | 'warn', fields: Record<string, unknown>): void {
     let known = this.#kinds.get(kind);
     if (!known) {
       if (this.#lines >= LINES_MAX) {

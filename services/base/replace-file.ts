@@ -7,13 +7,13 @@ import { basename, dirname, join } from 'node:path';
  * which is synced and renamed; then the directory is synced.
  */
 export async function replaceFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<void> {
-  await throughAside(path, content, mode, (aside) => rename(aside, path));
+  await writeViaTemporary(path, content, mode, (temporary) => rename(temporary, path));
 }
 
 /** Like `replaceFile`, but only creates a new file. If several processes call it at the same time, it returns true for only one of them. */
 export async function createFile(path: string, content: string, { mode = 0o600 }: { mode?: number } = {}): Promise<boolean> {
   try {
-    await throughAside(path, content, mode, (aside) => link(aside, path));
+    await writeViaTemporary(path, content, mode, (temporary) => link(temporary, path));
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
@@ -21,19 +21,24 @@ export async function createFile(path: string, content: string, { mode = 0o600 }
   }
 }
 
-async function throughAside(path: string, content: string, mode: number, place: (aside: string) => Promise<void>): Promise<void> {
-  const aside = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString('hex')}`);
+async function writeViaTemporary(
+  path: string,
+  content: string,
+  mode: number,
+  install: (temporary: string) => Promise<void>,
+): Promise<void> {
+  const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString('hex')}`);
   try {
-    const file = await open(aside, 'wx', mode);
+    const file = await open(temporary, 'wx', mode);
     try {
       await file.writeFile(content);
       await file.sync();
     } finally {
       await file.close();
     }
-    await place(aside);
+    await install(temporary);
   } finally {
-    await rm(aside, { force: true });
+    await rm(temporary, { force: true });
   }
   await syncDirectory(dirname(path));
 }

@@ -3,12 +3,12 @@
  * which hashes the whole string, takes three times as long as comparing the path with the cached one. Each path has one possible slot and replaces the
  * previous entry there. So the size is limited, and a miss costs almost nothing extra.
  */
-const PLACES = 1_024; // 150 KB for paths of 50 characters
+const SLOTS = 1_024; // 150 KB for paths of 50 characters
 
 export class ResourceMemo {
   readonly #format: (path: string, cluster: string) => string;
-  readonly #paths = new Array<string>(PLACES).fill('');
-  readonly #resources = new Array<string>(PLACES).fill('');
+  readonly #paths = new Array<string>(SLOTS).fill('');
+  readonly #resources = new Array<string>(SLOTS).fill('');
   #cluster = '';
 
   /** `format` creates the resource name of a plain path. */
@@ -18,14 +18,14 @@ export class ResourceMemo {
 
   /** Returns the resource name of a path, or undefined if the path is not plain (see `isPlainPath`). */
   of(path: string, cluster: string): string | undefined {
-    const place = placeOf(path);
-    if (this.#paths[place] === path && cluster === this.#cluster && path !== '') return this.#resources[place];
+    const slot = slotOf(path);
+    if (this.#paths[slot] === path && cluster === this.#cluster && path !== '') return this.#resources[slot];
     if (!isPlainPath(path)) return undefined;
     if (cluster !== this.#cluster) this.#begin(cluster);
     const resource = this.#format(path, cluster);
     // Store a slice of the resource name if possible. The path may be a slice of a whole message, which would otherwise stay in memory.
-    this.#paths[place] = resource.endsWith(path) ? resource.slice(resource.length - path.length) : path;
-    this.#resources[place] = resource;
+    this.#paths[slot] = resource.endsWith(path) ? resource.slice(resource.length - path.length) : path;
+    this.#resources[slot] = resource;
     return resource;
   }
 
@@ -36,10 +36,10 @@ export class ResourceMemo {
 }
 
 /** Computes the slot from the path's length and some of its characters, mainly the last ones, because these differ most often. */
-function placeOf(path: string): number {
+function slotOf(path: string): number {
   const { length } = path;
   const last = path.charCodeAt(length - 1) + 31 * path.charCodeAt(length - 2) + 961 * path.charCodeAt(length - 3);
-  return (last + 7 * length + 13 * path.charCodeAt(length >> 1)) & (PLACES - 1);
+  return (last + 7 * length + 13 * path.charCodeAt(length >> 1)) & (SLOTS - 1);
 }
 
 /** Shorter than all limits on paths and names. */

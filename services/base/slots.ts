@@ -19,7 +19,7 @@ export class Slots {
         this.#line = this.#line.filter((other) => other !== waiting);
         reject(signal!.reason);
         // Waiters further back in the queue may need fewer slots.
-        this.give(0);
+        this.release(0);
       };
       const waiting = {
         count,
@@ -33,7 +33,7 @@ export class Slots {
     });
   }
 
-  give(count: number): void {
+  release(count: number): void {
     this.#free += count;
     while (this.#line.length > 0 && this.#line[0]!.count <= this.#free) {
       const next = this.#line.shift()!;

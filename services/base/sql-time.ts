@@ -1,8 +1,8 @@
-const MOMENT = /^(\d{4}-\d\d-\d\d)(?: (\d\d:\d\d:\d\d)(?:\.(\d{1,6}))?)?(?:\+00)?$/;
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)(?: (\d\d:\d\d:\d\d)(?:\.(\d{1,6}))?)?(?:\+00)?$/;
 
 /** Parses a UTC date or timestamp in DuckDB's format to microseconds since 1970. Undefined for other text, such as years after 9999. */
 export function microsOf(text: string): bigint | undefined {
-  const [, date, time = '00:00:00', fraction = ''] = MOMENT.exec(text) ?? [];
+  const [, date, time = '00:00:00', fraction = ''] = TIMESTAMP.exec(text) ?? [];
   return date === undefined ? undefined : BigInt(Date.parse(`${date}T${time}Z`)) * 1_000n + BigInt(fraction.padEnd(6, '0'));
 }
 

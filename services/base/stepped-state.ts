@@ -14,7 +14,7 @@ export interface WorkStep {
 }
 
 /** State that one run of a workflow passes to the next (continue-as-new). */
-export interface Carried {
+export interface CarriedState {
   startedAtMs: number;
   objects: number;
   bytes: number;
@@ -28,7 +28,7 @@ export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'fai
   objects: number;
   bytes: number;
 
-  constructor(rate: number | undefined, carried: Carried | undefined, nowMs: number) {
+  constructor(rate: number | undefined, carried: CarriedState | undefined, nowMs: number) {
     super('running', carried?.startedAtMs ?? nowMs);
     this.rate = rate;
     this.paused = carried?.paused ?? false;
@@ -44,7 +44,7 @@ export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'fai
     this.message = obstacle;
   }
 
-  get carried(): Carried {
+  get carried(): CarriedState {
     const { cursor, paused, times, objects, bytes } = this;
     const carried = { startedAtMs: times.startedAtMs, objects, bytes, paused };
     return cursor === undefined ? carried : { ...carried, cursor };

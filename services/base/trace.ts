@@ -6,10 +6,10 @@ import { traceIdOf } from './traceparent.ts';
  * because in Node 20, AsyncLocalStorage makes every promise slower. Servers get the trace as `context.trace` and pass it on explicitly.
  */
 const traces = new AsyncLocalStorage<string>();
-let ofProcess: string | undefined;
+let processTrace: string | undefined;
 
 export function currentTrace(): string | undefined {
-  return traces.getStore() ?? ofProcess;
+  return traces.getStore() ?? processTrace;
 }
 
 export function withTrace<T>(traceparent: string | undefined, work: () => T): T {
@@ -18,5 +18,5 @@ export function withTrace<T>(traceparent: string | undefined, work: () => T): T 
 
 /** Sets the trace for the whole process, for processes with a single task, such as an attempt. The value comes from the environment variable TRACEPARENT. */
 export function setProcessTrace(traceparent: string | undefined): void {
-  ofProcess = traceIdOf(traceparent) === undefined ? undefined : traceparent;
+  processTrace = traceIdOf(traceparent) === undefined ? undefined : traceparent;
 }

@@ -129,7 +129,7 @@ export interface MoveStep {
 }
 
 /** The result of one step of re-replication: replicas `made`, chunks `left`, and the reason for the last failure. */
-export interface MendStep {
+export interface RepairStep {
   made: number;
   left: number;
   reason: string;

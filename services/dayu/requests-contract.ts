@@ -10,4 +10,4 @@ interface Address {
 }
 
 /** Name prefix of the Nuwa nodes for one instance. The rest of the name identifies the router. */
-export const requestsOf = ({ host, port }: Address): string => `${host}:${port},`;
+export const requestsPrefixOf = ({ host, port }: Address): string => `${host}:${port},`;

@@ -1,9 +1,9 @@
 /** Public interface of ECS for activities and the command line: records, keepers, keys and images of guests. */
 export { BRIDGE_SERVICE } from './bridge/registry.ts';
-export { careFacts } from './care-facts.ts';
 export { cloneDisk, type DiskServices } from './clone-disk.ts';
 export { layoutOf, listImages } from './images.ts';
 export { callStream } from './join-stream.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';
-export { Machines } from './records.ts';
+export { readMaintenanceFacts } from './maintenance-facts.ts';
+export { Guests } from './records.ts';
 export { readKeys, sshOptions } from './ssh.ts';

@@ -1,5 +1,5 @@
 /**
- * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names call a guest `machine`.
+ * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names call a guest `guest`.
  *
  * - A guest's *record* in Nuwa holds its desired state.
  * - Its *keeper* is a process that Dayu runs on the guest's node. It serves the disk and the network, and runs the VM or container.
@@ -32,7 +32,7 @@ export class EcsError extends FeitianError<(typeof ECS_CODES)[number]> {
 /** Below `/dayu`, which ZooKeeper clients can't reach. */
 const ECS_PATH = '/dayu/ecs';
 /** Directory of the guests' records, by name. */
-export const MACHINES_PATH = `${ECS_PATH}/machines`;
+export const GUEST_RECORDS_PATH = `${ECS_PATH}/machines`;
 /** All quotas. Every change that takes quota, an address or a port also writes this Nuwa node, which serializes such changes. */
 export const QUOTAS_PATH = `${ECS_PATH}/quotas`;
 /** Maps each bridge address to the host that owns it. */
@@ -44,9 +44,9 @@ export const lockPath = (name: string): string => `${ECS_PATH}/locks/${name}`;
 export const IMAGES_DIRECTORY = '/.ecs/images';
 export const imagePath = (image: string): string => `${IMAGES_DIRECTORY}/${image}`;
 export const DISKS_DIRECTORY = '/.ecs/machines';
-export const directoryOf = ({ name, id }: Named): string => `${DISKS_DIRECTORY}/${name}.${id}`;
-export const diskPath = (machine: Named): string => `${directoryOf(machine)}/disk`;
-export const snapshotPath = (machine: Named, snapshot: string): string => `${directoryOf(machine)}/snapshots/${snapshot}`;
+export const directoryOf = ({ name, id }: GuestRef): string => `${DISKS_DIRECTORY}/${name}.${id}`;
+export const diskPath = (guest: GuestRef): string => `${directoryOf(guest)}/disk`;
+export const snapshotPath = (guest: GuestRef, snapshot: string): string => `${directoryOf(guest)}/snapshots/${snapshot}`;
 
 /** Name of a guest's Dayu service. */
 export const applicationOf = (name: string): string => `ecs-${name}`;
@@ -63,7 +63,7 @@ export const OUTSIDE = 'outside';
 export const NODES = 'nodes';
 export const SSH_PORT = 22;
 
-export const machineName = z
+export const guestName = z
   .string()
   .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
   .refine((name) => name !== OUTSIDE && name !== NODES, 'is reserved for rules');
@@ -88,7 +88,7 @@ export const SIZE_DEFAULT = { cpu: 1, memoryMiB: 1024, diskBytes: 10 * GIB };
 
 export const portNumber = z.int().min(1, 'must be 1 to 65535').max(65_535, 'must be 1 to 65535');
 
-export const machineSchema = z.object({
+export const guestSchema = z.object({
   name: z.string(),
   id: z.string(),
   /** Incremented by each change. */
@@ -123,8 +123,8 @@ export const machineSchema = z.object({
   snapshots: z.array(z.object({ name: z.string(), bytes: z.int(), atMs: z.number() })),
   createdAtMs: z.number(),
 });
-export type Machine = z.output<typeof machineSchema>;
-export type Named = Pick<Machine, 'name' | 'id'>;
+export type Guest = z.output<typeof guestSchema>;
+export type GuestRef = Pick<Guest, 'name' | 'id'>;
 
 /** Limits on the total resources of a quota group's guests (`machines` is their number), running or not. Snapshots count as disks. */
 export const quotaSchema = z.strictObject({

@@ -1,18 +1,18 @@
 /** Tunnels a socket over a Kuafu stream, with half-close and backpressure in both directions. */
 import type { Duplex } from 'node:stream';
 import type { StreamCall, StreamContext, StreamMessage } from '../kuafu/contract.ts';
-import type { Piece } from './keeper-contract.ts';
+import type { TunnelMessage } from './keeper-contract.ts';
 
-type Send = (body: Piece, attachment?: Buffer) => Promise<void>;
+type Send = (body: TunnelMessage, attachment?: Buffer) => Promise<void>;
 
 /** Server side of the tunnel. Resolves when both directions have ended. */
-export function answerStream(socket: Duplex, { incoming, send, signal }: StreamContext<Piece, Piece>): Promise<void> {
+export function answerStream(socket: Duplex, { incoming, send, signal }: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
   signal.addEventListener('abort', () => socket.destroy(), { once: true });
   return join(socket, incoming, send, () => {});
 }
 
 /** Client side of the tunnel. @returns the call's reply */
-export async function callStream<Reply>(socket: Duplex, call: StreamCall<Piece, Piece, Reply>): Promise<Reply> {
+export async function callStream<Reply>(socket: Duplex, call: StreamCall<TunnelMessage, TunnelMessage, Reply>): Promise<Reply> {
   try {
     await join(socket, call, call.send.bind(call), () => call.end());
     return await call.reply;
@@ -21,7 +21,7 @@ export async function callStream<Reply>(socket: Duplex, call: StreamCall<Piece, 
   }
 }
 
-async function join(socket: Duplex, incoming: AsyncIterable<StreamMessage<Piece>>, send: Send, onSent: () => void): Promise<void> {
+async function join(socket: Duplex, incoming: AsyncIterable<StreamMessage<TunnelMessage>>, send: Send, onSent: () => void): Promise<void> {
   socket.on('error', () => {}); // reads and writes report the error
   const sendAll = async (): Promise<void> => {
     for await (const chunk of socket.iterator({ destroyOnReturn: false })) await send({}, chunk as Buffer);

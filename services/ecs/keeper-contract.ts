@@ -54,9 +54,9 @@ const access = (operation: 'read' | 'run' | 'peer') =>
   }) as const;
 
 /** One message of a tunnelled connection; its bytes are the attachment. `isEnd`: this side has finished sending. */
-const piece = z.object({ isEnd: z.boolean().optional() });
-export type Piece = z.output<typeof piece>;
-const connection = { up: piece, down: piece, response: z.object({}) };
+const tunnelMessage = z.object({ isEnd: z.boolean().optional() });
+export type TunnelMessage = z.output<typeof tunnelMessage>;
+const connection = { up: tunnelMessage, down: tunnelMessage, response: z.object({}) };
 /** `problem` describes a step that failed inside the guest. */
 const withProblem = z.object({ problem: z.string().optional() });
 
@@ -89,7 +89,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
 });
 
 /** Which engines a node supports. */
-export interface NodeAbilities {
+export interface NodeCapabilities {
   /** What the node lacks, for each engine that does not work there. */
   lacks: Partial<Record<(typeof ENGINES)[number], string>>;
   /** The VM model that the node offers, by engine; see `Boot`. */

@@ -2,7 +2,7 @@ import { unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
-import type { Named } from './contract.ts';
+import type { GuestRef } from './contract.ts';
 import { KEEPER_SERVICE, type KeeperStatus, keeperName, keeperService } from './keeper-contract.ts';
 
 /** Short, because a keeper answers from memory. */
@@ -11,7 +11,7 @@ const DIRECTORY = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
 /** A guest, and the node of one of its keepers. */
-type OnNode = Named & { node?: string | undefined };
+type OnNode = GuestRef & { node?: string | undefined };
 
 /** Finds and calls keepers, the processes that run guests. */
 export class Keepers {
@@ -24,7 +24,7 @@ export class Keepers {
   }
 
   /** @returns a function that gives the nodes on which a guest has a registered keeper */
-  async registered(): Promise<(machine: Named) => string[]> {
+  async registered(): Promise<(guest: GuestRef) => string[]> {
     const paths = (await childrenOf(this.#nuwa, DIRECTORY)).map(({ path }) => path);
     return ({ id }) => {
       const prefix = `${DIRECTORY}/${keeperName(id, '')}`;
@@ -39,9 +39,9 @@ export class Keepers {
   }
 
   /** Undefined if the keeper does not answer. Errors: PermissionDenied. */
-  async status(machine: OnNode): Promise<KeeperStatus | undefined> {
-    const keeper = await this.of(machine);
-    return await keeper?.status({ machine: machine.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
+  async status(guest: OnNode): Promise<KeeperStatus | undefined> {
+    const keeper = await this.of(guest);
+    return await keeper?.status({ machine: guest.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
       if (error?.code === 'PermissionDenied') throw error;
       return undefined;
     });

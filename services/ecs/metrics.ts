@@ -2,7 +2,7 @@ import { counter, gauge } from '../base/declare-metric.ts';
 import type { MetricSpecs } from '../base/metrics.ts';
 
 /** Exported by each keeper, and measured from outside the guest. The label `machine` is the guest's name; the node is a label of the scrape target. */
-export const MACHINE_METRICS = {
+export const GUEST_METRICS = {
   running: gauge('feitian_ecs_running', '1 if the guest runs and has accepted a login, 0 if not', 'machine'),
   boots: counter('feitian_ecs_boots_total', 'Times that this keeper has booted the guest', 'machine'),
   cpuSeconds: counter('feitian_ecs_cpu_seconds_total', 'Processor time of the guest', 'machine'),
@@ -15,7 +15,7 @@ export const MACHINE_METRICS = {
 } as const satisfies MetricSpecs;
 
 /** Exported by each worker for the whole cluster, so that a guest whose keeper is dead is visible too. */
-export const MACHINE_RECORD_METRICS = {
+export const GUEST_RECORD_METRICS = {
   wanted: gauge('feitian_ecs_wanted', '1 if the guest should run, 0 if it is stopped', 'machine', 'kind'),
   quotaShare: gauge(
     'feitian_ecs_quota_share',

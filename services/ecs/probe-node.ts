@@ -9,7 +9,7 @@ import { type Engine, MIB } from './contract.ts';
 import { acceleratorOf, QEMU, V3_MODEL_SUFFIX } from './core/qemu-arguments.ts';
 import { USER_NAMESPACE_SETTINGS, whyNoUserNamespaces } from './core/user-namespaces.ts';
 import { isRoot, NAMESPACES, TOOLS_PATH } from './keeper/sandbox.ts';
-import type { NodeAbilities } from './keeper-contract.ts';
+import type { NodeCapabilities } from './keeper-contract.ts';
 
 /** Programs, by the Debian package that has them. */
 const PACKAGES = {
@@ -26,7 +26,7 @@ const PACKAGES = {
 const PROBE_MS_MAX = 5_000;
 const run = (command: string, ...args: string[]) => runProgram(command, args, { timeoutMs: PROBE_MS_MAX, env: { PATH: TOOLS_PATH } });
 
-export async function probeNode(): Promise<NodeAbilities> {
+export async function probeNode(): Promise<NodeCapabilities> {
   if (process.platform !== 'linux') {
     const lack = 'VMs and containers need a node with Linux';
     return { lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
@@ -57,14 +57,14 @@ export async function modelOf(engine: Engine): Promise<string> {
 }
 
 async function packagesProblem(packages: Record<string, string[]>): Promise<string | undefined> {
-  const isThere = (program: string): Promise<boolean> =>
+  const isInstalled = (program: string): Promise<boolean> =>
     Promise.any(TOOLS_PATH.split(':').map((directory) => access(join(directory, program), constants.X_OK))).then(
       () => true,
       () => false,
     );
   const missing: string[] = [];
   for (const [name, programs] of Object.entries(packages))
-    if ((await Promise.all(programs.map(isThere))).includes(false)) missing.push(name);
+    if ((await Promise.all(programs.map(isInstalled))).includes(false)) missing.push(name);
   return missing.length > 0 ? `programs are missing (on Debian: apt install ${missing.join(' ')})` : undefined;
 }
 

@@ -2,38 +2,38 @@
 import { hasCode, unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import type { NuwaClient, Operation } from '../nuwa/contract.ts';
-import { EcsError, keysPath, MACHINES_PATH, type Machine, machineSchema, type Named, QUOTAS_PATH, type Quotas } from './contract.ts';
+import { EcsError, GUEST_RECORDS_PATH, type Guest, type GuestRef, guestSchema, keysPath, QUOTAS_PATH, type Quotas } from './contract.ts';
 import { assertQuotas } from './core/quota.ts';
 
-const recordPath = (name: string): string => `${MACHINES_PATH}/${name}`;
+const recordPath = (name: string): string => `${GUEST_RECORDS_PATH}/${name}`;
 const parse = (value: Uint8Array): unknown => JSON.parse(Buffer.from(value).toString());
 const encode = (data: unknown): Buffer => Buffer.from(JSON.stringify(data));
 /** Preserves unknown fields, because a keeper runs its old code through an upgrade and also writes the record. */
-export const parseMachine = (value: Uint8Array): Machine => machineSchema.loose().parse(parse(value));
+export const parseGuest = (value: Uint8Array): Guest => guestSchema.loose().parse(parse(value));
 
-export class Machines {
+export class Guests {
   readonly #nuwa: NuwaClient;
 
   constructor(nuwa: NuwaClient) {
     this.#nuwa = nuwa;
   }
 
-  async list(): Promise<Machine[]> {
-    return (await childrenOf(this.#nuwa, MACHINES_PATH)).map(({ value }) => parseMachine(value));
+  async list(): Promise<Guest[]> {
+    return (await childrenOf(this.#nuwa, GUEST_RECORDS_PATH)).map(({ value }) => parseGuest(value));
   }
 
-  async find(name: string): Promise<Machine | undefined> {
+  async find(name: string): Promise<Guest | undefined> {
     return (await this.#read(name))?.machine;
   }
 
   /** Errors: UnknownMachine. */
-  async get(name: string): Promise<Machine> {
+  async get(name: string): Promise<Guest> {
     return (await this.find(name)) ?? unknown(name);
   }
 
   /** Changes one record. `decide` may be called several times, and returns undefined for no change. Errors: UnknownMachine, those of `decide`. */
-  update({ name, id }: Named, decide: (machine: Machine) => Partial<Machine> | undefined): Promise<Machine> {
-    return untilAlone(async () => {
+  update({ name, id }: GuestRef, decide: (guest: Guest) => Partial<Guest> | undefined): Promise<Guest> {
+    return retryOnConflict(async () => {
       const found = await this.#read(name);
       if (found?.machine.id !== id) return unknown(name);
       const change = decide(found.machine);
@@ -48,15 +48,15 @@ export class Machines {
    * Adds or changes records atomically with respect to all others, for changes that take quota, an address or a port. `decide` returns the changed
    * records, and may be called several times. Errors: QuotaExceeded, those of `decide`.
    */
-  admit(decide: (all: Machine[]) => Machine[] | Promise<Machine[]>): Promise<Machine[]> {
-    return untilAlone(async () => {
+  admit(decide: (all: Guest[]) => Guest[] | Promise<Guest[]>): Promise<Guest[]> {
+    return retryOnConflict(async () => {
       const { quotas, write } = await this.#quotas();
-      const nodes = await childrenOf(this.#nuwa, MACHINES_PATH);
-      const all = nodes.map(({ value }) => parseMachine(value));
-      const changed = (await decide(all)).map((machine) => ({ ...machine, revision: machine.revision + 1 }));
+      const nodes = await childrenOf(this.#nuwa, GUEST_RECORDS_PATH);
+      const all = nodes.map(({ value }) => parseGuest(value));
+      const changed = (await decide(all)).map((guest) => ({ ...guest, revision: guest.revision + 1 }));
       assertQuotas(quotas, all, [...all.filter(({ name }) => !changed.some((each) => each.name === name)), ...changed]);
-      const operations = changed.map((machine): Operation => {
-        const [path, value] = [recordPath(machine.name), encode(machine)];
+      const operations = changed.map((guest): Operation => {
+        const [path, value] = [recordPath(guest.name), encode(guest)];
         const version = nodes.find((node) => node.path === path)?.version;
         return version === undefined ? { kind: 'create', path, value, parents: true } : { kind: 'set', path, value, version };
       });
@@ -65,7 +65,7 @@ export class Machines {
     });
   }
 
-  async remove({ name, id }: Named): Promise<void> {
+  async remove({ name, id }: GuestRef): Promise<void> {
     await this.#nuwa.delete(keysPath(id)).catch(unless('NoNode'));
     if ((await this.find(name))?.id === id) await this.#nuwa.delete(recordPath(name)).catch(unless('NoNode'));
   }
@@ -75,7 +75,7 @@ export class Machines {
   }
 
   changeQuotas(decide: (quotas: Quotas) => Quotas): Promise<Quotas> {
-    return untilAlone(async () => {
+    return retryOnConflict(async () => {
       const { quotas, write } = await this.#quotas();
       const after = decide(quotas);
       await this.#nuwa.transact([write(after)]);
@@ -94,10 +94,10 @@ export class Machines {
     };
   }
 
-  async #read(name: string): Promise<{ machine: Machine; version: number } | undefined> {
+  async #read(name: string): Promise<{ machine: Guest; version: number } | undefined> {
     try {
       const { value, version } = await this.#nuwa.get(recordPath(name));
-      return { machine: parseMachine(value), version };
+      return { machine: parseGuest(value), version };
     } catch (error) {
       if (hasCode(error, 'NoNode', 'BadPath')) return undefined;
       throw error;
@@ -110,7 +110,7 @@ function unknown(name: string): never {
 }
 
 /** Retries an optimistic read-modify-write until it has no conflict. */
-async function untilAlone<T>(change: () => Promise<T>): Promise<T> {
+async function retryOnConflict<T>(change: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await change();

@@ -20,10 +20,10 @@ export async function saveDisk(
   const busy = new PanguError('EBUSY', `${path} is being written; copy a snapshot of it`);
   if (state === 'open') throw busy;
   if (offset > size) throw new PanguError('EINVAL', `${path} ends before byte ${offset}`);
-  const aside = join(dirname(file), `.${basename(file)}.${newId()}`);
+  const tempFile = join(dirname(file), `.${basename(file)}.${newId()}`);
   const disk = await pangu.open(path, 'r', { id });
   try {
-    await using local = await open(aside, 'wx', 0o600);
+    await using local = await open(tempFile, 'wx', 0o600);
     await local.truncate(size - offset);
     let done = offset;
     // Only chunks that were ever written exist.
@@ -41,10 +41,10 @@ export async function saveDisk(
     const after = await pangu.stat(path);
     if (after.id !== id || after.state === 'open' || after.modifiedAtMs !== modifiedAtMs) throw busy;
     await local.sync();
-    await rename(aside, file);
+    await rename(tempFile, file);
     await syncDirectory(dirname(file));
   } finally {
-    await rm(aside, { force: true });
+    await rm(tempFile, { force: true });
     await disk.close();
   }
 }

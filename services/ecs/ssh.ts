@@ -5,16 +5,16 @@ import { unless } from '../base/errors.ts';
 import { runProgram } from '../base/run-program.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { keysPath } from './contract.ts';
-import { type KeyPair, LOGIN_KEY_COMMENT, type MachineKeys } from './core/first-boot.ts';
+import { type GuestKeys, type KeyPair, LOGIN_KEY_COMMENT } from './core/first-boot.ts';
 
 /** Undefined until the guest's first keeper has generated the keys. */
-export async function readKeys(nuwa: NuwaClient, id: string): Promise<MachineKeys | undefined> {
+export async function readKeys(nuwa: NuwaClient, id: string): Promise<GuestKeys | undefined> {
   const node = await nuwa.get(keysPath(id)).catch(unless('NoNode'));
-  return node && (JSON.parse(Buffer.from(node.value).toString()) as MachineKeys);
+  return node && (JSON.parse(Buffer.from(node.value).toString()) as GuestKeys);
 }
 
 /** Returns the guest's keys, generating them if needed. `directory` is for temporary files and must be private. */
-export async function ensureKeys(nuwa: NuwaClient, id: string, directory: string): Promise<MachineKeys> {
+export async function ensureKeys(nuwa: NuwaClient, id: string, directory: string): Promise<GuestKeys> {
   const found = await readKeys(nuwa, id);
   if (found) return found;
   const [host, login] = await Promise.all([makePair(directory, 'host'), makePair(directory, LOGIN_KEY_COMMENT)]);
@@ -31,7 +31,7 @@ async function makePair(directory: string, comment: string): Promise<KeyPair> {
 }
 
 /** Writes the login key and the host key into a private directory. @returns ssh options that trust only this guest's host key */
-export async function sshOptions({ host, login }: MachineKeys, directory: string): Promise<string[]> {
+export async function sshOptions({ host, login }: GuestKeys, directory: string): Promise<string[]> {
   const [identity, knownHosts] = [join(directory, 'login'), join(directory, 'known_hosts')];
   await writeFile(identity, login.private, { mode: 0o600 });
   await writeFile(knownHosts, `machine ${host.public}\n`);

@@ -1,10 +1,10 @@
 /** Input documents and results of the ECS workflows. The field `machine` is the name of a guest (a VM or a container). */
 import { z } from 'zod';
 import { groupNameSchema } from '../fuxi/groups-contract.ts';
-import { diskName, KINDS, machineName, NODES, OUTSIDE, portNumber, sizeFields } from './contract.ts';
-import { contains, isNetwork, MACHINE_NETWORK } from './core/addresses.ts';
+import { diskName, guestName, KINDS, NODES, OUTSIDE, portNumber, sizeFields } from './contract.ts';
+import { contains, GUEST_NETWORK, isNetwork } from './core/addresses.ts';
 
-const common = { machine: machineName, user: z.string().min(1).max(100).default('default') };
+const common = { machine: guestName, user: z.string().min(1).max(100).default('default') };
 const size = z.object(sizeFields).partial().shape;
 export const COUNT_MAX = 50;
 
@@ -23,7 +23,7 @@ export const createSchema = z
     ...common,
     ...size,
     image: diskName.optional(),
-    from: z.strictObject({ machine: machineName, snapshot: diskName.optional() }).optional(),
+    from: z.strictObject({ machine: guestName, snapshot: diskName.optional() }).optional(),
     /** @default the best kind that a node can run */
     kind: z.enum(KINDS).optional(),
     keys: z.array(publicKey).max(20).default([]),
@@ -62,11 +62,11 @@ export const ruleSchema = z
     ...common,
     allow: z.boolean(),
     port: portNumber,
-    from: z.union([z.literal([OUTSIDE, NODES]), machineName]).optional(),
+    from: z.union([z.literal([OUTSIDE, NODES]), guestName]).optional(),
     to: z
       .string()
       .refine(isNetwork, 'must be an IPv4 address, or a range such as 10.1.0.0/16')
-      .refine((to) => !isNetwork(to) || !contains(MACHINE_NETWORK, to), 'is in the guest network; name the guest or its group')
+      .refine((to) => !isNetwork(to) || !contains(GUEST_NETWORK, to), 'is in the guest network; name the guest or its group')
       .optional(),
     /** Only with `from: "outside"`. @default a free port */
     routerPort: z.int().min(1_024, 'must be 1024 to 65535').max(65_535, 'must be 1024 to 65535').optional(),
@@ -82,7 +82,7 @@ export type Rule = z.output<typeof ruleSchema>;
 export type DocumentSchema<Document> = z.ZodType<Document>;
 
 /** Answer of the query `progress`. */
-export interface MachineProgress {
+export interface GuestProgress {
   machine: string;
   phase: 'running' | 'done' | 'failed' | 'cancelled';
   /** The steps so far. The last one is in progress. */
@@ -92,7 +92,7 @@ export interface MachineProgress {
 }
 
 /** The result of each workflow. */
-export interface MachineResult {
+export interface GuestResult {
   machine: string;
   /** Human-readable outcome. */
   summary: string;
@@ -101,6 +101,6 @@ export interface MachineResult {
 }
 
 /** All workflows of a guest share one id, so that the Web UI lists the guest's history. */
-export const machineWorkflowId = (name: string): string => `ecs-${name}`;
+export const guestWorkflowId = (name: string): string => `ecs-${name}`;
 /** The maintenance workflow (failover, evacuation, cleanup), which workers start automatically. */
-export const CARE_WORKFLOW = 'ecsCare';
+export const MAINTENANCE_WORKFLOW = 'ecsCare';

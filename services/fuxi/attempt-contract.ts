@@ -1,5 +1,5 @@
 /** Identifies one attempt in the whole cluster. */
-export interface AttemptPlace {
+export interface AttemptId {
   runId: string;
   task: string;
   instance: number;
@@ -7,7 +7,7 @@ export interface AttemptPlace {
 }
 
 /** The parts that form the id of an attempt's token. The id can be computed, so the token can be revoked without having seen it. */
-export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptPlace): string[] => [
+export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId): string[] => [
   'attempt',
   runId,
   task,

@@ -75,7 +75,7 @@ export const TUBO_SERVICE = 'tubo';
  */
 export const NODES_PATH = '/nodes';
 /** The label of nodes with a sandbox. Tasks that use an image or disable the network select it automatically. */
-export const FENCED_NODE = { 'feitian.fence': 'on' } as const;
+export const SANDBOX_NODE_LABEL = { 'feitian.fence': 'on' } as const;
 
 /** Search attributes of jobs and their types. A cluster registers them with Temporal when it starts. */
 export const SEARCH_ATTRIBUTES = {
@@ -277,7 +277,7 @@ export interface BatchHeartbeat {
 // ---- Tubo ----
 
 /** The resource for everything that a job run leaves on the nodes: attempts and their logs. */
-const ofRun = (runId: string, cluster: string): string => resourceOf('fuxi', cluster, 'runs', runId);
+const runResource = (runId: string, cluster: string): string => resourceOf('fuxi', cluster, 'runs', runId);
 
 export const tuboService = defineService(TUBO_SERVICE, {
   errors: FuxiError,
@@ -299,7 +299,10 @@ export const tuboService = defineService(TUBO_SERVICE, {
           }),
         ),
       }),
-      access: { operation: 'read', on: ({ runId }, cluster) => (runId === undefined ? `fuxi://${cluster}/runs` : ofRun(runId, cluster)) },
+      access: {
+        operation: 'read',
+        on: ({ runId }, cluster) => (runId === undefined ? `fuxi://${cluster}/runs` : runResource(runId, cluster)),
+      },
     }),
     /** The standard error of one attempt: at most `length` bytes from `offset`. */
     log: idempotentMethod({
@@ -313,7 +316,7 @@ export const tuboService = defineService(TUBO_SERVICE, {
       }),
       response: z.object({ totalBytes: z.number().int() }),
       replyAttachment: true,
-      access: { operation: 'read', on: ({ runId }, cluster) => ofRun(runId, cluster) },
+      access: { operation: 'read', on: ({ runId }, cluster) => runResource(runId, cluster) },
     }),
   },
 });

@@ -3,7 +3,7 @@ import type { NuwaNode } from '../nuwa/contract.ts';
 import { groupSettingsSchema } from './groups-contract.ts';
 
 /** A collection of operator settings in Nuwa: one child node per name, with its value as JSON. */
-export class Stored<T> {
+export class StoredSettings<T> {
   readonly path: string;
   readonly #schema: z.ZodType<T>;
 
@@ -27,6 +27,6 @@ export class Stored<T> {
 }
 
 /** Quota groups by name. */
-export const storedGroups = new Stored('/fuxi/groups', groupSettingsSchema);
+export const storedGroups = new StoredSettings('/fuxi/groups', groupSettingsSchema);
 /** The drain reason of each drained node, by node name. */
-export const storedDrains = new Stored('/fuxi/drained', z.string());
+export const storedDrains = new StoredSettings('/fuxi/drained', z.string());

@@ -70,7 +70,7 @@ export function recycleWhenSent(attachment: Uint8Array, buffer: Uint8Array = att
 }
 
 /** Returns a callback that recycles the buffer of `piece`, if it has one. The socket writer must call it once the bytes are in the kernel. */
-export function sentOf(piece: Uint8Array): (() => void) | undefined {
+export function recycleCallbackOf(piece: Uint8Array): (() => void) | undefined {
   const buffer = lent.get(piece);
   if (!buffer) return undefined;
   lent.delete(piece);

@@ -7,14 +7,14 @@ import { pause } from '../base/pause.ts';
 import { type Random, systemRandom } from '../base/random.ts';
 import { currentTrace } from '../base/trace.ts';
 import { Alarm } from './alarm.ts';
-import { Broken, CallTry, Silent } from './client/call.ts';
+import { CallAttempt, ConnectionBroken, PeerSilent } from './client/call.ts';
 import { Connections } from './client/connections.ts';
 import { encodeRequest } from './client/encode-request.ts';
 import { Instances } from './client/instances.ts';
 import type { KuafuClientOptions } from './client/options.ts';
 import { outcomeOf, retryAfterMs } from './client/outcome.ts';
 import { resolveAll } from './client/resolve.ts';
-import { ClientStream, StreamTry } from './client/stream.ts';
+import { ClientStream, StreamAttempt } from './client/stream.ts';
 import {
   type AnyMethod,
   type CallOptions,
@@ -31,7 +31,7 @@ import { parseAddress } from './core/address.ts';
 import type { Unread } from './core/credit.ts';
 import { NO_DEADLINE_MS } from './core/deadline-wheel.ts';
 import { neverRan } from './core/messages.ts';
-import { type Choice, type Facts, type PickState, pickInstance } from './core/pick.ts';
+import { type Choice, type InstanceFacts, type PickState, pickInstance } from './core/pick.ts';
 import { flagsOf } from './core/priority.ts';
 import { mayRetry } from './core/retry.ts';
 import type { Identity } from './guard-contract.ts';
@@ -91,8 +91,8 @@ interface Call extends Callee {
   declined: number;
   failure: unknown;
   /** The version of the credentials that were sent last. */
-  shownVersion: number | undefined;
-  shownAgain: boolean;
+  credentialsVersion: number | undefined;
+  credentialsResent: boolean;
 }
 
 /** Progress of one attempt of a call. */
@@ -138,8 +138,8 @@ class Client implements KuafuClient {
     this.#random = random;
     this.#alarm = new Alarm(clock);
     setMaxListeners(0, this.#closing.signal); // one listener for each call in backoff
-    const ways = transportsThrough(proxy, { tls, transports, log, clock });
-    this.#connections = new Connections({ clock, random, log, alarm: this.#alarm, transports: ways, silenceMs });
+    const clientTransports = transportsThrough(proxy, { tls, transports, log, clock });
+    this.#connections = new Connections({ clock, random, log, alarm: this.#alarm, transports: clientTransports, silenceMs });
     this.#instances = new Instances(() => clock.monotonicMs());
   }
 
@@ -217,8 +217,8 @@ class Client implements KuafuClient {
       tried: undefined,
       declined: 0,
       failure: undefined,
-      shownVersion: undefined,
-      shownAgain: false,
+      credentialsVersion: undefined,
+      credentialsResent: false,
     };
     try {
       for (; ; call.tries++) {
@@ -255,8 +255,8 @@ class Client implements KuafuClient {
     const { contract, name, method, meter, target, request, stream, what, idempotent } = call;
     const { signal, attachment, priority } = call.options;
     if (target.named) {
-      const nobody = `no instance of ${target.address} was registered`;
-      progress.choice = await this.#within(this.#choose(target, call.tried, signal), what, call.openUntilMs, signal, nobody);
+      const timeoutMessage = `no instance of ${target.address} was registered`;
+      progress.choice = await this.#awaitUntil(this.#choose(target, call.tried, signal), what, call.openUntilMs, signal, timeoutMessage);
       call.nowMs = this.#clock.monotonicMs();
     }
     const { address, othersLeft } = progress.choice;
@@ -264,13 +264,13 @@ class Client implements KuafuClient {
     progress.begun = true;
     let connection = this.#connections.ready(address);
     if (!connection) {
-      connection = await this.#within(this.#connections.connect(address), what, progress.untilMs, signal);
+      connection = await this.#awaitUntil(this.#connections.connect(address), what, progress.untilMs, signal);
       call.nowMs = this.#clock.monotonicMs();
     }
     const deadlineMs = idempotent ? progress.untilMs : call.deadlineMs;
     const remainingMs = Math.max(1, Math.round(deadlineMs - call.nowMs));
     const body = encodeRequest(contract.name, name, remainingMs, request, call.trace, attachment);
-    call.shownVersion = target.identity?.version;
+    call.credentialsVersion = target.identity?.version;
     const slot = connection.slotOf(target.identity);
     progress.sent = true;
     const tryOptions = {
@@ -290,8 +290,8 @@ class Client implements KuafuClient {
       patient: call.options.patient === true && call.tries === 1,
       othersLeft,
     };
-    const once = stream ? new StreamTry(stream, tryOptions) : new CallTry(tryOptions);
-    return await once.promise;
+    const attempt = stream ? new StreamAttempt(stream, tryOptions) : new CallAttempt(tryOptions);
+    return await attempt.promise;
   }
 
   /**
@@ -302,17 +302,17 @@ class Client implements KuafuClient {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();
     call.nowMs = nowMs;
-    const broke = error instanceof Broken || error instanceof Silent;
+    const broke = error instanceof ConnectionBroken || error instanceof PeerSilent;
     // The attempt timed out before the call's deadline, or was abandoned for another instance.
     const unanswered =
-      error instanceof Silent ||
+      error instanceof PeerSilent ||
       (untilMs < deadlineMs && nowMs < deadlineMs && error instanceof KuafuError && error.code === 'DeadlineExceeded');
     const unsent = !sent && error instanceof KuafuError && (error.code === 'Unavailable' || unanswered);
     const declines = idempotent && hasCode(error, ...target.elsewhere);
     // The credentials were rejected and have been renewed since. Such a call never ran, so retry it once.
-    if (hasCode(error, 'Unauthenticated') && !call.shownAgain && call.shownVersion !== target.identity?.version) {
+    if (hasCode(error, 'Unauthenticated') && !call.credentialsResent && call.credentialsVersion !== target.identity?.version) {
       if (begun) this.#instances.end(choice.address, 'answered');
-      call.shownAgain = true;
+      call.credentialsResent = true;
       return 0;
     }
     const failure = broke ? new KuafuError('Unavailable', `${what}: ${error.message}`, { details: { address: choice.address } }) : error;
@@ -320,11 +320,11 @@ class Client implements KuafuClient {
     const facts = { broke: broke || unanswered, neverRan: unsent || declines || neverRan(error) };
     if (begun) this.#instances.end(choice.address, outcomeOf(error, facts, unanswered), retryAfterMs(error));
     // The instance is unreachable or unavailable, so its address may be stale. An overloaded instance still has the right address.
-    const away = facts.broke || (facts.neverRan && !hasCode(error, 'Overloaded'));
-    if (away && target.named && choice.address !== target.address) this.#resolver!.suspect(target.address, choice.address);
+    const unreachable = facts.broke || (facts.neverRan && !hasCode(error, 'Overloaded'));
+    if (unreachable && target.named && choice.address !== target.address) this.#resolver!.suspect(target.address, choice.address);
     // A stream cannot be replayed once the handler has started to receive it.
-    const heard = stream !== undefined && !stream.outgoing.mayReopen;
-    if (heard || !mayRetry(facts, { idempotent, manyInstances: target.manyInstances, tries })) throw failure;
+    const delivered = stream !== undefined && !stream.outgoing.mayReopen;
+    if (delivered || !mayRetry(facts, { idempotent, manyInstances: target.manyInstances, tries })) throw failure;
     const tried = (call.tried ??= new Set());
     tried.add(choice.address);
     if (declines) call.declined++;
@@ -339,15 +339,15 @@ class Client implements KuafuClient {
 
   async #choose(target: Target, tried: ReadonlySet<string> | undefined, signal: AbortSignal | undefined): Promise<Choice> {
     const addresses = await resolveAll(this.#resolver!, target.address, signal);
-    const facts: Facts = {
+    const facts: InstanceFacts = {
       tried: (address) => tried?.has(address) ?? false,
-      well: (address) => this.#instances.well(address) && this.#connections.promising(address),
+      isHealthy: (address) => this.#instances.isHealthy(address) && this.#connections.isUsable(address),
     };
     return pickInstance(target.pick, addresses, facts, target.picks);
   }
 
   /** Waits for `work`, which other calls share, until this call's deadline at most. The work continues for the other calls. */
-  #within<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, late = 'no connection'): Promise<T> {
+  #awaitUntil<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, late = 'no connection'): Promise<T> {
     return new Promise((resolve, reject) => {
       const settled = (): void => {
         this.#alarm.remove(deadline);
@@ -382,5 +382,5 @@ class Client implements KuafuClient {
 export { recycleAttachment, recycleWhenSent, takeAttachmentBuffer } from './buffers.ts';
 export type { KuafuClientOptions } from './client/options.ts';
 export { parseAddress } from './core/address.ts';
-export { useMachineTls } from './transports/index.ts';
+export { useHostTls } from './transports/index.ts';
 export { useProxy } from './transports/proxied.ts';

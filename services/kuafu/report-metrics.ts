@@ -1,4 +1,4 @@
-import { createMetrics, type MetricSpecs, type Sample, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics, type MetricSpecs, type Sample } from '../base/metrics.ts';
 import { SECONDS } from '../base/seconds.ts';
 import { type CallMeter, meters, totals } from './meter.ts';
 import { KUAFU_METRICS } from './metrics.ts';
@@ -16,44 +16,46 @@ const ALWAYS_ZERO = {
 /** Adds the counters of meter.ts to this process's metrics. */
 export function reportKuafu(): void {
   const metrics = createMetrics(KUAFU_METRICS);
-  tellWhenAsked(metrics.calls, () => meters.flatMap(callsOf));
-  tellWhenAsked(metrics.refused, () => meters.flatMap(refusedOf));
-  tellWhenAsked(metrics.callSeconds, () => meters.flatMap(secondsOf));
-  tellWhenAsked(metrics.callsInFlight, () => [{ value: totals.callsInFlight }]);
-  tellWhenAsked(metrics.connections, () => [
+  collectOnScrape(metrics.calls, () => meters.flatMap(callsOf));
+  collectOnScrape(metrics.refused, () => meters.flatMap(refusedOf));
+  collectOnScrape(metrics.callSeconds, () => meters.flatMap(secondsOf));
+  collectOnScrape(metrics.callsInFlight, () => [{ value: totals.callsInFlight }]);
+  collectOnScrape(metrics.connections, () => [
     { labels: { side: 'client' }, value: totals.clientConnections },
     { labels: { side: 'server' }, value: totals.serverConnections },
   ]);
-  tellWhenAsked(metrics.bytes, () => [
+  collectOnScrape(metrics.bytes, () => [
     { labels: { direction: 'in' }, value: totals.bytesIn },
     { labels: { direction: 'out' }, value: totals.bytesOut },
   ]);
-  tellWhenAsked(metrics.methodBytes, () => meters.flatMap((meter) => bothWays(meter, meter.bytesIn, meter.bytesOut)));
-  tellWhenAsked(metrics.streamMessages, () => meters.flatMap((meter) => bothWays(meter, meter.messagesIn, meter.messagesOut)));
-  tellWhenAsked(metrics.unreadBytes, () => [{ value: totals.unreadBytes }]);
-  tellWhenAsked(metrics.creditWaiting, () => waited().map((meter) => one(meter, meter.creditWaiting)));
-  tellWhenAsked(metrics.creditWaits, () => waited().map((meter) => one(meter, meter.creditWaits)));
-  tellWhenAsked(metrics.breakersOpened, () => [{ value: totals.breakersOpened }]);
-  tellWhenAsked(createMetrics(ALWAYS_ZERO).hedges, () => ['won', 'lost', 'withheld'].map((outcome) => ({ labels: { outcome }, value: 0 })));
-  tellWhenAsked(metrics.creditWaitSeconds, () => waited().map((meter) => one(meter, meter.creditWaitedMs / 1000)));
+  collectOnScrape(metrics.methodBytes, () => meters.flatMap((meter) => samplesByDirection(meter, meter.bytesIn, meter.bytesOut)));
+  collectOnScrape(metrics.streamMessages, () => meters.flatMap((meter) => samplesByDirection(meter, meter.messagesIn, meter.messagesOut)));
+  collectOnScrape(metrics.unreadBytes, () => [{ value: totals.unreadBytes }]);
+  collectOnScrape(metrics.creditWaiting, () => metersWithCreditWaits().map((meter) => sampleOf(meter, meter.creditWaiting)));
+  collectOnScrape(metrics.creditWaits, () => metersWithCreditWaits().map((meter) => sampleOf(meter, meter.creditWaits)));
+  collectOnScrape(metrics.breakersOpened, () => [{ value: totals.breakersOpened }]);
+  collectOnScrape(createMetrics(ALWAYS_ZERO).hedges, () =>
+    ['won', 'lost', 'withheld'].map((outcome) => ({ labels: { outcome }, value: 0 })),
+  );
+  collectOnScrape(metrics.creditWaitSeconds, () => metersWithCreditWaits().map((meter) => sampleOf(meter, meter.creditWaitedMs / 1000)));
 }
 
-const waited = (): CallMeter[] => meters.filter(({ creditWaiting, creditWaits }) => creditWaiting > 0 || creditWaits > 0);
+const metersWithCreditWaits = (): CallMeter[] => meters.filter(({ creditWaiting, creditWaits }) => creditWaiting > 0 || creditWaits > 0);
 
-function one({ side, service, method }: CallMeter, value: number): Sample<'side' | 'service' | 'method'> {
+function sampleOf({ side, service, method }: CallMeter, value: number): Sample<'side' | 'service' | 'method'> {
   return { labels: { side, service, method }, value };
 }
 
-function bothWays(
+function samplesByDirection(
   { side, service, method }: CallMeter,
   valueIn: number,
   valueOut: number,
 ): Sample<'side' | 'service' | 'method' | 'direction'>[] {
-  const ways: [string, number][] = [
+  const directions: [string, number][] = [
     ['in', valueIn],
     ['out', valueOut],
   ];
-  return ways.filter(([, value]) => value > 0).map(([direction, value]) => ({ labels: { side, service, method, direction }, value }));
+  return directions.filter(([, value]) => value > 0).map(([direction, value]) => ({ labels: { side, service, method, direction }, value }));
 }
 
 function callsOf({ side, service, method, ok, failures }: CallMeter): Sample<'side' | 'service' | 'method' | 'code'>[] {

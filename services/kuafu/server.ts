@@ -4,16 +4,16 @@ import { type Logger, silentLogger } from '../base/log.ts';
 import { Repeats } from '../base/repeats.ts';
 import { Alarm } from './alarm.ts';
 import { type Implementation, KuafuError, type KuafuServer, type ServiceContract, type ServiceHandlers } from './contract.ts';
-import { HalfRead } from './core/half-read.ts';
-import { Unsent } from './core/unsent.ts';
+import { PartialFrameBudget } from './core/partial-frame-budget.ts';
+import { UnsentBudget } from './core/unsent.ts';
 import type { Guard } from './guard-contract.ts';
 import { meterOf, totals } from './meter.ts';
 import { REFLECTION_SERVICE } from './reflection-contract.ts';
 import { Admission } from './server/admission.ts';
 import { ServerConnection } from './server/connection.ts';
-import { FRAMES_CHECK_MS } from './server/frame-watch.ts';
 import { reflectionOf } from './server/reflection.ts';
 import type { ServedMethods, ServerShared } from './server/shared.ts';
+import { FRAMES_CHECK_MS } from './server/stalled-frame.ts';
 import { UnreadAccount } from './streams/unread.ts';
 import type { TlsMaterial } from './tls-contract.ts';
 import type { Channel } from './transport.ts';
@@ -29,13 +29,13 @@ export function implement<S extends ServiceContract>(contract: S, handlers: Serv
  * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its dependency `what` as `Unavailable`. It does not matter
  * whether such a call ran, so `notRun` is set to let callers retry until their deadline.
  */
-export function unavailableWhile(isAway: (error: unknown) => boolean, what: string) {
+export function unavailableWhile(isOutage: (error: unknown) => boolean, what: string) {
   return <Request, Reply>(handle: (request: Request) => Promise<Reply>) =>
     async (request: Request): Promise<Reply> => {
       try {
         return await handle(request);
       } catch (error) {
-        if (!isAway(error)) throw error;
+        if (!isOutage(error)) throw error;
         throw new KuafuError('Unavailable', `${what} is not available: ${messageOf(error)}`, { cause: error, details: { notRun: true } });
       }
     };
@@ -83,7 +83,7 @@ export interface ServeOptions {
  */
 const CALLERS_CHECK_MS = 10_000;
 /** Interval of log entries that count repeated violations. */
-const REPEATS_TOLD_MS = 10_000;
+const REPEATS_FLUSH_MS = 10_000;
 /** The pause suggested to a refused caller: about the time in which a full server completes many of its calls. */
 const RETRY_AFTER_MS = 50;
 
@@ -127,15 +127,15 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
     calls: 0,
     requestBytes: 0,
     unread: new UnreadAccount(limits.unreadBytesMax),
-    halfRead: new HalfRead(limits.halfReadBytesMax),
-    unsent: new Unsent(limits.unsentBytesMax),
+    partialFrames: new PartialFrameBudget(limits.halfReadBytesMax),
+    unsent: new UnsentBudget(limits.unsentBytesMax),
     closed(connection) {
       if (connections.delete(connection)) totals.serverConnections--;
       if (connections.size === 0) onIdle?.();
     },
   };
 
-  const onRefused = (peer: string, reason: string): void => refusals.tell(reason, 'warn', { peer, reason });
+  const onRefused = (peer: string, reason: string): void => refusals.record(reason, 'warn', { peer, reason });
   const onChannel = (channel: Channel): void => {
     if (connections.size >= connectionsMax) {
       refusePeer(channel, 'too many connections');
@@ -159,11 +159,11 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
     alarm.add({ atMs: clock.monotonicMs() + FRAMES_CHECK_MS, due: checkFrames });
   };
   alarm.add({ atMs: clock.monotonicMs() + FRAMES_CHECK_MS, due: checkFrames });
-  const tellRepeats = (): void => {
+  const flushRepeats = (): void => {
     for (const repeats of [violations, refusals]) repeats.flush();
-    alarm.add({ atMs: clock.monotonicMs() + REPEATS_TOLD_MS, due: tellRepeats });
+    alarm.add({ atMs: clock.monotonicMs() + REPEATS_FLUSH_MS, due: flushRepeats });
   };
-  tellRepeats();
+  flushRepeats();
 
   const close = async (graceMs: number): Promise<void> => {
     await listener.close();

@@ -1,8 +1,8 @@
 import type { Attachment } from './contract.ts';
 import type { Frame, FrameHeader, FrameKind, FrameLimits } from './core/frame.ts';
 import type { DropCause } from './core/frame-parser.ts';
-import type { HalfRead } from './core/half-read.ts';
-import type { Unsent } from './core/unsent.ts';
+import type { PartialFrameBudget } from './core/partial-frame-budget.ts';
+import type { UnsentBudget } from './core/unsent.ts';
 
 /**
  * The interface between Kuafu and its transports. A transport creates channels; a channel carries frames in both directions, in order, until one
@@ -40,15 +40,15 @@ export interface ChannelEvents {
   /** Called with the header of a frame that was received but discarded because of a memory budget or a size limit. */
   dropped?(header: FrameHeader, cause: DropCause): void;
   /** The peer has read all or much of the queued data: `unsentBytes` has decreased. */
-  roomy?(): void;
+  drained?(): void;
   /** Called once, after the last frame. `reason`: why, if the other side closed the channel. */
   closed(reason: string): void;
 }
 
 /** Memory budgets that the channels of one server or client share. */
 export interface ChannelAccounts {
-  readonly halfRead?: HalfRead;
-  readonly unsent?: Unsent;
+  readonly partialFrames?: PartialFrameBudget;
+  readonly unsent?: UnsentBudget;
 }
 
 /** A direct route to the peer of a proxied channel, for when the proxy hangs. */
@@ -68,11 +68,11 @@ export interface Channel {
   /** Set if the channel goes through a proxy. */
   readonly detour?: Detour | undefined;
   /** A simulated network may duplicate frames; no real one does. */
-  readonly doubles?: boolean;
+  readonly mayDuplicate?: boolean;
   /** Queued bytes that the peer, or the proxy to it, has not read yet. */
   readonly unsentBytes: number;
   /** The number of the incomplete frame, starting at 1; 0 between frames, and while this side does not read. */
-  readonly halfRead?: number;
+  readonly partialFrameNumber?: number;
   /** Starts to deliver frames; earlier ones are kept until then. Call it once. */
   start(events: ChannelEvents, accounts?: ChannelAccounts): void;
   /** Sets the limits for frames from now on. A channel starts with HELLO_LIMITS. */

@@ -258,7 +258,7 @@ class Client implements NuwaClient {
   }
 
   async register(service: string, instance: string, info: ServiceInfo): Promise<Registration> {
-    return this.#keep(`${SERVICES_PATH}/${nameOf('service', service)}/${nameOf('instance', instance)}`, encodeServiceInfo(info));
+    return this.#keep(`${SERVICES_PATH}/${validName('service', service)}/${validName('instance', instance)}`, encodeServiceInfo(info));
   }
 
   async present(path: string, value: Uint8Array): Promise<Presence> {
@@ -327,9 +327,9 @@ class Client implements NuwaClient {
   }
 
   async #seen<T extends { revision: number }>(reply: Promise<T>): Promise<T> {
-    const told = await reply;
-    if (told.revision > this.#seenRevision) this.#seenRevision = told.revision;
-    return told;
+    const result = await reply;
+    if (result.revision > this.#seenRevision) this.#seenRevision = result.revision;
+    return result;
   }
 
   #registrationPort(): RegistrationPort {
@@ -346,7 +346,7 @@ class Client implements NuwaClient {
 }
 
 /** Checks a part of a `nuwa://` address. Errors: BadArguments. */
-function nameOf(what: string, name: string): string {
+function validName(what: string, name: string): string {
   assertName(what === 'service' ? 'a service' : 'an instance', name);
   const problem = name.includes('/') ? 'it must be a single name without /' : childProblem(`/${name}`, name);
   if (problem !== undefined)

@@ -1,4 +1,4 @@
-import { createMetrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import type { Group } from './group/group.ts';
 import type { Storage } from './log/port.ts';
 import { NUWA_METRICS } from './metrics.ts';
@@ -37,20 +37,20 @@ export function reportNuwa({ group, watchers, storage }: { group: Group; watcher
     snapshotFetchFailures: () => group.snapshots.fetchFailures,
     snapshotIndex: () => storage.newestSnapshot().index,
   };
-  const untell = [
-    ...Object.entries(values).map(([name, value]) => tellWhenAsked(metrics[name as Name], () => [{ value: value() }])),
-    tellWhenAsked(metrics.commitSeconds, () => counts.commit.samples()),
-    tellWhenAsked(metrics.syncSeconds, () => counts.sync.samples()),
-    tellWhenAsked(metrics.peerLag, () => {
+  const unregisterAll = [
+    ...Object.entries(values).map(([name, value]) => collectOnScrape(metrics[name as Name], () => [{ value: value() }])),
+    collectOnScrape(metrics.commitSeconds, () => counts.commit.samples()),
+    collectOnScrape(metrics.syncSeconds, () => counts.sync.samples()),
+    collectOnScrape(metrics.peerLag, () => {
       const { progress, lastIndex } = status();
       return progress.map(({ id, matchIndex }) => ({ labels: { peer: id }, value: lastIndex - matchIndex }));
     }),
-    tellWhenAsked(metrics.peerActive, () => status().progress.map(({ id, active }) => ({ labels: { peer: id }, value: active ? 1 : 0 }))),
-    tellWhenAsked(metrics.members, () => group.config.members.map(({ role }) => ({ labels: { part: role }, value: 1 }))),
+    collectOnScrape(metrics.peerActive, () => status().progress.map(({ id, active }) => ({ labels: { peer: id }, value: active ? 1 : 0 }))),
+    collectOnScrape(metrics.members, () => group.config.members.map(({ role }) => ({ labels: { part: role }, value: 1 }))),
   ];
   return {
     stop: () => {
-      for (const stopTelling of untell) stopTelling();
+      for (const unregister of unregisterAll) unregister();
     },
   };
 }

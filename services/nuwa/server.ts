@@ -1,8 +1,8 @@
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { systemRandom } from '../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { implement, serve } from '../kuafu/server.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { correctAddress } from './background/correct-address.ts';
 import { nuwaService } from './contract.ts';
 import { MEMBER_TIMING, Member } from './core/member/member.ts';
@@ -12,17 +12,17 @@ import type { RingBounds } from './core/tree/event-ring.ts';
 import { Founder } from './group/founding.ts';
 import { Group } from './group/group.ts';
 import { handOver } from './group/hand-over.ts';
-import { refusalOf } from './group/part.ts';
+import { refusalOf } from './group/participation.ts';
 import { beginGroup, campaignWhileLeaderless, untilReady } from './group/start.ts';
 import { openStorage } from './log/storage.ts';
-import { Answers } from './ops/answers.ts';
+import { AnswerThrottle } from './ops/answer-throttle.ts';
 import type { NuwaContext } from './ops/context.ts';
 import { handlersOf } from './ops/handlers.ts';
 import { type PeerReceiver, peerHandlers } from './peer/handlers.ts';
 import { nuwaPeerService } from './peer-contract.ts';
 import { reportNuwa } from './report-metrics.ts';
 import { Watchers } from './watchers.ts';
-import { type KeptDoor, keepZookeeperDoor } from './zookeeper/keep-door.ts';
+import { listenWithRetry, type RetryingListener } from './zookeeper/retrying-listener.ts';
 
 export const start: StartRole = (config) => startNuwa(config);
 
@@ -67,7 +67,7 @@ export async function startNuwa(
   });
   const group = new Group({ cluster, member, storage, clock, identity, log });
   const watchers = new Watchers();
-  group.onEvents((events) => watchers.tell(events));
+  group.onEvents((events) => watchers.notify(events));
   group.onEventsMissed(() => watchers.wakeAll());
   group.onTick(() => {
     if (group.cutOff) watchers.wakeAll();
@@ -76,10 +76,10 @@ export async function startNuwa(
 
   const stopping = new AbortController();
   const { snapshot } = storage.stored;
-  const begins = snapshot.index === 0 ? snapshot.config : { members: [] };
-  const founder = new Founder({ cluster, id, begins, birth: storage.birth, clock, identity, log });
-  let door: KeptDoor | undefined;
-  const nuwa: NuwaContext = { group, watchers, clock, founder, answers: new Answers(), zookeeper: () => door };
+  const initialConfig = snapshot.index === 0 ? snapshot.config : { members: [] };
+  const founder = new Founder({ cluster, id, initialConfig, birth: storage.birth, clock, identity, log });
+  let zookeeperListener: RetryingListener | undefined;
+  const nuwa: NuwaContext = { group, watchers, clock, founder, answers: new AnswerThrottle(), zookeeper: () => zookeeperListener };
   const receiver: PeerReceiver = {
     cluster,
     id,
@@ -94,33 +94,33 @@ export async function startNuwa(
     throw error;
   });
 
-  const telling = reportNuwa({ group, watchers, storage });
-  const giveUp = async (error: unknown): Promise<never> => {
+  const reporter = reportNuwa({ group, watchers, storage });
+  const abortStart = async (error: unknown): Promise<never> => {
     stopping.abort();
-    telling.stop();
+    reporter.stop();
     await group.stop();
     await server.close({ graceMs: 0 });
     await storage.close();
     throw error;
   };
-  const takePart = (): void => {
+  const joinGroup = (): void => {
     group.start(server.address);
     campaignWhileLeaderless(group);
   };
-  if (storage.birth.mayVote || begins.members.length === 0) takePart();
-  else await beginGroup(founder, group, takePart, stopping.signal).catch(giveUp);
+  if (storage.birth.mayVote || initialConfig.members.length === 0) joinGroup();
+  else await beginGroup(founder, group, joinGroup, stopping.signal).catch(abortStart);
   await untilReady(group);
   if (nuwaServer?.zookeeper !== undefined)
-    door = await keepZookeeperDoor({ group, listen: nuwaServer.zookeeper, clock, log }).catch(giveUp);
+    zookeeperListener = await listenWithRetry({ group, listen: nuwaServer.zookeeper, clock, log }).catch(abortStart);
   const moving = correctAddress({ group, address: server.address, clock, identity, log, signal: stopping.signal });
   log.info({ address: server.address, index: group.state.index, members: group.config.members.length }, 'nuwa.started');
 
   const stop = async (): Promise<void> => {
     await handOver(group, clock, log);
     stopping.abort();
-    telling.stop();
+    reporter.stop();
     watchers.close();
-    await door?.close();
+    await zookeeperListener?.close();
     await moving;
     // In a larger group, clients repeat pending requests on other servers. A single server finishes them first, because nobody else can.
     if (!group.alone) await group.stop();

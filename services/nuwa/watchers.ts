@@ -34,7 +34,7 @@ export class Watchers {
   }
 
   /** Wakes each matching poll once. It then reads all its events. */
-  tell(events: readonly NuwaEvent[]): void {
+  notify(events: readonly NuwaEvent[]): void {
     for (const event of events) for (const { watcher: wake } of this.#index.matching(event)) wake(event.revision - 1);
   }
 

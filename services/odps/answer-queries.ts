@@ -21,9 +21,9 @@ export const queryHandlers = (
       const { columns, rows, command, changed = 0, notes = [] } = await query.run([], signal);
       await send({ columns: columns.map(({ name, type }) => ({ name, type: String(type) })), rows: [] });
       let count = changed;
-      for await (const portion of rows) {
-        await send({ rows: portion.map((row) => row.map((value, i) => toJsonValue(value, columns[i]!.type))) });
-        count += portion.length;
+      for await (const batch of rows) {
+        await send({ rows: batch.map((row) => row.map((value, i) => toJsonValue(value, columns[i]!.type))) });
+        count += batch.length;
       }
       return { command, rows: count, notes: [...notes] };
     } finally {

@@ -10,8 +10,8 @@ export async function ownScratch(dataDir: string): Promise<string> {
   await mkdir(dataDir, { recursive: true });
   for (const name of await readdir(dataDir)) {
     const [, pid] = /^scratch-(\d+)$/.exec(name) ?? [];
-    const isLeft = pid === undefined ? name === 'scratch' : (await processStartTime(Number(pid))) === undefined;
-    if (isLeft) await rm(join(dataDir, name), { recursive: true, force: true });
+    const isLeftover = pid === undefined ? name === 'scratch' : (await processStartTime(Number(pid))) === undefined;
+    if (isLeftover) await rm(join(dataDir, name), { recursive: true, force: true });
   }
   return join(dataDir, `scratch-${process.pid}`);
 }

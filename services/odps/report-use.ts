@@ -1,4 +1,4 @@
-import { type Metrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, type Metrics } from '../base/metrics.ts';
 import type { createSqlEngine } from './engine/engine.ts';
 import type { ODPS_METRICS } from './metrics.ts';
 import type { PostgresServer } from './postgres/serve-postgres.ts';
@@ -16,8 +16,8 @@ export function reportUse(
   { postgres, engine, memoryMiB, spillMiB }: Used,
 ): () => void {
   const ends = [
-    tellWhenAsked(clients, () => [{ value: postgres.clients.connected }]),
-    tellWhenAsked(usedShare, async () => {
+    collectOnScrape(clients, () => [{ value: postgres.clients.connected }]),
+    collectOnScrape(usedShare, async () => {
       const { memoryBytes, diskBytes } = await engine.used();
       const { connected, max } = postgres.clients;
       return [

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { createFindKey, ensureClusterKey } from '../access-keys/client.ts';
 import { systemClock } from '../base/clock.ts';
-import { isDatabaseAway } from '../base/database.ts';
+import { isDatabaseUnavailable } from '../base/database.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { createMetrics } from '../base/metrics.ts';
@@ -47,7 +47,7 @@ export function startOdps(
     const leftovers = startLoop({
       name: 'odps.leftovers',
       intervalMs: LEFTOVERS_MS,
-      isPassing: isDatabaseAway,
+      isPassing: isDatabaseUnavailable,
       clock: systemClock,
       log,
       round: async () => {
@@ -60,7 +60,7 @@ export function startOdps(
     const sweeping = startLoop({
       name: 'odps.pending-files',
       intervalMs: RENEW_EVERY_MS,
-      isPassing: isDatabaseAway,
+      isPassing: isDatabaseUnavailable,
       clock: systemClock,
       log,
       round: () => store.sweep(),

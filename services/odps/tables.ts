@@ -51,7 +51,7 @@ const file = {
   bytes: count('bytes').notNull(),
   rows: count('rows').notNull(),
 };
-const placeInStates = {
+const fileMetadata = {
   added: count('added').notNull(),
   /** The file's values of the partition columns. */
   partition: jsonb('partition').$type<(string | null)[]>().notNull().default([]),
@@ -67,7 +67,7 @@ export const tableFiles = odps.table(
       .notNull()
       .references(() => sqlTables.name, { onDelete: 'cascade', onUpdate: 'cascade' }),
     // ---
-    ...placeInStates,
+    ...fileMetadata,
   },
   (row) => [index('table_files_table').on(row.table)],
 );
@@ -78,7 +78,7 @@ export const pastFiles = odps.table(
   {
     ...file,
     tableId: uuid('table_id').notNull(),
-    ...placeInStates,
+    ...fileMetadata,
     removed: count('removed').notNull(),
     removedAt: time('removed_at').notNull(),
   },

@@ -44,7 +44,7 @@ function segmentsOf(key: string): string[] {
 export const prefixResource = (cluster: string, bucket: string, prefix: string): string =>
   storedResource(cluster, bucket, prefix.slice(0, prefix.lastIndexOf('/') + 1));
 
-const place = { bucket: z.string().min(1), key: z.string().min(1) };
+const objectFields = { bucket: z.string().min(1), key: z.string().min(1) };
 
 export const ossFilesService = defineService('oss-files', {
   errors: OssFilesError,
@@ -61,13 +61,13 @@ export const ossFilesService = defineService('oss-files', {
     }),
     /** Returns fewer than `length` bytes only at the end of the object. Errors: NoSuchObject. */
     read: idempotentMethod({
-      request: z.object({ ...place, version: z.string(), offset: z.int().min(0), length: z.int().min(1).max(READ_BYTES_MAX) }),
+      request: z.object({ ...objectFields, version: z.string(), offset: z.int().min(0), length: z.int().min(1).max(READ_BYTES_MAX) }),
       replyAttachment: true,
       access: { operation: 'read', on: ({ bucket, key }, cluster) => storedResource(cluster, bucket, key) },
     }),
     /** Moves a Pangu file into one object. A repeated call with the same id changes nothing. Errors: NoSuchBucket, ObjectExists, QuotaExceeded. */
     put: idempotentMethod({
-      request: z.object({ ...place, id: z.string().min(1), overwrite: z.boolean(), from: z.string().regex(/^\//) }),
+      request: z.object({ ...objectFields, id: z.string().min(1), overwrite: z.boolean(), from: z.string().regex(/^\//) }),
       response: z.object({}),
       idempotent: true,
       access: {

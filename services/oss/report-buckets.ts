@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { Database } from '../base/database.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
-import { createMetrics, processRegistry, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics, processRegistry } from '../base/metrics.ts';
 import { bucketsWithUsage } from './bucket-usage.ts';
 import type { BucketUsage } from './contract.ts';
 import { OSS_METRICS } from './metrics.ts';
@@ -25,21 +25,21 @@ export function reportBuckets({ db, log, registry = processRegistry }: { db: Dat
       };
     return read.buckets;
   };
-  const telling = (valueIn: (bucket: BucketUsage) => number | undefined) => async () =>
+  const sampler = (valueIn: (bucket: BucketUsage) => number | undefined) => async () =>
     (await buckets()).flatMap((bucket) => {
       const value = valueIn(bucket);
       return value === undefined ? [] : [{ labels: { bucket: bucket.name }, value }];
     });
   const stops = [
-    tellWhenAsked(
+    collectOnScrape(
       metrics.contents,
-      telling(({ objects }) => objects),
+      sampler(({ objects }) => objects),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.bytes,
-      telling(({ bytes }) => bytes),
+      sampler(({ bytes }) => bytes),
     ),
-    tellWhenAsked(metrics.quotaShare, telling(quotaShare)),
+    collectOnScrape(metrics.quotaShare, sampler(quotaShare)),
   ];
   return () => {
     for (const stop of stops) stop();

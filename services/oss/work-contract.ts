@@ -76,7 +76,7 @@ export const credentialsSchema = z.object({
 });
 
 /** Feitian's own processes use their rights in Pangu, as in files-contract.ts. */
-const OF_WORKERS = { operation: 'admin', on: wholeOf('pangu') };
+const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
 
 export const ossWorkService = defineService('oss-work', {
   errors: OssWorkError,
@@ -91,7 +91,7 @@ export const ossWorkService = defineService('oss-work', {
         objectsPerSecond: rate.optional(),
       }),
       response: workStepSchema,
-      access: OF_WORKERS,
+      access: WORKER_ACCESS,
     }),
     /** Encrypts an access key of another service for the document of `ossImport`. */
     seal: idempotentMethod({
@@ -102,7 +102,7 @@ export const ossWorkService = defineService('oss-work', {
     /** The kinds of maintenance that are due and should be started now. */
     wanted: idempotentMethod({
       response: z.object({ kinds: z.array(z.enum(OSS_WORK_KINDS)) }),
-      access: OF_WORKERS,
+      access: WORKER_ACCESS,
     }),
   },
 });

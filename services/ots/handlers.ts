@@ -1,15 +1,15 @@
 import { may } from '../access-keys/client.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import type { otsService } from './contract.ts';
-import type { Front } from './front.ts';
+import type { Frontend } from './frontend.ts';
 import type { Call } from './ops/call.ts';
 import { answerCall } from './ops/calls.ts';
 import { listLimits, setLimit } from './ops/limits.ts';
 
 /** Handlers for calls that arrive through Kuafu, authenticated by a token. */
-export function otsHandlers(front: Front): ServiceHandlers<typeof otsService> {
+export function otsHandlers(frontend: Frontend): ServiceHandlers<typeof otsService> {
   const callOf = (action: string, { caller }: CallContext): Call => ({
-    ...front,
+    ...frontend,
     action,
     caller: { name: caller.name, may: (operation, resource) => may(caller, operation, resource) },
   });

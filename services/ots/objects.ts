@@ -3,21 +3,21 @@ import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { OSS_SERVICE } from '../oss/contract.ts';
 import { ossFilesService } from '../oss/files-contract.ts';
 import type { SourceFile } from './core/copies/import.ts';
-import type { ObjectPlace } from './core/copies/requests.ts';
-import type { Front } from './front.ts';
+import type { ObjectLocation } from './core/copies/requests.ts';
+import type { Frontend } from './frontend.ts';
 
 export type Objects = ServiceClient<typeof ossFilesService>;
 
 const BLOCK_BYTES = 2 ** 20;
 const clients = new WeakMap<KuafuClient, Objects>();
 
-export function objectsOf({ kuafu, cluster }: Pick<Front, 'kuafu' | 'cluster'>): Objects {
+export function objectsOf({ kuafu, cluster }: Pick<Frontend, 'kuafu' | 'cluster'>): Objects {
   if (!clients.has(kuafu)) clients.set(kuafu, kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`));
   return clients.get(kuafu)!;
 }
 
 /** Lists objects in key order. Errors: NoSuchBucket. */
-export async function* listObjects(objects: Objects, { bucket, prefix }: ObjectPlace, after?: string): AsyncGenerator<SourceFile> {
+export async function* listObjects(objects: Objects, { bucket, prefix }: ObjectLocation, after?: string): AsyncGenerator<SourceFile> {
   let from = after;
   do {
     const page = await objects.list({ bucket, prefix, after: from });

@@ -5,7 +5,7 @@ import { RequestBudget } from './core/request-budget.ts';
 import { limits } from './tables.ts';
 
 /** Cache TTL: a changed limit takes effect on every frontend within this time. */
-const FRESH_MS = 5_000;
+const CACHE_MS = 5_000;
 
 /** Rate limits by table and by access key. Each frontend counts separately. */
 export class RequestLimits {
@@ -13,7 +13,7 @@ export class RequestLimits {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #onRefusal: (limit: Limit) => void;
   readonly #budgets = new Map<string, RequestBudget>();
-  #read: { readonly atMs: number; readonly limits: Promise<Map<string, Limit>> } | undefined;
+  #cache: { readonly atMs: number; readonly limits: Promise<Map<string, Limit>> } | undefined;
 
   constructor(db: Queryable, clock: Pick<Clock, 'monotonicMs'>, onRefusal: (limit: Limit) => void) {
     this.#db = db;
@@ -23,7 +23,7 @@ export class RequestLimits {
 
   /** Clients back off and retry after both errors. Errors: RequestLimitExceeded, ProvisionedThroughputExceededException. */
   async admit(right: 'read' | 'write', count: number, tableName: string, accessKeyId: string | undefined): Promise<void> {
-    const all = await this.#present();
+    const all = await this.#current();
     if (all.size === 0) return;
     // The key is checked first, so that its throttled requests do not use up the table's budget.
     for (const id of [`key ${accessKeyId ?? ''}`, `table ${tableName}`]) {
@@ -41,18 +41,18 @@ export class RequestLimits {
 
   /** Invalidates the cached limits. */
   forget(): void {
-    this.#read = undefined;
+    this.#cache = undefined;
   }
 
-  #present(): Promise<Map<string, Limit>> {
+  #current(): Promise<Map<string, Limit>> {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#read && nowMs - this.#read.atMs < FRESH_MS) return this.#read.limits;
+    if (this.#cache && nowMs - this.#cache.atMs < CACHE_MS) return this.#cache.limits;
     const read = this.#db
       .select()
       .from(limits)
       .then((all) => new Map(all.map((limit) => [`${limit.kind} ${limit.name}`, limit])));
     read.catch(() => this.forget());
-    this.#read = { atMs: nowMs, limits: read };
+    this.#cache = { atMs: nowMs, limits: read };
     return read;
   }
 }

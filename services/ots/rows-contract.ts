@@ -23,13 +23,13 @@ export type OtsTableSummary = z.output<typeof summarySchema>;
  * Whoever can read this key can derive every access key's secret, and so reach every table anyway. SQL already has this right, so its token needs no
  * new kind of resource, which older processes would reject during an upgrade. A right in Pangu would not do: users have those too.
  */
-const OF_SERVICES = { operation: 'read', on: (_request: unknown, cluster: string) => resourceOf('zhongkui', cluster, 's3-key') };
+const SERVICE_ACCESS = { operation: 'read', on: (_request: unknown, cluster: string) => resourceOf('zhongkui', cluster, 's3-key') };
 
 export const otsRowsService = defineService('ots-rows', {
   errors: OtsRowsError,
   methods: {
     /** Lists the tables, except those that an import or a restore is still filling. Errors: Interrupted. */
-    list: idempotentMethod({ response: z.object({ tables: z.array(summarySchema) }), access: OF_SERVICES }),
+    list: idempotentMethod({ response: z.object({ tables: z.array(summarySchema) }), access: SERVICE_ACCESS }),
     /**
      * Streams all items of these tables from one snapshot. The first message has `tables`. The others carry JSON lines of the table at index `place`;
      * a line can span messages. The items are complete only once the reply arrives. Errors: all of OtsRowsError.
@@ -38,7 +38,7 @@ export const otsRowsService = defineService('ots-rows', {
       request: z.object({ names: z.array(z.string()).min(1) }),
       down: z.union([z.object({ tables: z.array(summarySchema) }), z.object({ place: z.int() })]),
       response: z.object({}),
-      access: OF_SERVICES,
+      access: SERVICE_ACCESS,
     }),
   },
 });

@@ -1,14 +1,14 @@
 /** Streams whole tables to SQL queries. Each call is one transaction, which holds a connection for as long as its caller reads. */
 import { sql } from 'drizzle-orm';
-import { isDatabaseAway, type Queryable, rows } from '../base/database.ts';
+import { isDatabaseUnavailable, type Queryable, rows } from '../base/database.ts';
 import { Slots } from '../base/slots.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { keyAttributes, type Table } from './core/table.ts';
-import type { Front } from './front.ts';
+import type { Frontend } from './frontend.ts';
 import { OtsRowsError, type OtsTableSummary, type otsRowsService } from './rows-contract.ts';
 import { findTables, listTables } from './store/catalogue.ts';
 import { integers } from './store/columns.ts';
-import { WHOLE } from './store/keys.ts';
+import { FULL_RANGE } from './store/keys.ts';
 import { readAll } from './store/read.ts';
 
 /** Further readers wait, which leaves most connections and CPU time for calls on items. */
@@ -20,20 +20,20 @@ const MESSAGE_BYTES = 2 ** 20;
 type Handlers = ServiceHandlers<typeof otsRowsService>;
 type Send = Parameters<Handlers['read']>[1]['send'];
 
-export function rowsHandlers(front: Pick<Front, 'store'>, stallMs = STALL_MS): Handlers {
+export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_MS): Handlers {
   const readers = new Slots(READERS_MAX);
   return {
     async list() {
-      const { db } = front.store;
+      const { db } = frontend.store;
       const tables = (await listTables(db).catch(explain)).filter(({ isCreating }) => !isCreating);
       // Throws if the tables have moved to another database.
-      if (tables.length === 0) await front.store.findTable('').catch(explain);
+      if (tables.length === 0) await frontend.store.findTable('').catch(explain);
       return { tables: await summarize(db, tables).catch(explain) };
     },
     async read({ names }, { send, signal }) {
       await readers.take(1, signal);
       try {
-        await front.store.db
+        await frontend.store.db
           .transaction(async (tx) => {
             await tx.execute(sql`set transaction isolation level repeatable read, read only`);
             // The default timeout is meant for writers, which hold locks.
@@ -43,7 +43,7 @@ export function rowsHandlers(front: Pick<Front, 'store'>, stallMs = STALL_MS): H
           .catch(explain);
         return {};
       } finally {
-        readers.give(1);
+        readers.release(1);
       }
     },
   };
@@ -55,10 +55,10 @@ async function sendTables(tx: Queryable, names: readonly string[], send: Send): 
     return table;
   });
   await send({ tables: await summarize(tx, tables) });
-  for (const [place, { id }] of tables.entries())
-    for await (const found of readAll(tx, { tableId: id, range: WHOLE })) {
+  for (const [tableIndex, { id }] of tables.entries())
+    for await (const found of readAll(tx, { tableId: id, range: FULL_RANGE })) {
       const lines = Buffer.from(found.map(({ item }) => `${JSON.stringify(item)}\n`).join(''));
-      for (let at = 0; at < lines.length; at += MESSAGE_BYTES) await send({ place }, lines.subarray(at, at + MESSAGE_BYTES));
+      for (let at = 0; at < lines.length; at += MESSAGE_BYTES) await send({ place: tableIndex }, lines.subarray(at, at + MESSAGE_BYTES));
     }
 }
 
@@ -80,5 +80,5 @@ function within(ms: number, sending: Promise<void>): Promise<void> {
 }
 
 function explain(error: unknown): never {
-  throw isDatabaseAway(error) ? new OtsRowsError('Interrupted', 'their database does not answer', { cause: error }) : error;
+  throw isDatabaseUnavailable(error) ? new OtsRowsError('Interrupted', 'their database does not answer', { cause: error }) : error;
 }

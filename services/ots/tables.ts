@@ -28,7 +28,7 @@ export const ots = pgSchema('ots');
 const bytes = customType<{ data: Buffer }>({ dataType: () => 'bytea' });
 const time = (name: string) => timestamp(name, { withTimezone: true });
 const count = (name: string) => bigint(name, { mode: 'number' });
-const ofIndex = () => ({ tableId: integer('table_id').notNull(), indexId: integer('index_id').notNull() });
+const indexColumns = () => ({ tableId: integer('table_id').notNull(), indexId: integer('index_id').notNull() });
 
 export const tables = ots.table('tables', {
   id: serial('id').primaryKey(),
@@ -52,18 +52,18 @@ export const items = ots.table(
 /** Entries of secondary indexes. They only point to their items; `bytes` is the size of the projected item. */
 export const entries = ots.table(
   'entries',
-  { ...ofIndex(), key: bytes('key').notNull(), itemKey: bytes('item_key').notNull(), bytes: integer('bytes').notNull() },
+  { ...indexColumns(), key: bytes('key').notNull(), itemKey: bytes('item_key').notNull(), bytes: integer('bytes').notNull() },
   (table) => [primaryKey({ columns: [table.tableId, table.indexId, table.key] })],
 );
 
 /** Sharded counters: each transaction adds to one of several slots, so that writers rarely wait for each other. */
 export const usage = ots.table(
   'usage',
-  { ...ofIndex(), slot: smallint('slot').notNull(), items: count('items').notNull(), bytes: count('bytes').notNull() },
+  { ...indexColumns(), slot: smallint('slot').notNull(), items: count('items').notNull(), bytes: count('bytes').notNull() },
   (table) => [primaryKey({ columns: [table.tableId, table.indexId, table.slot] })],
 );
 
-export const leftovers = ots.table('leftovers', ofIndex(), (table) => [primaryKey({ columns: [table.tableId, table.indexId] })]);
+export const leftovers = ots.table('leftovers', indexColumns(), (table) => [primaryKey({ columns: [table.tableId, table.indexId] })]);
 
 /** A stream can be read for a day after it has ended, even if its table was deleted. */
 export const streams = ots.table(

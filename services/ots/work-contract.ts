@@ -67,7 +67,7 @@ const stepRequest = z.object({
 export type OtsStepRequest = z.output<typeof stepRequest>;
 
 /** Workers are authorized by their Pangu rights, so their tokens need no new kind of resource, which older processes would reject in an upgrade. */
-const OF_WORKERS = { operation: 'admin', on: wholeOf('pangu') };
+const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
 
 export const otsWorkService = defineService('ots-work', {
   errors: OtsWorkError,
@@ -76,12 +76,12 @@ export const otsWorkService = defineService('ots-work', {
     step: idempotentMethod({
       request: stepRequest,
       response: workStepSchema,
-      access: OF_WORKERS,
+      access: WORKER_ACCESS,
     }),
     /** Records that a task has failed or was cancelled, and removes its partial results. */
     abandon: idempotentMethod({
       request: z.object({ kind, task: z.string(), reason: z.string(), isCancelled: z.boolean() }),
-      access: OF_WORKERS,
+      access: WORKER_ACCESS,
     }),
   },
 });

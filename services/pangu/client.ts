@@ -8,6 +8,7 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 import { chunkServersAt } from './chunk-servers-at.ts';
 import { checkChunkBytes, checkOpening, checkReplicas } from './client/check-options.ts';
 import { clone } from './client/clone.ts';
+import { compactFileList, PUBLISH_MS_PER_FILE } from './client/compact-file-list.ts';
 import type { ClientContext } from './client/context.ts';
 import { FileWriter } from './client/file-writer.ts';
 import { glob } from './client/glob.ts';
@@ -18,7 +19,6 @@ import { LogWriter } from './client/log-writer.ts';
 import { connectMasters, MASTER_TIMEOUT_MS } from './client/masters.ts';
 import { type OpenedReader, openReader } from './client/open-reader.ts';
 import { RandomFile } from './client/random-file.ts';
-import { PUBLISH_MS_PER_FILE, shortened } from './client/shortened.ts';
 import { createReadStream, createWriteStream } from './client/streams.ts';
 import {
   type ChunkLocation,
@@ -266,7 +266,7 @@ class Client implements PanguClient {
   async publish(publishId: string, publications: Publication[]): Promise<void> {
     const wanted = publications.map(({ directory, files, overwrite = false, useTrash = false }) => {
       const sources = files.map(({ from, name }) => ({ from: this.#path(from), name }));
-      return { directory: this.#path(directory), files: shortened(sources), overwrite, useTrash };
+      return { directory: this.#path(directory), files: compactFileList(sources), overwrite, useTrash };
     });
     const count = publications.reduce((sum, { files }) => sum + files.length, 0);
     await this.#masters.publish({ publishId, publications: wanted }, { timeoutMs: MASTER_TIMEOUT_MS + count * PUBLISH_MS_PER_FILE });

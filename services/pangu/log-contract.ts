@@ -18,7 +18,7 @@ import { pathResource } from './core/resources.ts';
 /** The methods for logs that chunk servers (`logChunkMethods`) and masters (`logMethods`) offer. */
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 const WITH_TICKET = 'identified';
-const OF_FILE = 'identified';
+const BY_FILE_ID = 'identified';
 
 /** Maximum size of the records in one call. Each append costs one disk sync, so records that arrive meanwhile are sent together. */
 export const LOG_CALL_BYTES_MAX = 1024 * 1024;
@@ -66,7 +66,7 @@ export const logChunkMethods = {
 };
 
 /** The open chunk of a log, to which records are appended. */
-export const logPlaceSchema = z.object({
+export const logChunkSchema = z.object({
   chunk: idSchema,
   index: z.int(),
   /** Offset of the chunk in the file. */
@@ -77,17 +77,17 @@ export const logPlaceSchema = z.object({
   lengthMax: bytesSchema.optional(),
   ticket: z.string().optional(),
 });
-export type LogPlace = z.infer<typeof logPlaceSchema>;
+export type LogChunkLocation = z.infer<typeof logChunkSchema>;
 
-const placedSchema = logPlaceSchema.extend({
+const logLocationSchema = logChunkSchema.extend({
   file: idSchema,
   chunkBytes: bytesSchema,
   /** The writer's last known call in sealed chunks, and the offset of its records in the file. */
   mark: z.object({ sequence: z.int(), offset: bytesSchema }).optional(),
 });
-export type LogPlaced = z.infer<typeof placedSchema>;
+export type LogLocation = z.infer<typeof logLocationSchema>;
 
-const ofPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
+const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
 
 export const logMethods = {
   /** Creates a log if the path does not exist, with the id that the caller chose. Errors: EBADF (a file of another kind), EISDIR, ENOSPC, EIO. */
@@ -100,8 +100,8 @@ export const logMethods = {
       minReplicas: z.int().min(1).max(REPLICAS_MAX),
       parents: z.boolean(),
     }),
-    response: placedSchema,
-    access: { operation: 'write', on: ofPath },
+    response: logLocationSchema,
+    access: { operation: 'write', on: resourceOfPath },
   }),
   /**
    * Called when the chunk is full or one of its servers does not answer. Seals the chunk at the acknowledged length and allocates the next one,
@@ -116,8 +116,8 @@ export const logMethods = {
       exclude: z.array(nodeSchema).max(4096),
       bytes: bytesSchema.optional(),
     }),
-    response: placedSchema,
-    access: OF_FILE,
+    response: logLocationSchema,
+    access: BY_FILE_ID,
   }),
   /**
    * Sent by the primary when the first records of a chunk, `length` bytes, are on all disks. The reply says whether it may acknowledge them. From

@@ -101,11 +101,11 @@ export type CopyOutcome = z.input<typeof copyOutcomeSchema>;
 
 export const HELD_REPLICAS_LIMIT_MAX = 5_000;
 
-const ofPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const READ_PATH = { operation: 'read', on: ofPath } as const;
-const WRITE_PATH = { operation: 'write', on: ofPath } as const;
+const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
+const READ_PATH = { operation: 'read', on: resourceOfPath } as const;
+const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
 /** The request names a file or chunk by its id. The master looks up the path and checks the permission for it (master/access/file-access.ts). */
-const OF_FILE = 'identified';
+const BY_FILE_ID = 'identified';
 const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 
 export const masterService = defineService('pangu-master', {
@@ -130,7 +130,7 @@ export const masterService = defineService('pangu-master', {
       request: z.object({ file: idSchema, near: nodeSchema.optional(), settle: idSchema.optional() }),
       /** `settled`: the lengths of the chunks include everything that was acknowledged until now. */
       response: z.object({ chunks: z.array(locatedChunkSchema), settled: z.boolean().optional() }),
-      access: OF_FILE,
+      access: BY_FILE_ID,
     }),
     /** Creates a file and its first chunk. */
     create: idempotentMethod({
@@ -164,7 +164,7 @@ export const masterService = defineService('pangu-master', {
         epoch: leaseFields.epoch,
       }),
       response: allocationSchema,
-      access: OF_FILE,
+      access: BY_FILE_ID,
     }),
     /**
      * Records what was written. With `close` it also closes the file: chunks that were never recorded are deleted, and a hidden file appears at
@@ -173,10 +173,10 @@ export const masterService = defineService('pangu-master', {
     commit: idempotentMethod({
       request: z.object({ file: idSchema, chunks: z.array(writtenChunkSchema), close: z.boolean(), epoch: leaseFields.epoch }),
       response: statSchema,
-      access: OF_FILE,
+      access: BY_FILE_ID,
     }),
     /** Cancels writing an open file. */
-    abandon: idempotentMethod({ request: z.object({ file: idSchema }), access: OF_FILE }),
+    abandon: idempotentMethod({ request: z.object({ file: idSchema }), access: BY_FILE_ID }),
     mkdir: idempotentMethod({
       request: z.object({ requestId: requestIdSchema, path: pathSchema, recursive: z.boolean() }),
       access: WRITE_PATH,
@@ -224,7 +224,7 @@ export const masterService = defineService('pangu-master', {
     reportBadReplica: idempotentMethod({
       request: z.object({ chunk: idSchema, node: nodeSchema, reason: z.string().max(1000) }),
       response: z.object({ dropped: z.boolean() }),
-      access: OF_FILE,
+      access: BY_FILE_ID,
     }),
     /** All chunk servers that are registered or have replicas, and the largest number of replicas that a file wants, with the path of such a file. */
     servers: idempotentMethod({

@@ -55,10 +55,10 @@ export type Usage = z.infer<typeof usageSchema>;
 
 const countSchema = z.object({ files: z.int(), bytes: z.int() });
 
-const ofPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const READ_PATH = { operation: 'read', on: ofPath } as const;
-const WRITE_PATH = { operation: 'write', on: ofPath } as const;
-const ADMIN_PATH = { operation: 'admin', on: ofPath } as const;
+const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
+const READ_PATH = { operation: 'read', on: resourceOfPath } as const;
+const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
+const ADMIN_PATH = { operation: 'admin', on: resourceOfPath } as const;
 const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 const OWN_TRASH = {
   operation: 'write',

@@ -1,6 +1,6 @@
 import { FeitianError } from '../base/errors.ts';
 import { faultPoint } from '../base/fault-points.ts';
-import { type Metrics, type Sample, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, type Metrics, type Sample } from '../base/metrics.ts';
 import type { Implementation } from '../kuafu/contract.ts';
 import type { PANGU_CHUNK_METRICS } from './metrics.ts';
 
@@ -16,7 +16,7 @@ export class Outcomes {
   readonly stop: () => void;
 
   constructor(metric: OperationsMetric) {
-    this.stop = tellWhenAsked(metric, () => this.#samples());
+    this.stop = collectOnScrape(metric, () => this.#samples());
   }
 
   /** Returns the same service with counted methods. The start and end of each method are fault points for tests. */

@@ -22,7 +22,7 @@ const versionSchema = z.int().min(0).max(RANDOM_VERSION_MAX);
 
 export const stampSchema = z.int().min(0).optional();
 
-const named = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
+const replicaFields = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
 /** A chunk server does not know which file a chunk belongs to: see `chunkServerService`. */
 const WITH_TICKET = 'identified';
 const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
@@ -34,7 +34,7 @@ const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 export const randomChunkMethods = {
   /** Creates a chunk of zeros on disk. An existing chunk with this version is not changed. */
   randomMake: idempotentMethod({
-    request: z.object({ ...named, capacityBytes: chunkBytesSchema }),
+    request: z.object({ ...replicaFields, capacityBytes: chunkBytesSchema }),
     access: PEER,
   }),
   /**
@@ -55,33 +55,45 @@ export const randomChunkMethods = {
    * written yet; send it again).
    */
   randomWrite: method({
-    request: z.object({ ...named, offset: offsetSchema, crc: crcSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
+    request: z.object({
+      ...replicaFields,
+      offset: offsetSchema,
+      crc: crcSchema,
+      stamp: stampSchema,
+      durable: z.boolean(),
+      ticket: ticketSchema,
+    }),
     response: changedSchema,
     access: WITH_TICKET,
   }),
   /** Sets the chunk to zeros from `length` on; syncs it if `durable`. */
   randomCut: method({
-    request: z.object({ ...named, length: offsetSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
+    request: z.object({ ...replicaFields, length: offsetSchema, stamp: stampSchema, durable: z.boolean(), ticket: ticketSchema }),
     response: changedSchema,
     access: WITH_TICKET,
   }),
   /** Syncs all acknowledged writes to disk. */
   randomSync: idempotentMethod({
-    request: z.object({ ...named, ticket: ticketSchema }),
+    request: z.object({ ...replicaFields, ticket: ticketSchema }),
     response: z.object({ boot: z.string() }),
     access: WITH_TICKET,
   }),
   randomRead: idempotentMethod({
-    request: z.object({ ...named, offset: offsetSchema, length: z.int().min(0).max(RANDOM_TRANSFER_BYTES_MAX), ticket: ticketSchema }),
+    request: z.object({
+      ...replicaFields,
+      offset: offsetSchema,
+      length: z.int().min(0).max(RANDOM_TRANSFER_BYTES_MAX),
+      ticket: ticketSchema,
+    }),
     response: z.object({ crc: crcSchema }),
     replyAttachment: true,
     access: WITH_TICKET,
   }),
   /** Sets the version of the chunk, on disk; never to an older one. */
-  randomSetVersion: idempotentMethod({ request: z.object(named), response: replicaState, access: PEER }),
+  randomSetVersion: idempotentMethod({ request: z.object(replicaFields), response: replicaState, access: PEER }),
   /** The checksums of all blocks, four bytes each, little-endian. */
   randomSums: idempotentMethod({
-    request: z.object({ ...named, ticket: ticketSchema }),
+    request: z.object({ ...replicaFields, ticket: ticketSchema }),
     response: replicaState,
     replyAttachment: true,
     access: WITH_TICKET,
@@ -93,7 +105,7 @@ export const randomChunkMethods = {
    */
   randomPull: idempotentMethod({
     request: z.object({
-      ...named,
+      ...replicaFields,
       ownVersion: versionSchema.optional(),
       capacityBytes: chunkBytesSchema,
       from: z.object({ node: nodeSchema, address: z.string() }),

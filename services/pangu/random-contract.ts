@@ -23,7 +23,7 @@ import { leaseFields } from './write-contract.ts';
  * `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still read from that
  * replica.
  */
-export const RANDOM_PLACE_MS = 2_000;
+export const RANDOM_LOCATION_MS = 2_000;
 /** After an outage, servers return one by one. Once the first is back, the others get this long before work continues without them. */
 export const RANDOM_RETURN_MS = 5_000;
 export const RANDOM_INDEXES_MAX = 1_024;
@@ -34,13 +34,13 @@ const indexSchema = z
   .max(2 ** 31 - 1);
 const versionSchema = z.int().min(0);
 
-const ofPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const WRITE_PATH = { operation: 'write', on: ofPath } as const;
+const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
+const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
 const WRITE_TARGET = { operation: 'write', on: ({ to }: { to: string }, cluster: string): string => pathResource(to, cluster) } as const;
-const OF_FILE = 'identified';
+const BY_FILE_ID = 'identified';
 
 /** Location of a chunk. `wanted`: the wanted number of replicas. */
-const placeSchema = z.object({
+const locationSchema = z.object({
   chunk: idSchema,
   index: indexSchema,
   version: versionSchema,
@@ -49,7 +49,7 @@ const placeSchema = z.object({
   wanted: z.int(),
   ticket: z.string().optional(),
 });
-export type RandomPlace = z.infer<typeof placeSchema>;
+export type RandomLocation = z.infer<typeof locationSchema>;
 
 const openedSchema = z.object({
   file: idSchema,
@@ -60,7 +60,7 @@ const openedSchema = z.object({
 });
 export type RandomOpened = z.infer<typeof openedSchema>;
 
-const heldSchema = { file: idSchema, epoch: bytesSchema };
+const writerFields = { file: idSchema, epoch: bytesSchema };
 /** See `WriteOptions.quorum`. */
 const quorumSchema = z.boolean().optional();
 const cloneTarget = { to: pathSchema, parents: z.boolean() };
@@ -97,14 +97,14 @@ export const randomMethods = {
    */
   randomAllocate: idempotentMethod({
     request: z.object({
-      ...heldSchema,
+      ...writerFields,
       index: indexSchema,
       preferNode: nodeSchema.optional(),
       end: bytesSchema.optional(),
       quorum: quorumSchema,
     }),
-    response: placeSchema.extend({ lengthMax: bytesSchema.optional() }),
-    access: OF_FILE,
+    response: locationSchema.extend({ lengthMax: bytesSchema.optional() }),
+    access: BY_FILE_ID,
   }),
   /**
    * Returns the existing chunks among `indexes`, for readers. While the file is open for writing, all readers use the replicas in the given
@@ -115,9 +115,9 @@ export const randomMethods = {
     response: z.object({
       size: bytesSchema,
       open: z.boolean(),
-      chunks: z.array(placeSchema.extend({ offset: bytesSchema, length: bytesSchema })),
+      chunks: z.array(locationSchema.extend({ offset: bytesSchema, length: bytesSchema })),
     }),
-    access: OF_FILE,
+    access: BY_FILE_ID,
   }),
   /**
    * Records the size of a file that has grown; with `close` it also releases the lease. With `grow` the writer asks before it grows the file: EDQUOT
@@ -126,32 +126,32 @@ export const randomMethods = {
    */
   randomCommit: idempotentMethod({
     request: z.object({
-      ...heldSchema,
+      ...writerFields,
       size: bytesSchema,
       close: z.boolean(),
       grow: z.boolean().optional(),
       stamps: z.array(z.object({ chunk: idSchema, stamp: stampSchema.unwrap() })).optional(),
     }),
     response: statSchema.extend({ lengthMax: bytesSchema.optional() }),
-    access: OF_FILE,
+    access: BY_FILE_ID,
   }),
   /**
    * Sets the length of the file. The reply has the writer's new epoch. `cutting`: the chunk at the new end exists; the writer must cut it and
    * then call `randomCutDone`.
    */
   randomTruncate: idempotentMethod({
-    request: z.object({ ...heldSchema, requestId: requestIdSchema, length: bytesSchema }),
+    request: z.object({ ...writerFields, requestId: requestIdSchema, length: bytesSchema }),
     response: z.object({ epoch: bytesSchema, cutting: z.boolean() }),
-    access: OF_FILE,
+    access: BY_FILE_ID,
   }),
   randomCutDone: idempotentMethod({
-    request: z.object({ ...heldSchema, length: bytesSchema }),
-    access: OF_FILE,
+    request: z.object({ ...writerFields, length: bytesSchema }),
+    access: BY_FILE_ID,
   }),
   /** Deletes chunks, so that their ranges read as zeros. They are named by id, so a delayed call cannot hit newer chunks at the same index. */
   randomDiscard: idempotentMethod({
-    request: z.object({ ...heldSchema, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),
-    access: OF_FILE,
+    request: z.object({ ...writerFields, chunks: z.array(idSchema).max(RANDOM_INDEXES_MAX) }),
+    access: BY_FILE_ID,
   }),
   /**
    * Creates a clone of `file` that has no path yet, and is deleted unless it is published within a minute. The caller must also be allowed to
@@ -176,21 +176,21 @@ export const randomMethods = {
    */
   bumpVersion: idempotentMethod({
     request: z.object({
-      ...heldSchema,
+      ...writerFields,
       chunk: idSchema,
       version: versionSchema,
       stamp: stampSchema,
       survivors: z.array(nodeSchema).min(1).max(REPLICAS_MAX),
       quorum: quorumSchema,
     }),
-    response: placeSchema,
-    access: OF_FILE,
+    response: locationSchema,
+    access: BY_FILE_ID,
   }),
   /** Chunks with fewer replicas than the file wants and the available servers could have; replicas on draining servers do not count. */
   randomShort: idempotentMethod({
     request: z.object({ file: idSchema }),
     response: z.object({ indexes: z.array(indexSchema) }),
-    access: OF_FILE,
+    access: BY_FILE_ID,
   }),
   /**
    * Repairs a chunk that is open for writing by adding a replica, in two steps. First most of it is copied while the writer continues. Then, with
@@ -198,8 +198,8 @@ export const randomMethods = {
    * nothing to do.
    */
   randomMend: idempotentMethod({
-    request: z.object({ ...heldSchema, chunk: idSchema, version: versionSchema, stamp: stampSchema, target: nodeSchema.optional() }),
-    response: z.object({ target: nodeSchema.optional(), place: placeSchema.optional() }),
-    access: OF_FILE,
+    request: z.object({ ...writerFields, chunk: idSchema, version: versionSchema, stamp: stampSchema, target: nodeSchema.optional() }),
+    response: z.object({ target: nodeSchema.optional(), place: locationSchema.optional() }),
+    access: BY_FILE_ID,
   }),
 };

@@ -8,20 +8,20 @@ export interface TicketKey {
 }
 
 /** Valid tickets are cached, up to this number. */
-const REMEMBERED_MAX = 10_000;
+const CACHED_MAX = 10_000;
 
 /** Issues and verifies chunk tickets (core/ticket.ts). Tickets are signed with the current key and verified with any known key. */
 export class Tickets {
   #keys = new Map<string, Uint8Array>();
   #current: string | undefined;
   /** Cache of verified tickets: expiry time by ticket and claim. */
-  readonly #good = new Map<string, number>();
+  readonly #verified = new Map<string, number>();
 
   /** `current`: id of the key to make tickets with. */
   setKeys(keys: readonly TicketKey[], current?: string): void {
     this.#keys = new Map(keys.map(({ id, secret }) => [id, secret]));
     this.#current = current;
-    this.#good.clear();
+    this.#verified.clear();
   }
 
   knows(keyId: string): boolean {
@@ -43,8 +43,8 @@ export class Tickets {
   /** Returns why the ticket is not valid; undefined if it is. */
   problem(text: string | undefined, claim: TicketClaim, nowMs: number): string | undefined {
     if (text === undefined) return 'the call has no ticket';
-    const remembered = `${text} ${claim.operation} ${claim.chunk} ${claim.token}`;
-    const until = this.#good.get(remembered);
+    const cacheKey = `${text} ${claim.operation} ${claim.chunk} ${claim.token}`;
+    const until = this.#verified.get(cacheKey);
     if (until !== undefined && until > nowMs) return undefined;
     const ticket = parseTicket(text);
     if (!ticket) return 'this is not a valid ticket';
@@ -54,8 +54,8 @@ export class Tickets {
     const wanted = Buffer.from(codeOf(secret, claim, ticket.expiresAtMs));
     const given = Buffer.from(ticket.code);
     if (wanted.length !== given.length || !timingSafeEqual(wanted, given)) return 'the ticket is for something else, or was forged';
-    if (this.#good.size >= REMEMBERED_MAX) this.#good.clear();
-    this.#good.set(remembered, ticket.expiresAtMs);
+    if (this.#verified.size >= CACHED_MAX) this.#verified.clear();
+    this.#verified.set(cacheKey, ticket.expiresAtMs);
     return undefined;
   }
 }

@@ -20,9 +20,9 @@ export const leaseFields = {
 /** Directory in Nuwa with an ephemeral entry for each writing client. */
 export const WRITERS_PATH = '/pangu/writers';
 
-const ofPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const WRITE_PATH = { operation: 'write', on: ofPath } as const;
-const OF_FILE = 'identified';
+const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
+const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
+const BY_FILE_ID = 'identified';
 
 export const openedSchema = z.object({
   file: idSchema,
@@ -51,7 +51,7 @@ export const writeMethods = {
   release: idempotentMethod({
     request: z.object({ file: idSchema, epoch: bytesSchema }),
     response: z.object({ state: z.enum(FILE_STATES) }),
-    access: OF_FILE,
+    access: BY_FILE_ID,
   }),
   /** Sets the chunk size for a directory; 0: remove the setting. Errors: ENOENT, ENOTDIR. */
   setChunkBytes: idempotentMethod({

@@ -10,9 +10,9 @@ export function storeOf({ id, backups }: Backups, pangu: PanguClient): BackupSto
 }
 
 /** The base backup and WAL to restore a point in time from. Errors give times in UTC, since the user may be elsewhere. Errors: NoMoment. */
-export async function findSpan(store: BackupStore, moment: number | 'latest'): Promise<Span> {
+export async function findSpan(store: BackupStore, pointInTime: number | 'latest'): Promise<Span> {
   try {
-    return spanFor(await readSeries(store), moment, (ms) => new Date(ms).toISOString());
+    return spanFor(await readSeries(store), pointInTime, (ms) => new Date(ms).toISOString());
   } catch (cause) {
     throw hasCode(cause, 'NoMoment') ? new RdsError('NoMoment', cause.reason, { cause }) : cause;
   }

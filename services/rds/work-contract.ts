@@ -15,7 +15,7 @@ const parametersOf = <Value extends z.ZodType<string | null>>(value: Value) =>
     }
   });
 
-const placeFields = {
+const locationFields = {
   /** Router port for the primary; the next port is for reads. @default a free port */
   port: port.optional(),
   /** An absolute directory, or an S3 address. @default in Pangu */
@@ -28,7 +28,7 @@ const placeFields = {
 export const createSchema = z.strictObject({
   ...common,
   ...size,
-  ...placeFields,
+  ...locationFields,
   version: majorVersion.optional(),
   parameters: parametersOf(z.string()).optional(),
 });
@@ -38,7 +38,7 @@ export type Create = z.output<typeof createSchema>;
 export const restoreSchema = z.strictObject({
   ...common,
   ...size,
-  ...placeFields,
+  ...locationFields,
   /** The name or id of a database, which may have been removed. */
   from: z.string().min(1),
   to: z.union([z.literal('latest'), z.iso.datetime({ offset: true })], 'must be "latest", or a time such as 2026-01-31T10:30:00Z'),

@@ -2,12 +2,12 @@ import { Closers } from '../base/closers.ts';
 import type { Database } from '../base/database.ts';
 import { newId } from '../base/ids.ts';
 import type { Logger } from '../base/log.ts';
-import type { RoleConfig, RunningRole } from './config-contract.ts';
 import type { Implementation, KuafuClient } from '../kuafu/contract.ts';
 import { serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';
 import type { NuwaClient, Registration, ServiceInfo } from '../nuwa/contract.ts';
 import type { PanguClient } from '../pangu/contract.ts';
+import type { RoleConfig, RunningRole } from './config-contract.ts';
 
 /** The clients and resources that a role can use. All are closed when the role stops. */
 export interface RoleParts {
@@ -73,10 +73,10 @@ export async function runRole<More extends object = object>(
     const server = await serve({ address: config.listen, implementations: prepared.implementations, guard, cluster, log });
     closing(() => server.close());
     const { address } = server;
-    const place = node ? { node: node.id, rack: node.rack } : {};
+    const location = node ? { node: node.id, rack: node.rack } : {};
     let registration: Registration | undefined;
     if (prepared.registration !== 'own') {
-      registration = await nuwa.register(service, instance, { address, pid: process.pid, ...place, ...prepared.registration });
+      registration = await nuwa.register(service, instance, { address, pid: process.pid, ...location, ...prepared.registration });
       closing(() => registration!.unregister().catch(() => {})); // it expires with the session
     }
     const more = await prepared.begin?.({ address, registration });

@@ -3,7 +3,7 @@ import type { Http2ServerResponse } from 'node:http2';
 import type { Dispatcher, Pool } from 'undici';
 import { responseHeaders, withoutRepeats } from './core/headers.ts';
 import type { Waiting } from './frozen.ts';
-import type { KeptBody } from './kept-body.ts';
+import type { ReplayableBody } from './replayable-body.ts';
 
 /** Why an attempt to proxy a request got no usable response. */
 export type Failure =
@@ -17,15 +17,15 @@ export type Failure =
 /** Request methods that can be repeated (RFC 9110, section 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
 
-export function mayRepeat(request: IncomingMessage, { sent }: { sent: boolean }, body?: KeptBody): boolean {
-  return (!sent || IDEMPOTENT.has(request.method!)) && (body?.isKept ?? true);
+export function mayRepeat(request: IncomingMessage, { sent }: { sent: boolean }, body?: ReplayableBody): boolean {
+  return (!sent || IDEMPOTENT.has(request.method!)) && (body?.isReplayable ?? true);
 }
 
 export interface Sending {
   readonly method: string;
   readonly path: string;
   readonly headers: string[];
-  readonly body: KeptBody | undefined;
+  readonly body: ReplayableBody | undefined;
   readonly response: ServerResponse;
   /** Tracks the request until its response begins, for `FrozenDetector`. Absent if the request must not move to another instance. */
   readonly waiting?: Set<Waiting> | undefined;
@@ -36,7 +36,7 @@ export function attempt(pool: Pool, { method, path, headers, body, response, wai
   return new Promise((resolve) => {
     // undici's types omit that a body can be an iterable.
     const options = { method, path, headers, body: (body ?? null) as Dispatcher.DispatchOptions['body'] };
-    pool.dispatch(options, new Answer({ response, body, waiting }, resolve));
+    pool.dispatch(options, new ResponseRelay({ response, body, waiting }, resolve));
   });
 }
 
@@ -44,9 +44,9 @@ export function attempt(pool: Pool, { method, path, headers, body, response, wai
 const BODILESS: ReadonlySet<number> = new Set([204, 205, 304]);
 
 /** Streams the instance's response to the client, with backpressure. */
-class Answer implements Dispatcher.DispatchHandler, Waiting {
+class ResponseRelay implements Dispatcher.DispatchHandler, Waiting {
   readonly #response: ServerResponse;
-  readonly #body: KeptBody | undefined;
+  readonly #body: ReplayableBody | undefined;
   readonly #waiting: Set<Waiting> | undefined;
   readonly #settle: (failure?: Failure) => void;
   #controller: Dispatcher.DispatchController | undefined;
@@ -135,7 +135,7 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
       response.destroy();
       return this.#settle();
     }
-    if (this.#badAnswer || BAD_ANSWERS.has(error.name)) return this.#settle({ kind: 'badAnswer', error: this.#badAnswer ?? error });
+    if (this.#badAnswer || PARSE_ERRORS.has(error.name)) return this.#settle({ kind: 'badAnswer', error: this.#badAnswer ?? error });
     const isInvalid = error.code === 'UND_ERR_INVALID_ARG' || error.code === 'UND_ERR_NOT_SUPPORTED';
     this.#settle(isInvalid ? { kind: 'invalid' } : { kind: 'cut', sent: this.#controller !== undefined, frozen: this.#isFrozen, error });
   }
@@ -144,4 +144,4 @@ class Answer implements Dispatcher.DispatchHandler, Waiting {
 const isHttp2 = (response: ServerResponse): boolean => response.req.httpVersionMajor === 2;
 
 /** Names of undici's errors for a response that it could not parse. */
-const BAD_ANSWERS: ReadonlySet<string> = new Set(['HTTPParserError', 'HeadersOverflowError', 'ResponseContentLengthMismatchError']);
+const PARSE_ERRORS: ReadonlySet<string> = new Set(['HTTPParserError', 'HeadersOverflowError', 'ResponseContentLengthMismatchError']);

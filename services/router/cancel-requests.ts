@@ -9,20 +9,20 @@ import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
 
 /** Inspects the first bytes of `client`, which is piped to `upstream`. `others`: the instances that get a copy of a cancel request. */
-export function copyCancelRequest(near: Socket, far: Socket, others: () => Iterable<Instance>): void {
+export function copyCancelRequest(client: Socket, upstream: Socket, others: () => Iterable<Instance>): void {
   let start = Buffer.alloc(0);
   const onData = async (chunk: Buffer): Promise<void> => {
     start = Buffer.concat([start, chunk]);
     const request = findCancelRequest(start);
     if (request === 'incomplete') return;
-    near.off('data', onData);
+    client.off('data', onData);
     if (!request) return;
     // Hold back the close until all copies are sent: it tells the client that its next query is safe from the cancellation.
-    far.unpipe(near);
+    upstream.unpipe(client);
     await Promise.all([...others()].map((instance) => send(request, instance)));
-    far.pipe(near);
+    upstream.pipe(client);
   };
-  near.on('data', onData);
+  client.on('data', onData);
 }
 
 /** Resolves when the instance has closed the connection, or has failed. */

@@ -17,20 +17,20 @@ export const cut = (socket: Socket): unknown => socket.resetAndDestroy();
  *
  * @returns when both connections have ended, or with the failure if the instance could not be reached
  */
-export async function forward(near: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<Failure | undefined> {
-  const far = connect({ host, port, ...TCP_OPTIONS });
-  const leave = (): unknown => far.destroy(new Error('the client has left'));
-  near.once('close', leave);
+export async function forward(client: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<Failure | undefined> {
+  const upstream = connect({ host, port, ...TCP_OPTIONS });
+  const leave = (): unknown => upstream.destroy(new Error('the client has left'));
+  client.once('close', leave);
   try {
-    await once(far, 'connect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) });
+    await once(upstream, 'connect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) });
   } catch (error) {
-    far.on('error', () => {}).destroy();
-    return near.destroyed ? undefined : { kind: 'cut', sent: false, error: error as Error };
+    upstream.on('error', () => {}).destroy();
+    return client.destroyed ? undefined : { kind: 'cut', sent: false, error: error as Error };
   } finally {
-    near.off('close', leave);
+    client.off('close', leave);
   }
-  joinSockets(near, far, cut);
-  copyCancelRequest(near, far, others);
-  await Promise.all([near, far].map((side) => new Promise((resolve) => side.once('close', resolve))));
+  joinSockets(client, upstream, cut);
+  copyCancelRequest(client, upstream, others);
+  await Promise.all([client, upstream].map((side) => new Promise((resolve) => side.once('close', resolve))));
   return undefined;
 }

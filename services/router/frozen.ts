@@ -7,7 +7,7 @@ import { request } from 'node:http';
 import type { Instance } from './core/services.ts';
 
 /** A server that is unresponsive for this long would also fail its health checks. */
-const SIGN_MS_MAX = 3_000;
+const PROBE_MS_MAX = 3_000;
 
 /** A request whose response has not begun. */
 export interface Waiting {
@@ -15,9 +15,9 @@ export interface Waiting {
   giveUp(): void;
 }
 
-export class Frozen {
+export class FrozenDetector {
   readonly #waiting = new Map<Instance, Set<Waiting>>();
-  readonly #asked = new Set<Instance>();
+  readonly #probing = new Set<Instance>();
 
   /** The requests that wait for an instance. */
   waitingFor(instance: Instance): Set<Waiting> {
@@ -27,32 +27,32 @@ export class Frozen {
   }
 
   /** Call this after instances were added or removed. `hasOthers`: whether another instance could take the requests. */
-  look(listed: Iterable<Instance>, hasOthers: (instance: Instance) => boolean): void {
+  check(listed: Iterable<Instance>, hasOthers: (instance: Instance) => boolean): void {
     const present = new Set(listed);
     for (const [instance, waiting] of this.#waiting) {
       if (present.has(instance)) continue;
       if (waiting.size === 0) this.#waiting.delete(instance);
-      else if (!this.#asked.has(instance) && !instance.isLeaving && hasOthers(instance)) void this.#ask(instance, waiting);
+      else if (!this.#probing.has(instance) && !instance.isLeaving && hasOthers(instance)) void this.#probe(instance, waiting);
     }
   }
 
-  async #ask(instance: Instance, waiting: Set<Waiting>): Promise<void> {
-    this.#asked.add(instance);
-    if (!(await givesSign(instance))) for (const each of [...waiting]) each.giveUp();
-    this.#asked.delete(instance);
+  async #probe(instance: Instance, waiting: Set<Waiting>): Promise<void> {
+    this.#probing.add(instance);
+    if (!(await isAlive(instance))) for (const each of [...waiting]) each.giveUp();
+    this.#probing.delete(instance);
   }
 }
 
 /** Any response counts as alive, and so does a refused connection: a server that shuts down stops accepting but finishes its requests. */
-function givesSign({ host, port }: Instance): Promise<boolean> {
+function isAlive({ host, port }: Instance): Promise<boolean> {
   return new Promise((resolve) => {
     // `OPTIONS *` is HTTP's ping (RFC 9110, section 9.3.7).
-    const asked = request({ host, port, method: 'OPTIONS', path: '*', agent: false, signal: AbortSignal.timeout(SIGN_MS_MAX) });
-    asked.once('response', (response) => {
+    const probe = request({ host, port, method: 'OPTIONS', path: '*', agent: false, signal: AbortSignal.timeout(PROBE_MS_MAX) });
+    probe.once('response', (response) => {
       resolve(true);
       response.destroy();
     });
-    asked.on('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'ECONNREFUSED' || error.code === 'ECONNRESET'));
-    asked.end();
+    probe.on('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'ECONNREFUSED' || error.code === 'ECONNRESET'));
+    probe.end();
   });
 }

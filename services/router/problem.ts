@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
 import type { Service } from './core/services.ts';
-import { TABLE_FRONTS } from './core/table-fronts.ts';
+import { TABLE_FRONTENDS } from './core/table-frontends.ts';
 
 /** An error response that the router generates itself. */
 export interface Problem {
@@ -16,7 +16,7 @@ export const NO_SERVICE: Problem = {
   text: 'There is no service at this address. A service answers at its name, such as http://hello.localhost. To list the services: feitian dayu status',
 };
 
-const isTables = ({ application }: Service): boolean => application === TABLE_FRONTS.application;
+const isTables = ({ application }: Service): boolean => application === TABLE_FRONTENDS.application;
 
 const nameOf = (service: Service): string => `${isTables(service) ? 'tables' : service.application} (${service.role})`;
 

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Logger } from '../base/log.ts';
 import { statusClass } from '../base/measure-requests.ts';
-import { createMetrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import { attempt, type Failure, mayRepeat } from './attempt.ts';
 import { choose } from './core/choose.ts';
 import { requestHeaders } from './core/headers.ts';
@@ -16,16 +16,16 @@ import { targetOf } from './core/host.ts';
 import { forConnections, isReplaced } from './core/primary.ts';
 import { RecentAnswers } from './core/recent-answers.ts';
 import type { Instance, Service, Services } from './core/services.ts';
-import { isForTables, TABLE_FRONTS } from './core/table-fronts.ts';
+import { isForTables, TABLE_FRONTENDS } from './core/table-frontends.ts';
 import { cut, forward } from './forward.ts';
-import { Frozen, type Waiting } from './frozen.ts';
-import { KeptBody } from './kept-body.ts';
+import { FrozenDetector, type Waiting } from './frozen.ts';
 import { ROUTER_METRICS } from './metrics.ts';
 import { Pools } from './pools.ts';
 import { answerProblem, BAD_REQUEST, badAnswer, NO_SERVICE, noInstance, type Problem, wasCut } from './problem.ts';
+import { ReplayableBody } from './replayable-body.ts';
 import { clientOf, hasBody, hasSeveralHosts, hostOf } from './request.ts';
 import { lastResponse, tunnel, type Upgrade } from './tunnel.ts';
-import { isIgnored, withoutUpgrade } from './without-upgrade.ts';
+import { isH2cUpgrade, withoutUpgrade } from './without-upgrade.ts';
 
 /** How long a request waits for an instance: about the time that a service on one node needs for a new version. */
 const WAIT_MS = 10_000;
@@ -64,12 +64,12 @@ export class Router {
   readonly #waitMs: number;
   readonly #onWait: ((service: Service) => void) | undefined;
   readonly #pools: Pools;
-  readonly #frozen = new Frozen();
+  readonly #frozen = new FrozenDetector();
   readonly #changes = new EventEmitter<{ change: [] }>().setMaxListeners(0);
   readonly #tunnels = new Set<Duplex>();
   readonly #forwarded = new Map<Socket, Instance>();
   readonly #metrics = createMetrics(ROUTER_METRICS);
-  readonly #untell: () => void;
+  readonly #stopReporting: () => void;
   #requests = 0;
 
   constructor({ services, log, waitMs = WAIT_MS, onWait, onLeft = () => {} }: RouterOptions) {
@@ -78,7 +78,7 @@ export class Router {
     this.#waitMs = waitMs;
     this.#onWait = onWait;
     this.#pools = new Pools(onLeft);
-    this.#untell = tellWhenAsked(this.#metrics.underWay, () =>
+    this.#stopReporting = collectOnScrape(this.#metrics.underWay, () =>
       [...services.instances()].map(({ application, role, underWay }) => ({ labels: { application, service: role }, value: underWay })),
     );
   }
@@ -88,14 +88,14 @@ export class Router {
     void this.#pools.load();
     this.answers.follow(this.#services.instances(), performance.now());
     this.#pools.keepOnly(this.#services.instances());
-    this.#frozen.look(this.#services.instances(), (instance) => (this.#services.find([instance])?.instances.size ?? 0) > 0);
+    this.#frozen.check(this.#services.instances(), (instance) => (this.#services.find([instance])?.instances.size ?? 0) > 0);
     this.#changes.emit('change');
   }
 
   serve(server: Server): void {
     server.on('request', (request, response) => void this.#answer(request, response));
     server.on('upgrade', (request, socket, head) => {
-      if (isIgnored(request)) withoutUpgrade(server, { request, socket, head });
+      if (isH2cUpgrade(request)) withoutUpgrade(server, { request, socket, head });
       else void this.#upgrade({ request, socket, head });
     });
   }
@@ -106,7 +106,7 @@ export class Router {
   }
 
   async close(): Promise<void> {
-    this.#untell();
+    this.#stopReporting();
     await this.#pools.destroy();
   }
 
@@ -114,8 +114,8 @@ export class Router {
     const startedMs = performance.now();
     const { host, path } = targetOf(request.url!, hostOf(request));
     const service =
-      this.#services.at(host) ?? (isForTables(request.headers['x-amz-target']) ? this.#services.find([TABLE_FRONTS]) : undefined);
-    const body = hasBody(request) ? new KeptBody(request) : undefined;
+      this.#services.at(host) ?? (isForTables(request.headers['x-amz-target']) ? this.#services.find([TABLE_FRONTENDS]) : undefined);
+    const body = hasBody(request) ? new ReplayableBody(request) : undefined;
     const headers = requestHeaders(request.rawHeaders, clientOf(request, host));
     const delivery: Delivery = {
       isOver: () => response.destroyed,
@@ -157,12 +157,12 @@ export class Router {
     socket.on('error', () => {});
     this.#tunnels.add(socket);
     const send = async (instance: Instance): Promise<Failure | undefined> => {
-      const look = (): unknown => isReplaced(instance, service) && cut(socket);
-      this.#changes.on('change', look);
+      const cutIfReplaced = (): unknown => isReplaced(instance, service) && cut(socket);
+      this.#changes.on('change', cutIfReplaced);
       this.#forwarded.set(socket, instance);
-      const failure = await forward(socket, instance, () => this.#besides(instance, service));
+      const failure = await forward(socket, instance, () => this.#otherInstances(instance, service));
       this.#forwarded.delete(socket);
-      this.#changes.off('change', look);
+      this.#changes.off('change', cutIfReplaced);
       return failure;
     };
     const delivery: Delivery = {
@@ -178,7 +178,7 @@ export class Router {
   }
 
   /** The service's other instances, including deregistered ones that still have TCP connections, such as a lagging standby. */
-  #besides(instance: Instance, { application, role, instances }: Service): Instance[] {
+  #otherInstances(instance: Instance, { application, role, instances }: Service): Instance[] {
     const addressOf = ({ host, port }: Instance): string => `${host}:${port}`;
     const connected = [...this.#forwarded.values()].filter((each) => each.application === application && each.role === role);
     const byAddress = new Map([...instances, ...connected].map((each) => [addressOf(each), each]));
@@ -204,8 +204,8 @@ export class Router {
     const isMeant = service.split?.next();
     // A request moves off a frozen instance only once, so that a request that freezes instances cannot freeze them all.
     let mayMove = true;
-    const isAsleep = service.isScaled && service.instances.size === 0;
-    const untilMs = performance.now() + (isAsleep ? WAIT_FOR_FIRST_MS : this.#waitMs);
+    const isScaledToZero = service.isScaled && service.instances.size === 0;
+    const untilMs = performance.now() + (isScaledToZero ? WAIT_FOR_FIRST_MS : this.#waitMs);
     while (!isOver()) {
       const nowMs = performance.now();
       const instance = choose({ instances: instances() }, { tried, isMeant }, nowMs);

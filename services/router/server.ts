@@ -1,8 +1,8 @@
 import { createLogger, type Logger } from '../base/log.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { type EndpointOptions, serveEndpoint } from '../base/serve-endpoint.ts';
 import { connectNuwa } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { followRoutes } from './background/follow-routes.ts';
 import { followServices } from './background/follow-services.ts';
 import { reportAnswers } from './background/report-answers.ts';
@@ -10,7 +10,7 @@ import { reportClosedPort } from './background/report-closed-port.ts';
 import { type LoadReporter, reportLoad } from './background/report-load.ts';
 import { reportRequests } from './background/report-requests.ts';
 import { type Instance, type Service, Services } from './core/services.ts';
-import { TABLE_FRONTS } from './core/table-fronts.ts';
+import { TABLE_FRONTENDS } from './core/table-frontends.ts';
 import { Router } from './router.ts';
 import { TcpPorts } from './tcp-ports.ts';
 
@@ -46,7 +46,7 @@ export async function routeServices(
   const onWait = (service: Service): void => reporter?.waits(service);
   const onLeft = (instance: Instance, answered: Promise<void>): void => {
     // An OTS frontend has no agent, and drains its requests by itself.
-    if (instance.application !== TABLE_FRONTS.application) void reportRequests(nuwa, instance, { answered, log });
+    if (instance.application !== TABLE_FRONTENDS.application) void reportRequests(nuwa, instance, { answered, log });
   };
   const router = new Router({ services, log, onWait, onLeft, ...(waitMs === undefined ? {} : { waitMs }) });
   const closing = new AbortController();

@@ -23,30 +23,30 @@ export function tunnel(
 ): Promise<Failure | undefined> {
   return new Promise((resolve) => {
     const raw = [...headers, 'connection', 'upgrade', 'upgrade', request.headers.upgrade!];
-    const asked = requestOf({ host, port, method: request.method, path, headers: raw, agent: false, setHost: false });
+    const outgoing = requestOf({ host, port, method: request.method, path, headers: raw, agent: false, setHost: false });
     let sent = false;
-    const late = setTimeout(() => asked.destroy(new Error('no connection')), CONNECT_MS_MAX);
-    asked.once('close', () => clearTimeout(late));
-    asked.once('socket', (far) =>
-      far.once('connect', () => {
-        clearTimeout(late);
+    const connectTimer = setTimeout(() => outgoing.destroy(new Error('no connection')), CONNECT_MS_MAX);
+    outgoing.once('close', () => clearTimeout(connectTimer));
+    outgoing.once('socket', (upstream) =>
+      upstream.once('connect', () => {
+        clearTimeout(connectTimer);
         sent = true;
       }),
     );
-    const leave = (): void => void asked.destroy();
+    const leave = (): void => void outgoing.destroy();
     socket.once('close', leave);
-    asked.on('error', (error) => {
+    outgoing.on('error', (error) => {
       socket.off('close', leave);
       resolve(socket.destroyed ? undefined : { kind: 'cut', sent, error });
     });
-    asked.once('upgrade', (answer, far, farHead) => {
+    outgoing.once('upgrade', (answer, upstream, upstreamHead) => {
       socket.write(headOf(answer), 'latin1');
-      if (farHead.length > 0) socket.write(farHead);
-      if (head.length > 0) far.write(head);
-      joinSockets(socket, far, (side) => side.destroy());
-      far.once('close', () => resolve(undefined));
+      if (upstreamHead.length > 0) socket.write(upstreamHead);
+      if (head.length > 0) upstream.write(head);
+      joinSockets(socket, upstream, (side) => side.destroy());
+      upstream.once('close', () => resolve(undefined));
     });
-    asked.once('response', (answer) => {
+    outgoing.once('response', (answer) => {
       // A normal response: the instance refuses the upgrade.
       const response = lastResponse({ request, socket });
       response.writeHead(answer.statusCode!, answer.statusMessage, responseHeaders(answer.headers));
@@ -54,7 +54,7 @@ export function tunnel(
       answer.once('error', () => socket.destroy());
       socket.once('close', () => resolve(undefined));
     });
-    asked.end();
+    outgoing.end();
   });
 }
 

@@ -5,7 +5,7 @@ import type { Upgrade } from './tunnel.ts';
  * Whether the request offers an h2c upgrade, as some clients such as Java's do. A server may ignore that, but Node hands over every connection on
  * which an upgrade is offered, and does not read the body.
  */
-export function isIgnored({ headers }: IncomingMessage): boolean {
+export function isH2cUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'h2c';
 }
 

@@ -1,28 +1,28 @@
 import { readFile, statfs } from 'node:fs/promises';
 import { cpus, freemem, loadavg, totalmem } from 'node:os';
-import { createMetrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import { memAvailableBytes, networkBytes } from './core/proc.ts';
 import { NODE_METRICS } from './metrics.ts';
 
 /** Adds the host's metrics to those of this process. Only one process per node should do this. @returns a function that stops it. */
-export function tellNode({ dataDir }: { dataDir: string }): () => void {
+export function reportNodeMetrics({ dataDir }: { dataDir: string }): () => void {
   const metrics = createMetrics(NODE_METRICS);
-  const untell = [
-    tellWhenAsked(metrics.cpuSeconds, cpuSeconds),
-    tellWhenAsked(metrics.cpus, () => [{ value: cpus().length }]),
-    tellWhenAsked(metrics.load, () => [{ value: loadavg()[0]! }]),
-    tellWhenAsked(metrics.memoryBytes, async () => [
+  const stops = [
+    collectOnScrape(metrics.cpuSeconds, cpuSeconds),
+    collectOnScrape(metrics.cpus, () => [{ value: cpus().length }]),
+    collectOnScrape(metrics.load, () => [{ value: loadavg()[0]! }]),
+    collectOnScrape(metrics.memoryBytes, async () => [
       { labels: { kind: 'available' }, value: memAvailableBytes(await proc('meminfo')) ?? freemem() },
       { labels: { kind: 'total' }, value: totalmem() },
     ]),
-    tellWhenAsked(metrics.diskBytes, async () => {
+    collectOnScrape(metrics.diskBytes, async () => {
       const { bavail, blocks, bsize } = await statfs(dataDir);
       return [
         { labels: { kind: 'free' }, value: bavail * bsize },
         { labels: { kind: 'total' }, value: blocks * bsize },
       ];
     }),
-    tellWhenAsked(metrics.networkBytes, async () => {
+    collectOnScrape(metrics.networkBytes, async () => {
       const bytes = networkBytes(await proc('net/dev'));
       return bytes
         ? [
@@ -33,7 +33,7 @@ export function tellNode({ dataDir }: { dataDir: string }): () => void {
     }),
   ];
   return () => {
-    for (const stopTelling of untell) stopTelling();
+    for (const stop of stops) stop();
   };
 }
 

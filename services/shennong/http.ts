@@ -10,14 +10,14 @@ export interface HttpRequest {
   /** Errors: HttpProblem 413. */
   text(): Promise<string>;
 }
-export interface HttpAnswer {
+export interface HttpResponse {
   status?: number;
   /** @default 'application/json' */
   type?: string;
   /** Anything other than text is sent as JSON. */
   body: unknown;
 }
-export type Routes = Readonly<Record<`${'GET' | 'POST'} /${string}`, (request: HttpRequest) => Promise<HttpAnswer> | HttpAnswer>>;
+export type Routes = Readonly<Record<`${'GET' | 'POST'} /${string}`, (request: HttpRequest) => Promise<HttpResponse> | HttpResponse>>;
 
 /** An error with its HTTP status and a message for the client. */
 export class HttpProblem extends Error {
@@ -49,8 +49,8 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 export function serveHttp(listen: string, routes: Routes, log: Logger, options: HttpOptions = {}): Promise<HttpServer> {
   const colon = listen.lastIndexOf(':');
   const host = listen.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
-  const mayAsk = gateOf(options);
-  const server = createServer((request, response) => void handle(routes, mayAsk, request, response, log));
+  const isAuthorized = gateOf(options);
+  const server = createServer((request, response) => void handle(routes, isAuthorized, request, response, log));
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen({ host, port: Number(listen.slice(colon + 1)) }, () => {
@@ -81,15 +81,15 @@ function gateOf({ token, open = [] }: HttpOptions): Gate {
     open.includes((url ?? '/').split('?', 1)[0]!) || timingSafeEqual(digest(headers.authorization ?? ''), wanted);
 }
 
-async function handle(routes: Routes, mayAsk: Gate, request: IncomingMessage, response: ServerResponse, log: Logger): Promise<void> {
+async function handle(routes: Routes, isAuthorized: Gate, request: IncomingMessage, response: ServerResponse, log: Logger): Promise<void> {
   const {
     status = 200,
     type,
     body,
-  } = await (mayAsk(request)
+  } = await (isAuthorized(request)
     ? answer(routes, request)
     : Promise.reject(new HttpProblem(401, 'this request needs the HTTP token of the cluster'))
-  ).catch((error): HttpAnswer => {
+  ).catch((error): HttpResponse => {
     const status = error instanceof HttpProblem ? error.status : 500;
     if (status >= 500) log.warn({ error, url: request.url }, 'http.request-failed');
     return { status, body: { error: messageOf(error) } };
@@ -102,7 +102,7 @@ async function handle(routes: Routes, mayAsk: Gate, request: IncomingMessage, re
   response.end(request.method === 'HEAD' ? undefined : text);
 }
 
-async function answer(routes: Routes, request: IncomingMessage): Promise<HttpAnswer> {
+async function answer(routes: Routes, request: IncomingMessage): Promise<HttpResponse> {
   // Do not use `new URL`, because the target of a request may not be a valid URL, for example "//".
   const [path = '/', search = ''] = (request.url ?? '/').split('?', 2);
   const query = new URLSearchParams(search);

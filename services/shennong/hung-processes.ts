@@ -14,38 +14,38 @@ const KEEP_ALIVE_MS = 10_000;
 type Labels = 'role' | 'node' | 'host' | 'pid';
 
 export class HungProcesses {
-  readonly #asked = new Map<Socket, { labels: Record<Labels, string>; connectedAtMs?: number }>();
+  readonly #probes = new Map<Socket, { labels: Record<Labels, string>; connectedAtMs?: number }>();
 
   /** Probes a process that has lost its registration. */
-  ask(registration: unknown): void {
+  probe(registration: unknown): void {
     const { data } = serviceInfoSchema.safeParse(registration);
     if (!data || !URL.canParse(data.address)) return;
     const { hostname: address, port } = new URL(data.address);
     const { role = '', host = '' } = data.attributes;
     // Another host's loopback address would reach an unrelated process here.
     if (/^(127\.|\[::1\]|localhost$)/.test(address) && host !== hostname()) return;
-    const asked = { labels: { role: String(role), node: data.node ?? '', host: String(host), pid: String(data.pid ?? '') } };
+    const probed = { labels: { role: String(role), node: data.node ?? '', host: String(host), pid: String(data.pid ?? '') } };
     const socket = connect({
       host: address.replace(/^\[|\]$/g, ''),
       port: Number(port),
       keepAlive: true,
       keepAliveInitialDelay: KEEP_ALIVE_MS,
     });
-    this.#asked.set(socket, asked);
-    socket.once('connect', () => this.#asked.set(socket, { ...asked, connectedAtMs: performance.now() }));
+    this.#probes.set(socket, probed);
+    socket.once('connect', () => this.#probes.set(socket, { ...probed, connectedAtMs: performance.now() }));
     socket.once('data', () => socket.destroy());
-    socket.on('error', () => {}).once('close', () => this.#asked.delete(socket));
+    socket.on('error', () => {}).once('close', () => this.#probes.delete(socket));
     socket.write('GET / HTTP/1.0\r\n\r\n');
   }
 
   samples(): Sample<Labels>[] {
-    const silent = [...this.#asked.values()].filter(
+    const silent = [...this.#probes.values()].filter(
       ({ connectedAtMs = Number.POSITIVE_INFINITY }) => performance.now() - connectedAtMs > SILENT_MS,
     );
     return silent.map(({ labels }) => ({ labels, value: 1 }));
   }
 
   close(): void {
-    for (const socket of this.#asked.keys()) socket.destroy();
+    for (const socket of this.#probes.keys()) socket.destroy();
   }
 }

@@ -77,14 +77,14 @@ export function usage(
   { by, fromMs, untilMs }: { by: readonly UsageKey[]; fromMs: number; untilMs: number },
 ): Promise<UsageRow[]> {
   const keys = sql.raw(by.map((key) => `${KEYS[key]} as "${key}"`).join(', '));
-  const places = sql.raw(by.map((_, i) => i + 1).join(', '));
+  const positions = sql.raw(by.map((_, i) => i + 1).join(', '));
   return rows(
     db,
     sql`select ${keys}, count(*)::float8 as jobs, (count(*) filter (where outcome = 'failed'))::float8 as failed,
         sum(cpu_seconds) as "cpuSeconds", sum(memory_gib_seconds) as "memoryGiBSeconds",
         sum(bytes_read)::float8 as "bytesRead", sum(bytes_stored)::float8 as "bytesStored"
       from shennong.jobs where outcome <> 'late' and at >= to_timestamp(${fromMs / 1_000}) and at < to_timestamp(${untilMs / 1_000})
-      group by ${places} order by ${places}`,
+      group by ${positions} order by ${positions}`,
   );
 }
 

@@ -4,13 +4,13 @@ import { hasEndRecord } from './job-records.ts';
 import type { JobRecord, JobRunsPort } from './jobs-contract.ts';
 
 /** The first poll after a start goes back as far as jobs retry writing their own records. */
-const FIRST_LOOK_BACK_MS = 7 * 86_400_000;
+const FIRST_LOOKBACK_MS = 7 * 86_400_000;
 /** Overlap between polls: Temporal's lists can lag behind, and its clock can differ from ours. */
-const LOOK_BACK_MS = 300_000;
+const LOOKBACK_MS = 300_000;
 
 /** @returns a function that records newly ended runs. Calls can overlap, since a run is recorded only once */
 export function createEndRecorder(db: Database, jobRuns: JobRunsPort, record: (record: JobRecord) => Promise<void>): () => Promise<void> {
-  let sinceMs = Date.now() - FIRST_LOOK_BACK_MS;
+  let sinceMs = Date.now() - FIRST_LOOKBACK_MS;
   return async () => {
     const nowMs = Date.now();
     let failure: unknown;
@@ -24,6 +24,6 @@ export function createEndRecorder(db: Database, jobRuns: JobRunsPort, record: (r
         });
     }
     if (failure !== undefined) throw failure;
-    sinceMs = Math.max(sinceMs, nowMs - LOOK_BACK_MS);
+    sinceMs = Math.max(sinceMs, nowMs - LOOKBACK_MS);
   };
 }

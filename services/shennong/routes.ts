@@ -1,8 +1,8 @@
-import { isDatabaseAway } from '../base/database.ts';
+import { isDatabaseUnavailable } from '../base/database.ts';
 import type { ShennongContext } from './context.ts';
 import { EVENTS_DEFAULT, EVENTS_MAX, eventsLimit, ShennongError } from './contract.ts';
 import { parseAlerts } from './core/alerts.ts';
-import { type HttpAnswer, HttpProblem, type Routes } from './http.ts';
+import { HttpProblem, type HttpResponse, type Routes } from './http.ts';
 import { events } from './ops/events.ts';
 
 /** The HTTP API of Shennong, for Prometheus, Alertmanager and users. */
@@ -26,7 +26,7 @@ function limitOf(text: string | null): number {
  * Handles Alertmanager's webhook. Alertmanager retries after a status 5xx, but not after 4xx. So an unreachable Postgres gives 503, and an invalid body
  * gives 400.
  */
-async function alerts({ store, events, log }: ShennongContext, text: string): Promise<HttpAnswer> {
+async function alerts({ store, events, log }: ShennongContext, text: string): Promise<HttpResponse> {
   const parsed = parseAlerts(jsonOf(text));
   if (!parsed.ok) throw new HttpProblem(400, new ShennongError('BadAlerts', parsed.problem).message);
   try {
@@ -37,7 +37,7 @@ async function alerts({ store, events, log }: ShennongContext, text: string): Pr
     }
     return { body: { received: parsed.anomalies.length, changed: changed.length } };
   } catch (error) {
-    if (isDatabaseAway(error)) throw new HttpProblem(503, 'Postgres is not reachable: try again later');
+    if (isDatabaseUnavailable(error)) throw new HttpProblem(503, 'Postgres is not reachable: try again later');
     throw error;
   }
 }

@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
-import { type Database, isDatabaseAway } from '../base/database.ts';
+import { type Database, isDatabaseUnavailable } from '../base/database.ts';
 import type { Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
-import { type Metrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, type Metrics } from '../base/metrics.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
@@ -41,23 +41,23 @@ export function serveJobs(
     used = await usage(db, { by: ['user', 'group'], fromMs: nowMs - DAY_MS, untilMs: nowMs });
     await forgetJobs(db, KEEP_MS);
   };
-  const counting = startLoop({ name: 'jobs.count', intervalMs: USAGE_MS, firstMs: 0, isPassing: isDatabaseAway, ...timing, round });
+  const counting = startLoop({ name: 'jobs.count', intervalMs: USAGE_MS, firstMs: 0, isPassing: isDatabaseUnavailable, ...timing, round });
   const samples = (value: (row: UsageRow) => number) => () =>
     used.map((row) => ({ labels: { user: row.user!, group: row.group! }, value: value(row) }));
-  const untell = [
-    tellWhenAsked(
+  const stops = [
+    collectOnScrape(
       metrics.usedCpu,
       samples((row) => row.cpuSeconds),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.usedMemory,
       samples((row) => row.memoryGiBSeconds * 2 ** 30),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.usedRead,
       samples((row) => row.bytesRead),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.usedStored,
       samples((row) => row.bytesStored),
     ),
@@ -74,6 +74,6 @@ export function serveJobs(
       setTeam: async (request) => ({ sent: await setTeam(db, request).finally(sending.wake) }),
       teams: async () => ({ teams: await listTeams(db) }),
     },
-    ended: Promise.all([sending.ended, ending.ended, counting.ended]).then(() => untell.map((stop) => stop())),
+    ended: Promise.all([sending.ended, ending.ended, counting.ended]).then(() => stops.map((stop) => stop())),
   };
 }

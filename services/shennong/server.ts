@@ -1,11 +1,11 @@
 import { systemClock } from '../base/clock.ts';
 import { createLogger, type Logger } from '../base/log.ts';
-import { createMetrics, type Sample, tellWhenAsked } from '../base/metrics.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
+import { collectOnScrape, createMetrics, type Sample } from '../base/metrics.ts';
 import { NODES_PATH, TUBO_SERVICE } from '../fuxi/contract.ts';
 import { implement } from '../kuafu/server.ts';
 import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { runRole } from '../roles/client.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { countWorkflows } from './background/count-workflows.ts';
 import { endRecords } from './background/end-records.ts';
 import { forgetOld } from './background/forget-old.ts';
@@ -48,7 +48,7 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const hung = new HungProcesses();
     closing(() => hung.close());
     const [processes, nodes, tubos] = await Promise.all([
-      followChildren(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`, { ...following, onGone: (registration) => hung.ask(registration) }),
+      followChildren(nuwa, `${SERVICES_PATH}/${METRICS_SERVICE}`, { ...following, onGone: (registration) => hung.probe(registration) }),
       followChildren(nuwa, NODES_PATH, following),
       followChildren(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`, following),
     ]);
@@ -70,10 +70,10 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
 
     const targets = () => targetGroups(targetsIn(processes), fixed);
     const context: ShennongContext = { store, targets, events: metrics.events, log };
-    closing(tellWhenAsked(metrics.nodeUp, () => nodesUp(nodes, tubos)));
-    closing(tellWhenAsked(metrics.hangs, () => hung.samples()));
-    closing(tellWhenAsked(metrics.targets, () => [{ value: targets().length }]));
-    closing(tellWhenAsked(metrics.workflows, counted.samples));
+    closing(collectOnScrape(metrics.nodeUp, () => nodesUp(nodes, tubos)));
+    closing(collectOnScrape(metrics.hangs, () => hung.samples()));
+    closing(collectOnScrape(metrics.targets, () => [{ value: targets().length }]));
+    closing(collectOnScrape(metrics.workflows, counted.samples));
 
     const token = config.httpTokenFile === undefined ? undefined : await readHttpToken(config.httpTokenFile);
     // Health checks need no token.

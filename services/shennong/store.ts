@@ -39,11 +39,11 @@ export function createAnomalyStore(db: Database): AnomalyStore {
     firing: () => select(db, sql`where state = 'firing' order by starts_at`),
 
     async forget(olderThanMs) {
-      const gone = await rows(
+      const deleted = await rows(
         db,
         sql`delete from shennong.anomalies where state = 'resolved' and ends_at < now() - make_interval(secs => ${olderThanMs / 1000}) returning 1`,
       );
-      return gone.length;
+      return deleted.length;
     },
   };
 }
@@ -61,9 +61,9 @@ async function select(db: Database, which: SQL): Promise<Anomaly[]> {
 
 /** When an alert fires again, its previous firing must have ended. So mark it as resolved, in case that notification was lost. */
 async function endEarlier(db: Database, anomalies: readonly Anomaly[]): Promise<void> {
-  const told = anomalies.map(({ fingerprint, startsAtMs }) => ({ fingerprint, startsAtMs }));
+  const firings = anomalies.map(({ fingerprint, startsAtMs }) => ({ fingerprint, startsAtMs }));
   await db.execute(sql`
     update shennong.anomalies a set state = 'resolved', ends_at = to_timestamp(w."startsAtMs" / 1000.0), updated_at = now()
-    from jsonb_to_recordset(${JSON.stringify(told)}::jsonb) as w (fingerprint text, "startsAtMs" float8)
+    from jsonb_to_recordset(${JSON.stringify(firings)}::jsonb) as w (fingerprint text, "startsAtMs" float8)
     where a.fingerprint = w.fingerprint and a.state = 'firing' and a.starts_at < to_timestamp(w."startsAtMs" / 1000.0)`);
 }

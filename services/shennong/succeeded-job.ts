@@ -1,7 +1,7 @@
 /** Assembles a job's ledger (all its runs) from the records in Postgres and the unrecorded runs in Temporal, to evaluate `after`. */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
-import { type Answer, judgeSpan } from './core/ledger.ts';
+import { judgeSpan, type SpanVerdict } from './core/ledger.ts';
 import { endedRuns, hasRunIn } from './job-records.ts';
 import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
 
@@ -12,7 +12,7 @@ export interface Ledger {
   recordEnds(): Promise<void>;
 }
 
-export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request: z.output<typeof earlierJobSchema>): Promise<Answer> {
+export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request: z.output<typeof earlierJobSchema>): Promise<SpanVerdict> {
   const { name, date: span, parameters, ownGroup } = request;
   const days = span.slice(0, 'yyyy-MM-dd'.length);
   // Most requests come before the first run has ended, and need no call to Temporal.

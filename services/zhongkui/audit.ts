@@ -3,7 +3,7 @@ import type { Logger } from '../base/log.ts';
 import { Repeats } from '../base/repeats.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { ZhongkuiError } from './contract.ts';
-import { cut } from './core/resource.ts';
+import { truncate } from './core/resource.ts';
 
 /**
  * The audit log records who called, with which key, which operation, and whether it was allowed or why not. It never contains tokens, proofs or keys, only
@@ -16,12 +16,12 @@ import { cut } from './core/resource.ts';
 export interface Audit {
   admitted(caller: Caller): void;
   /** The caller's credentials were rejected. */
-  turnedAway(error: ZhongkuiError): void;
+  rejected(error: ZhongkuiError): void;
   allowed(caller: Caller, method: string, operation: string, prefix: string): void;
   refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;
 }
 
-export const NO_AUDIT: Audit = { admitted() {}, turnedAway() {}, allowed() {}, refused() {} };
+export const NO_AUDIT: Audit = { admitted() {}, rejected() {}, allowed() {}, refused() {} };
 
 export interface AuditOptions {
   log: Logger;
@@ -48,17 +48,17 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
   const closing = new AbortController();
   const calls = new CallCounts();
   const refusals = new Repeats('zhongkui.refused', log);
-  const strangers = new Repeats('zhongkui.turned-away', log);
+  const rejections = new Repeats('zhongkui.turned-away', log);
   const admissions = new Repeats('zhongkui.admitted', log);
-  const tellsAllowed = log.isLevelEnabled('debug');
+  const logsAllowed = log.isLevelEnabled('debug');
   let waiting = false;
 
   const flush = (): void => {
     for (const { fields, count } of calls.drain()) log.debug({ ...fields, calls: count, allowed: true }, 'zhongkui.allowed');
-    for (const repeats of [refusals, strangers, admissions]) repeats.flush();
+    for (const repeats of [refusals, rejections, admissions]) repeats.flush();
   };
   /** The timer runs only while there is something to write. */
-  const later = (): void => {
+  const scheduleFlush = (): void => {
     if (waiting || closing.signal.aborted) return;
     waiting = true;
     const done = (): void => {
@@ -70,29 +70,29 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
 
   return {
     admitted(caller) {
-      admissions.tell(`${caller.name} ${caller.key}`, 'info', whoIs(caller));
-      later();
+      admissions.record(`${caller.name} ${caller.key}`, 'info', callerFields(caller));
+      scheduleFlush();
     },
-    turnedAway({ code, reason }) {
-      strangers.tell(code, 'warn', { allowed: false, code, reason: cut(reason) });
-      later();
+    rejected({ code, reason }) {
+      rejections.record(code, 'warn', { allowed: false, code, reason: truncate(reason) });
+      scheduleFlush();
     },
     allowed(caller, method, operation, prefix) {
-      if (!tellsAllowed) return;
+      if (!logsAllowed) return;
       calls.count(caller, method, operation, prefix);
-      if (!waiting) later();
+      if (!waiting) scheduleFlush();
     },
     refused(caller, method, operation, resource, reason) {
       const fields = {
-        ...whoIs(caller),
-        method: cut(method),
-        operation: cut(operation),
-        resource: cut(resource),
+        ...callerFields(caller),
+        method: truncate(method),
+        operation: truncate(operation),
+        resource: truncate(resource),
         allowed: false,
-        reason: cut(reason),
+        reason: truncate(reason),
       };
-      refusals.tell(`${caller.name} ${caller.key} ${fields.method} ${fields.operation}`, 'warn', fields);
-      later();
+      refusals.record(`${caller.name} ${caller.key} ${fields.method} ${fields.operation}`, 'warn', fields);
+      scheduleFlush();
     },
     flush,
     close() {
@@ -103,7 +103,7 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
 }
 
 /** Log fields for a caller. The name in a delegated token is chosen by the delegator, so the original identity is logged too. */
-const whoIs = ({ name, from, key }: Caller) => ({ who: name, ...(from === undefined ? {} : { from }), key });
+const callerFields = ({ name, from, key }: Caller) => ({ who: name, ...(from === undefined ? {} : { from }), key });
 
 /** Counts calls. The first key is the caller object, which is the same for all calls of a connection, so counting a call creates no strings. */
 class CallCounts {
@@ -138,7 +138,7 @@ class CallCounts {
     this.#size++;
     let methods = this.#byCaller.get(caller);
     if (!methods) this.#byCaller.set(caller, (methods = new Map()));
-    const calls = { fields: { ...whoIs(caller), method, operation, prefix }, count: 1 };
+    const calls = { fields: { ...callerFields(caller), method, operation, prefix }, count: 1 };
     const known = methods.get(method);
     if (known) known.push(calls);
     else methods.set(method, [calls]);

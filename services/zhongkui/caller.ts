@@ -2,8 +2,8 @@ import type { Clock } from '../base/clock.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { Grant } from './contract.ts';
 import { coveringCapability } from './core/capability.ts';
-import { type ChainLink, countsUntilMs, type Refusal, timeRefusal } from './core/grant.ts';
-import { cut, resourceProblem } from './core/resource.ts';
+import { acceptedUntilMs, type ChainLink, type Refusal, timeRefusal } from './core/grant.ts';
+import { resourceProblem, truncate } from './core/resource.ts';
 import { applyRevocations } from './core/revocation.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
@@ -37,7 +37,7 @@ const VERDICTS_MAX = 128;
 /** Results for longer names are not cached, to limit the memory. */
 const KEPT_CHARACTERS_MAX = 256;
 /** Calls compare only the monotonic clock. The wall clock may be adjusted, so validity is rechecked against it after this time. */
-const LOOK_AGAIN_MS = 1_000;
+const RECHECK_MS = 1_000;
 
 interface Verdict {
   readonly operation: string;
@@ -123,8 +123,8 @@ export class GuardedCaller implements Caller {
     this.#goodUntilMs = Number.NEGATIVE_INFINITY;
     const nowMs = clock.nowMs();
     const monotonicMs = clock.monotonicMs();
-    const inTime = timeRefusal(this.grant, nowMs);
-    if (inTime) return inTime;
+    const timeProblem = timeRefusal(this.grant, nowMs);
+    if (timeProblem) return timeProblem;
     const issuer = trust.issuer(this.#issuer);
     const issuerUntilMs = issuer ? (issuer.untilMs ?? Number.POSITIVE_INFINITY) : Number.NEGATIVE_INFINITY;
     if (issuerUntilMs <= nowMs) return { code: 'TokenForged', reason: 'the issuer of the token is no longer trusted' };
@@ -137,8 +137,8 @@ export class GuardedCaller implements Caller {
         code: 'RevocationsStale',
         reason: 'this server has had no update of revocations for too long, and rejects callers until it gets one',
       };
-    const endsAtMs = Math.min(countsUntilMs(this.grant.expiresAtMs), issuerUntilMs, revocation?.fromMs ?? Number.POSITIVE_INFINITY);
-    this.#goodUntilMs = Math.min(monotonicMs + Math.min(endsAtMs - nowMs, LOOK_AGAIN_MS), freshUntilMs);
+    const endsAtMs = Math.min(acceptedUntilMs(this.grant.expiresAtMs), issuerUntilMs, revocation?.fromMs ?? Number.POSITIVE_INFINITY);
+    this.#goodUntilMs = Math.min(monotonicMs + Math.min(endsAtMs - nowMs, RECHECK_MS), freshUntilMs);
     return undefined;
   }
 
@@ -186,13 +186,13 @@ export class GuardedCaller implements Caller {
     // There are only a few operations, but this string comes from another module, so limit the list.
     const next = known && lengthOf(known) < 8 ? known : undefined;
     const problem = resourceProblem(resource);
-    if (problem !== undefined) return { ...REFUSED, operation, refusal: `${JSON.stringify(cut(resource))} ${problem}`, next };
+    if (problem !== undefined) return { ...REFUSED, operation, refusal: `${JSON.stringify(truncate(resource))} ${problem}`, next };
     const covering = coveringCapability(this.grant.capabilities, operation, resource);
     if (covering) {
       const allowances = this.#sources.limiter.allowancesFor(this.grant.limitedBy, operation, resource);
       return { operation, refusal: undefined, prefix: covering.resource, allowances, next };
     }
-    return { ...REFUSED, operation, refusal: `${this.name} has no capability to ${operation} ${cut(resource)}`, next };
+    return { ...REFUSED, operation, refusal: `${this.name} has no capability to ${operation} ${truncate(resource)}`, next };
   }
 }
 

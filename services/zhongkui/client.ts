@@ -15,8 +15,8 @@ import { NO_REVOCATIONS, type RevocationView } from './revocations/view.ts';
 import { type DelegateOptions, delegate as delegateAt, type Holding, type IssuedToken } from './tokens/delegate.ts';
 
 export { authorityFiles } from './certificates/authority-files.ts';
+export type { HostFiles } from './certificates/host-files.ts';
 export { type CertificateKeeper, openCertificateKeeper } from './certificates/keeper.ts';
-export type { MachineFiles } from './certificates/machine-files.ts';
 export { checkCapabilities, coveringCapability, formatCapability, isNarrower, parseCapability } from './core/capability.ts';
 export { covers, parseResource } from './core/resource.ts';
 export { createGuard } from './guard.ts';
@@ -116,9 +116,9 @@ export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
   const closing = new AbortController();
   const trust = await openTrust(trustFile, { log });
   const audit = createAudit({ log: log.child({ log: 'audit' }), clock });
-  const revocations = new Attachable();
+  const revocations = new DeferredRevocations();
   const guard = createGuard({ cluster, trust, clock, revocations, audit: countingAudit(audit), trustStale });
-  const untell = reportRevocations(revocations, clock);
+  const stopReporting = reportRevocations(revocations, clock);
   const follow = (from: Pick<NuwaClient, 'follow' | 'get'>): Promise<void> => {
     const follower = followRevocations({ nuwa: from, log, signal: closing.signal, clock });
     revocations.attach(follower);
@@ -130,7 +130,7 @@ export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
     follow,
     close() {
       closing.abort();
-      untell();
+      stopReporting();
       trust.close();
       audit.close();
     },
@@ -138,7 +138,7 @@ export async function openGuard(options: OpenGuardOptions): Promise<OpenGuard> {
 }
 
 /** Revocations whose source is set later. Until then, the data counts as out of date. */
-class Attachable implements RevocationView {
+class DeferredRevocations implements RevocationView {
   #source: RevocationView = { ...NO_REVOCATIONS, freshUntilMs: Number.NEGATIVE_INFINITY };
   #attached = 0;
 
@@ -148,7 +148,7 @@ class Attachable implements RevocationView {
   }
 
   get version(): number {
-    return this.#source.version + this.#attached * ATTACHED;
+    return this.#source.version + this.#attached * SOURCE_VERSION_OFFSET;
   }
 
   get revocations(): RevocationView['revocations'] {
@@ -161,4 +161,4 @@ class Attachable implements RevocationView {
 }
 
 /** Offset between the versions of two sources, so that they never overlap. */
-const ATTACHED = 2 ** 40;
+const SOURCE_VERSION_OFFSET = 2 ** 40;

@@ -43,7 +43,7 @@ export function createGuard(options: GuardOptions): Guard {
   const callClock = clock === systemClock ? turnClock(clock) : clock;
   const sources = { clock: callClock, trust, revocations, trustStale, limiter: new Limiter(callClock) };
   const known = new Generations<Verified>(VERIFIED_MAX);
-  const underWay = new Map<string, Promise<Verified>>();
+  const inFlight = new Map<string, Promise<Verified>>();
 
   const verify = async (token: string): Promise<Verified> => {
     const verified = await verifyToken(token, (fingerprint) => trust.issuer(fingerprint));
@@ -56,10 +56,10 @@ export function createGuard(options: GuardOptions): Guard {
   const verifiedOf = async (token: string, digest: string): Promise<Verified> => {
     const found = known.get(digest);
     if (found) return found;
-    let verifying = underWay.get(digest);
+    let verifying = inFlight.get(digest);
     if (!verifying) {
-      verifying = verify(token).finally(() => underWay.delete(digest));
-      underWay.set(digest, verifying);
+      verifying = verify(token).finally(() => inFlight.delete(digest));
+      inFlight.set(digest, verifying);
     }
     const verified = await verifying;
     known.set(digest, verified);
@@ -73,9 +73,9 @@ export function createGuard(options: GuardOptions): Guard {
     const digest = createHash('sha256').update(token).digest();
     const { caller, holder } = await verifiedOf(token, digest.toString('base64url'));
     // Check this before the proof, to save work if the token has expired.
-    endUnlessGood(caller);
+    assertStillValid(caller);
     await checkProof(proof, digest, holder, challenge);
-    endUnlessGood(caller);
+    assertStillValid(caller);
     return caller;
   };
 
@@ -87,7 +87,7 @@ export function createGuard(options: GuardOptions): Guard {
         return caller;
       } catch (error) {
         const refusal = error instanceof ZhongkuiError ? error : new ZhongkuiError('TokenMalformed', 'the credentials are not valid');
-        audit.turnedAway(refusal);
+        audit.rejected(refusal);
         throw refusal;
       }
     },
@@ -98,7 +98,7 @@ export function createGuard(options: GuardOptions): Guard {
   };
 }
 
-function endUnlessGood(caller: GuardedCaller): void {
+function assertStillValid(caller: GuardedCaller): void {
   const end = caller.end();
   if (end) throw new ZhongkuiError(end.code, end.reason, caller.undecided() ? { details: { undecided: true } } : {});
 }

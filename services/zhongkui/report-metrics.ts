@@ -1,5 +1,5 @@
 import { type Clock, systemClock } from '../base/clock.ts';
-import { createMetrics, tellWhenAsked } from '../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import type { Audit } from './audit.ts';
 import { REVOCATION_FRESH_MS } from './contract.ts';
 import { ZHONGKUI_METRICS } from './metrics.ts';
@@ -10,7 +10,7 @@ const nothing = () => [];
 function metrics() {
   const made = createMetrics(ZHONGKUI_METRICS);
   // Without a value, a gauge would report 0, which would look like an expired certificate on hosts that have none.
-  for (const gauge of [made.tokenSeconds, made.certificateSeconds]) tellWhenAsked(gauge, nothing);
+  for (const gauge of [made.tokenSeconds, made.certificateSeconds]) collectOnScrape(gauge, nothing);
   return made;
 }
 
@@ -23,9 +23,9 @@ export function countingAudit(audit: Audit): Audit {
       admissions.inc({ outcome: 'admitted' });
       audit.admitted(caller);
     },
-    turnedAway(error) {
+    rejected(error) {
       admissions.inc({ outcome: error.code });
-      audit.turnedAway(error);
+      audit.rejected(error);
     },
     refused(caller, method, operation, resource, reason) {
       // Label cardinality is bounded: calls to unknown services are rejected before authentication and never get here.
@@ -40,8 +40,8 @@ export function countingAudit(audit: Audit): Audit {
 export function reportRevocations(view: RevocationView, clock: Pick<Clock, 'monotonicMs'> = systemClock): () => void {
   const { revocations, revocationsAgeSeconds } = metrics();
   const stops = [
-    tellWhenAsked(revocations, () => [{ value: view.revocations.size }]),
-    tellWhenAsked(revocationsAgeSeconds, () => {
+    collectOnScrape(revocations, () => [{ value: view.revocations.size }]),
+    collectOnScrape(revocationsAgeSeconds, () => {
       const confirmedAtMs = view.freshUntilMs - REVOCATION_FRESH_MS;
       // Nuwa's servers start before they can get any revocations.
       return Number.isFinite(confirmedAtMs) ? [{ value: Math.max(0, clock.monotonicMs() - confirmedAtMs) / 1000 }] : [];
@@ -55,7 +55,7 @@ export function reportToken(
   identity: { readonly grant: { readonly expiresAtMs: number } },
   clock: Pick<Clock, 'nowMs'> = systemClock,
 ): () => void {
-  return tellWhenAsked(metrics().tokenSeconds, () => [{ value: (identity.grant.expiresAtMs - clock.nowMs()) / 1000 }]);
+  return collectOnScrape(metrics().tokenSeconds, () => [{ value: (identity.grant.expiresAtMs - clock.nowMs()) / 1000 }]);
 }
 
 /** Reports the remaining lifetime of the host's certificate. @returns a function that stops reporting. */
@@ -63,5 +63,5 @@ export function reportCertificate(
   keeper: { readonly current: { readonly notAfterMs: number } },
   clock: Pick<Clock, 'nowMs'> = systemClock,
 ): () => void {
-  return tellWhenAsked(metrics().certificateSeconds, () => [{ value: (keeper.current.notAfterMs - clock.nowMs()) / 1000 }]);
+  return collectOnScrape(metrics().certificateSeconds, () => [{ value: (keeper.current.notAfterMs - clock.nowMs()) / 1000 }]);
 }

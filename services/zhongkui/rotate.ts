@@ -21,7 +21,7 @@ export interface Rotated {
   readonly fingerprint: string;
   readonly expiresAtMs?: number;
   /** The new token was delegated from the old key, and becomes invalid if that is revoked. */
-  readonly hangsOnPrevious: boolean;
+  readonly dependsOnPrevious: boolean;
 }
 
 /**
@@ -33,17 +33,17 @@ export async function rotateKeyFile(path: string, keys: KeyDirectory, nowMs: num
   const fingerprints = { previous: old.fingerprint, fingerprint: keyPair.fingerprint };
   if (token === undefined) {
     await writeKeyFile(path, { keyPair });
-    return { ...fingerprints, hangsOnPrevious: false };
+    return { ...fingerprints, dependsOnPrevious: false };
   }
   const { grant, links } = decodeToken(token);
   const ttlMs = grant.expiresAtMs - nowMs;
   if (ttlMs <= 0) throw new ZhongkuiError('TokenExpired', `the token in ${path} has expired: to create a new one, use feitian key grant`);
-  const hangsOnPrevious = links.length > 1;
-  const issued = hangsOnPrevious
+  const dependsOnPrevious = links.length > 1;
+  const issued = dependsOnPrevious
     ? await delegate({ token, keyPair: old }, { holder: keyPair, ttlMs }, nowMs)
     : await issueAgain(token, { holder: keyPair, ttlMs }, keys, nowMs);
   await writeKeyFile(path, { keyPair, token: issued.token });
-  return { name: grant.name, ...fingerprints, expiresAtMs: issued.expiresAtMs, hangsOnPrevious };
+  return { name: grant.name, ...fingerprints, expiresAtMs: issued.expiresAtMs, dependsOnPrevious };
 }
 
 /** Issues a token with the contents of the old one. The old token is verified first, so that a manipulated file can't gain permissions. */

@@ -3,11 +3,11 @@ import { messageOf } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
-import { persist } from '../base/persist.ts';
-import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
+import { retryUntilSuccess } from '../base/retry-until-success.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { implement, serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';
+import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
 import { keepAuthority } from './background/keep-authority.ts';
 import { openAuthority } from './certificates/authority.ts';
 import { authorityFiles } from './certificates/authority-files.ts';
@@ -104,7 +104,7 @@ function register(config: RoleConfig, address: string, clock: Clock, log: Logger
     }
   };
   const onFailure = (error: unknown): void => log.warn({ reason: messageOf(error) }, 'zhongkui.unregistered');
-  return persist(join, { signal, clock, ref: false, backoff: REGISTER_PAUSE, onFailure });
+  return retryUntilSuccess(join, { signal, clock, ref: false, backoff: REGISTER_PAUSE, onFailure });
 }
 
 function joinHandlers(context: JoinContext): ServiceHandlers<typeof joinService> {

@@ -5,17 +5,17 @@ import type { Clock } from '../base/clock.ts';
  * and reading the system clock would take as long as the rest of the check.
  */
 export function turnClock(clock: Clock): Pick<Clock, 'nowMs' | 'monotonicMs'> {
-  let standsAtMs: number | undefined;
-  const goOn = (): void => {
-    standsAtMs = undefined;
+  let cachedMs: number | undefined;
+  const invalidate = (): void => {
+    cachedMs = undefined;
   };
   return {
     nowMs: () => clock.nowMs(),
     monotonicMs() {
-      if (standsAtMs !== undefined) return standsAtMs;
-      standsAtMs = clock.monotonicMs();
-      queueMicrotask(goOn);
-      return standsAtMs;
+      if (cachedMs !== undefined) return cachedMs;
+      cachedMs = clock.monotonicMs();
+      queueMicrotask(invalidate);
+      return cachedMs;
     },
   };
 }

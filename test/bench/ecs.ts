@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../infra/cluster/ports.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import { Keepers, Machines } from '../../services/ecs/client.ts';
+import { Guests, Keepers } from '../../services/ecs/client.ts';
 import { DISK_CHUNK_BYTES, MIB } from '../../services/ecs/contract.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
@@ -84,7 +84,7 @@ async function compareStarts({ cluster, ecs, kind, rounds, say }: Bench): Promis
       await ecs('stop', 'bench');
       times.start.push(await seconds(() => ecs('start', 'bench')));
       const ready = Date.now();
-      const { boot } = (await new Keepers(cluster).status(await new Machines(cluster.nuwa).get('bench')))!;
+      const { boot } = (await new Keepers(cluster).status(await new Guests(cluster.nuwa).get('bench')))!;
       times.boot.push((ready - boot!.atMs) / 1_000);
       await ecs('remove', 'bench', '--force');
       times.peer.push(await startPeer(directory));
@@ -133,7 +133,7 @@ async function startPeer(directory: string): Promise<number> {
 async function compareDisks({ cluster, ecs, kind, rounds, say }: Bench, length: number): Promise<Row[]> {
   await ecs('create', 'disk', `--${kind}`, '--cpu', '2');
   await ecs('ssh', 'disk', '--', `head -c ${FILE_BYTES} /dev/urandom >load; sync -f /; cat >load.pl <<'END'\n${GUEST_LOAD}\nEND`);
-  const { node } = await new Machines(cluster.nuwa).get('disk');
+  const { node } = await new Guests(cluster.nuwa).get('disk');
   const file = await cluster.pangu.open(`/bench-${kind}`, 'wx', { kind: 'random', chunkBytes: DISK_CHUNK_BYTES, preferNode: node });
   for (let at = 0; at < FILE_BYTES; at += MIB) await file.pwrite(at, randomBytes(MIB));
   const block = randomBytes(BLOCK);

@@ -4,7 +4,7 @@ import { createKuafuClient } from '../../services/kuafu/client.ts';
 import type { KuafuClient, KuafuServer, ServiceClient } from '../../services/kuafu/contract.ts';
 import { serve } from '../../services/kuafu/server.ts';
 import { EchoHandlers, echoService } from '../services/kuafu/echo.ts';
-import { Machines } from '../services/kuafu/proxy/machines.ts';
+import { Machines } from '../services/kuafu/proxy/hosts.ts';
 import { streamerService } from '../services/kuafu/streamer.ts';
 import type { BenchOptions, Row } from './main.ts';
 

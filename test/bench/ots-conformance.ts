@@ -1,4 +1,4 @@
-import { withFront } from '../services/ots/front-under-test.ts';
+import { withFront } from '../services/ots/frontend-under-test.ts';
 import { answersOf, differences, STORED_CALLS, store } from '../services/ots/peer/answers.ts';
 import { startDynoxide } from '../services/ots/peer/dynoxide.ts';
 import { randomCalls } from '../services/ots/peer/random-calls.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { withFrontProcesses } from '../services/ots/front-processes.ts';
+import { withFrontProcesses } from '../services/ots/frontend-processes.ts';
 import { startDynoxide } from '../services/ots/peer/dynoxide.ts';
 import { type Json, type PlainClient, plainClient } from '../services/ots/plain-client.ts';
 import { indexOf, tableOf, times } from '../services/ots/tables-for-tests.ts';

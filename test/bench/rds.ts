@@ -12,7 +12,7 @@ import { settingsOf } from '../../services/rds/core/postgres-settings.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { isInstalled } from '../helpers/programs.ts';
 import { feitian } from '../infra/feitian.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 import type { BenchOptions, Row } from './main.ts';
 

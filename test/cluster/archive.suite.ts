@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { readArchiveStatus } from '../../infra/backup/archive/status.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { newPlace } from '../helpers/cluster-places.ts';
+import { newPlace } from '../helpers/cluster-directories.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { feitian } from '../infra/feitian.ts';
 

@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { DirectoryStore, findSets } from '../../services/backup/client.ts';
 import type { BackupProgress } from '../../services/backup/contract.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { newPlace } from '../helpers/cluster-places.ts';
+import { newPlace } from '../helpers/cluster-directories.ts';
 import { feitian, startFeitian } from '../infra/feitian.ts';
 
 const FILES = 40;

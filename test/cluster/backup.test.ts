@@ -5,7 +5,7 @@ import { startCluster } from '../../infra/cluster/launch.ts';
 import { DirectoryStore, findSets } from '../../services/backup/client.ts';
 import { namesIn } from '../helpers/backup-store.ts';
 import { openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { sortedLines } from '../helpers/word-count.ts';
 import { feitian } from '../infra/feitian.ts';
 import { archiveSuite } from './archive.suite.ts';

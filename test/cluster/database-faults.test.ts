@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { lacks } from '../helpers/requirements.ts';
 import { FAULTS, Victim } from '../services/rds/faults.ts';
-import { until, whyNoMachines } from '../services/rds/machines.ts';
+import { until, whyNoMachines } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 
 /** `npm run soak -- rds` holds writes to 30 s. These tests may run on a machine that is much slower. */

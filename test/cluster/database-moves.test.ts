@@ -3,7 +3,7 @@ import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { type Move, MovingDatabase } from '../services/rds/moves/moving-database.ts';
 import { query } from '../services/rds/writers.ts';
 

@@ -5,7 +5,7 @@ import { layoutOf } from '../../infra/cluster/layout.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { query, Writers } from '../services/rds/writers.ts';
 
 export const databaseUpgradesSuite = (cluster: () => TestCluster) =>

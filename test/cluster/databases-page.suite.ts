@@ -10,7 +10,7 @@ import { Page } from '../helpers/page.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 import { ask } from '../services/router/ask.ts';
 

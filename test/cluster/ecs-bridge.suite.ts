@@ -8,7 +8,7 @@ import { deleteClusterData } from '../../infra/cluster/launch.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { COMMAND } from '../infra/feitian.ts';
 import { commandsOf } from '../services/ecs/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 
 /** A bridge changes the routes of its computer. So this cluster runs in a network namespace without any way out, and only takes the image of the other one. */
 export const ecsBridgeSuite = (cluster: () => TestCluster) =>

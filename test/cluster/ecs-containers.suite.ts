@@ -8,7 +8,7 @@ import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import { httpTokenOf, type TestCluster } from '../helpers/cluster.ts';
 import { Page } from '../helpers/page.ts';
 import { commandsOf, pidsOf } from '../services/ecs/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 
 /** The page docs/ecs.md, typed from top to bottom, and what it promises. */
 export const ecsContainersSuite = (cluster: () => TestCluster) =>
@@ -48,9 +48,9 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
         refused('clone', 'dev@none', 'd'),
       ]);
       const causes = [
-        /a machine dev already/,
+        /a guest dev already/,
         /no image ubuntu; the images are debian/,
-        /no room with 64 cpu/,
+        /no capacity for a guest with 64 cpu/,
         /as large as debian/,
         /no snapshot none/,
       ];
@@ -162,7 +162,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
     test('a quota refuses more, and rules end with the machines that they name', async () => {
       expect(await page.section('Quotas')).toMatch(/default +4 of 10/);
       await ecs('quota', 'default', '--machines', '4');
-      expect(await refused('create', 'more')).toContain('may have 4 machines, and would have 5');
+      expect(await refused('create', 'more')).toContain('may have 4 guests, and would have 5');
       await ecs('allow', 'web', 'dev:22');
       await ecs('remove', 'web', '--force');
       expect((await record('dev')).ports.flatMap(({ from }) => from)).toEqual([]);
@@ -170,8 +170,8 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
 
     test('a drain leaves a container alone and says so, and its node cannot leave the cluster', async () => {
       const [{ node }, boot] = [await record('dev'), await bootOf('dev')];
-      expect(await feitian('fuxi', 'drain', node!)).toContain('the machine dev is a container, and stays');
-      expect((await page.type(`npx feitian dayu shrink ${node} --wait`)).output).toContain('runs the machine dev');
+      expect(await feitian('fuxi', 'drain', node!)).toContain('the guest dev is a container, and stays');
+      expect((await page.type(`npx feitian dayu shrink ${node} --wait`)).output).toContain('runs the guest dev');
       expect(await bootOf('dev')).toBe(boot);
       expect(await ecs('migrate', 'dev', '--restart')).toMatch(/^dev has booted on node-\d$/);
       expect((await record('dev')).node).not.toBe(node);

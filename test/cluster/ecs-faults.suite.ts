@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { shutDownGuests } from '../../infra/cli/ecs/local-guests.ts';
 import { dayuAgentOf } from '../../infra/connect/dayu.ts';
-import { shutDownMachines } from '../../infra/cli/ecs/local-machines.ts';
 import { sendSignal } from '../../services/base/process.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 
 /** Kills and freezes the parts of a machine while its guest writes and syncs. */
 export const ecsFaultsSuite = (cluster: () => TestCluster) =>
@@ -39,7 +39,7 @@ export const ecsFaultsSuite = (cluster: () => TestCluster) =>
     test('has even what it had not synced after the first step of "feitian down"', async () => {
       const [machine, boot] = [await record('count'), await bootOf('count')];
       await ssh('count', 'echo unsynced >late');
-      await shutDownMachines(cluster().dir);
+      await shutDownGuests(cluster().dir);
       expect(pidsOf(machine, /init/)).toEqual([]);
       process.kill(pidsOf(machine, KEEPER)[0]!, 'SIGKILL');
       await untilBootedAgain('count', boot);

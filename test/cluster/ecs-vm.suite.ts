@@ -8,7 +8,7 @@ import { diskPath } from '../../services/ecs/contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { startFeitian } from '../infra/feitian.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 
 const QEMU = /^qemu-system/;
 /** Counts without a connection, which a migration would end. */
@@ -82,7 +82,7 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
     test('moves away from a drained node while it runs, and its clock is right although it stood still', async () => {
       const [machine, boot] = [await record('vm'), await bootOf('vm')];
       await ssh('vm', 'date -s "-1 hour"');
-      expect(await feitian('fuxi', 'drain', machine.node!)).toContain('the machine vm moves away while it runs');
+      expect(await feitian('fuxi', 'drain', machine.node!)).toContain('the VM vm moves away while it runs');
       onTestFinished(async () => void (await feitian('fuxi', 'undrain', machine.node!)));
       await until('the move', async () => (await record('vm')).node !== machine.node, 300_000);
       await cluster().temporal.workflow.getHandle('ecs-vm').result();
@@ -101,7 +101,7 @@ export const ecsVmSuite = (cluster: () => TestCluster) =>
       onTestFinished(async () => void (await Promise.all(nodes.map((id) => feitian('fuxi', 'undrain', id)))));
       for (const id of nodes) await feitian('fuxi', 'drain', id);
       const problem = await until('the reason', async () => (await status('vm')).problems[0]);
-      expect(problem).toMatch(new RegExp(`^it stays on ${node}, which is drained: there is no room`));
+      expect(problem).toMatch(new RegExp(`^it stays on ${node}, which is drained: there is no capacity`));
       expect(await bootOf('vm')).toBe(boot);
     });
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
 
 /** Every command of docs/first-job.md, docs/services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */

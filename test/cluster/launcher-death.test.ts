@@ -8,8 +8,8 @@ import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts'
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import type { LauncherRecord } from '../../infra/cluster/record.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
-import { GONE_MS_MAX, isSameProcess, processStartTime, untilGone } from '../../services/base/process.ts';
-import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-places.ts';
+import { EXIT_MS_MAX, isSameProcess, processStartTime, waitForExit } from '../../services/base/process.ts';
+import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian, startFeitian } from '../infra/feitian.ts';
 
 /** One node each: what is looked at here is the launcher. */
@@ -20,7 +20,7 @@ afterAll(clearPlaces);
 async function killLauncher(dir: string): Promise<void> {
   const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
   process.kill(launcher.pid, 'SIGKILL');
-  expect(await untilGone([launcher], GONE_MS_MAX)).toEqual([]);
+  expect(await waitForExit([launcher], EXIT_MS_MAX)).toEqual([]);
 }
 
 describe('two clusters side by side', () => {
@@ -157,7 +157,7 @@ test('an attached cluster goes down when the process that started it is killed',
   const record = await recordOf(dir);
   const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
   starter.kill('SIGKILL');
-  expect(await untilGone([launcher], 120_000)).toEqual([]);
+  expect(await waitForExit([launcher], 120_000)).toEqual([]);
   expect(await leftOf(dir, record)).toEqual([]);
 });
 

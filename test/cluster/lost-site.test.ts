@@ -10,19 +10,19 @@ import { DPKG_OPTIONS } from '../../infra/images/debian-recipe.ts';
 import { runStatus } from '../../infra/temporal/running-workflows.ts';
 import { listenAt } from '../../services/base/listen-at.ts';
 import { runProgram } from '../../services/base/run-program.ts';
-import { Machines } from '../../services/ecs/client.ts';
-import { CARES } from '../../services/ecs/core/care.ts';
+import { Guests } from '../../services/ecs/client.ts';
+import { MAINTENANCE } from '../../services/ecs/core/maintenance.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { Records } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS, REMOVED_PATH } from '../../services/rds/contract.ts';
 import { lines } from '../fixtures/released/contents.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { feitian } from '../infra/feitian.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 
 const noContainers = lacks('system containers (systemd-nspawn, as root)', !(await probeNode()).lacks.container);
 const hasMachine = !noContainers && !lacks('mmdebstrap');
@@ -148,10 +148,10 @@ describe('a lost site', { timeout: 600_000 }, () => {
   it('runs nothing by itself, also while the node of a machine is down', async () => {
     const { temporal, cluster: handle } = cluster!;
     await run('ots', 'put', 'sessions', JSON.stringify({ id: 'expired', ends: Math.floor(Date.now() / 1_000) - 60 }));
-    const node = hasMachine ? (await new Machines(cluster!.nuwa).get('dev')).node! : 'node-1';
+    const node = hasMachine ? (await new Guests(cluster!.nuwa).get('dev')).node! : 'node-1';
     await handle.holdNode(node);
     // There is no event for what does not happen. This is time for the node's session to expire, and for a failover to begin.
-    await delay(CARES.failOver.afterMs + 25_000);
+    await delay(MAINTENANCE.failOver.afterMs + 25_000);
     await handle.releaseNode(node);
 
     const { at } = JSON.parse(await readFile(join(dir, 'restored.json'), 'utf8'));

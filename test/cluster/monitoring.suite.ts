@@ -18,7 +18,7 @@ import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import type { KeyPair } from '../../services/oss/contract.ts';
 import { newStoreDirectory } from '../helpers/backup-store.ts';
 import { failureOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { leftOf, recordOf } from '../helpers/cluster-places.ts';
+import { leftOf, recordOf } from '../helpers/cluster-directories.ts';
 import { isInstalled } from '../helpers/programs.ts';
 import { ask, rulesOf, substituted } from '../helpers/prometheus.ts';
 import { lacks } from '../helpers/requirements.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe } from 'vitest';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { monitoringSuite } from './monitoring.suite.ts';
 import { tlsSuite } from './tls.suite.ts';
 

@@ -5,7 +5,7 @@ import type { ClusterHandle } from '../../infra/cluster/launch.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { isFree } from '../../infra/cluster/ports.ts';
 import { processStartTime } from '../../services/base/process.ts';
-import { recordOf } from '../helpers/cluster-places.ts';
+import { recordOf } from '../helpers/cluster-directories.ts';
 
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { deleteClusterData } from '../../infra/cluster/launch.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
-import { GONE_MS_MAX, untilGone } from '../../services/base/process.ts';
+import { EXIT_MS_MAX, waitForExit } from '../../services/base/process.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { SteadyRequests } from '../helpers/steady-requests.ts';
@@ -32,7 +32,7 @@ describe('what an operator relies on', () => {
   async function killLauncher(): Promise<void> {
     const launcher = (await lockHolder(layoutOf(running.dir).lockFile))!;
     process.kill(launcher.pid, 'SIGKILL');
-    await untilGone([launcher], GONE_MS_MAX);
+    await waitForExit([launcher], EXIT_MS_MAX);
   }
 
   remediesSuite(() => running);

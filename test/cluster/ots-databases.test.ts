@@ -5,10 +5,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { publicDirectory } from '../../infra/setup/postgres.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 
 describe('the database of the tables', () => {

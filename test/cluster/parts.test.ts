@@ -8,7 +8,7 @@ import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts'
 import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { joinAsAdmin } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 
 afterAll(clearPlaces);

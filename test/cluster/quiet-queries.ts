@@ -36,7 +36,7 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Kuafu', panel: 'Senders that wait for credit', reason: NO_STREAMS },
   { dashboard: 'Kuafu', panel: 'Waiting for credit', reason: NO_STREAMS },
   { dashboard: 'Zhongkui', panel: 'Refused calls', reason: NO_FAILURE },
-  { dashboard: 'Zhongkui', panel: 'Turned away', reason: NO_FAILURE },
+  { dashboard: 'Zhongkui', panel: 'Rejected credentials', reason: NO_FAILURE },
   { dashboard: 'Zhongkui', panel: 'Refusals by service', reason: NO_FAILURE },
   { dashboard: 'Zhongkui', panel: 'Refusals by method', reason: NO_FAILURE },
   { dashboard: 'Dayu', panel: 'Unhealthy instances', reason: NO_FAILURE },
@@ -46,7 +46,7 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Dayu', panel: 'Requests under way and retries', with: 'retries', reason: NO_FAILURE },
   { dashboard: 'OTS', panel: 'Age of expired items', reason: NO_EXPIRY },
   { dashboard: 'Databases', panel: 'Lag of standbys', reason: 'the database has one instance' },
-  ...MACHINE_PANELS.map((panel) => ({ dashboard: 'Machines', panel, reason: NO_MACHINE })),
+  ...MACHINE_PANELS.map((panel) => ({ dashboard: 'VMs and containers', panel, reason: NO_MACHINE })),
   { dashboard: 'Temporal', panel: 'Failures', with: 'workflow_task', reason: 'no step of a workflow failed' },
   { dashboard: 'Temporal', panel: 'Errors', reason: NO_FAILURE },
 ];

@@ -19,7 +19,7 @@ import {
 } from '../fixtures/released/cluster/contents.ts';
 import { CHUNK_BYTES, lines } from '../fixtures/released/contents.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 
 /** The directory of a stopped cluster that a released version has written (test/fixtures/released), started by today's code. */

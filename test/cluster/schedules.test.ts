@@ -10,7 +10,7 @@ import { findSchedule, lastRunMs, scheduleHandle, scheduleOptions } from '../../
 import type { UsageRow } from '../../services/shennong/jobs-contract.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { failureOf, openCluster, outputLines, progressOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { Page } from '../helpers/page.ts';

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createExchange } from '../../activities/fuxi/exchange.ts';
 import { callByName, describeServices } from '../../infra/cli/kuafu/rpc-calls.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import { type AttemptPlace, attemptTokenParts } from '../../services/fuxi/attempt-contract.ts';
+import { type AttemptId, attemptTokenParts } from '../../services/fuxi/attempt-contract.ts';
 import { attemptPath, type BatchRequest, FUXI_MASTER_SERVICE } from '../../services/fuxi/contract.ts';
 import { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import { AttemptIdentities } from '../../services/fuxi/tubo/attempt-identity.ts';
@@ -236,7 +236,7 @@ export const securitySuite = (cluster: () => TestCluster) =>
       afterAll(() => tubo?.leave());
 
       /** As Tubo begins it; it writes its output already. */
-      async function attemptWriting(attempt: AttemptPlace) {
+      async function attemptWriting(attempt: AttemptId) {
         const directory = `pangu://local/.straggler/${attempt.runId}`;
         const request = {
           input: { kind: 'none' },

@@ -57,7 +57,7 @@ export const serviceInstancesSuite = (cluster: () => TestCluster) =>
 
     it('that have room on no node are refused, and those that run stay', async () => {
       await expect(resultOf(await test.rollOut('4.0.0'))).rejects.toMatchObject({
-        cause: { type: 'NoRoom', message: expect.stringContaining('no node has room for') },
+        cause: { type: 'NoRoom', message: expect.stringContaining('no node has capacity for') },
       });
       expect(Object.values(await serving()).sort()).toEqual([1, 1, 2]);
     });

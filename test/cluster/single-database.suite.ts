@@ -13,7 +13,7 @@ import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
 import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { query, Writers } from '../services/rds/writers.ts';
 
 export const singleDatabaseSuite = (cluster: () => TestCluster) =>

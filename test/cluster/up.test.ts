@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { clusterInfoSchema } from '../../infra/cluster/cluster-file.ts';
 import { attachCluster, type ClusterHandle, type Step, startCluster } from '../../infra/cluster/launch.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
-import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-places.ts';
+import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 import { nodeChangesSuite } from './node-changes.suite.ts';
 import { nuwaRestartsSuite } from './nuwa-restarts.suite.ts';

@@ -1,6 +1,6 @@
 import { BACKUP_METRICS } from '../../services/backup/metrics.ts';
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS, ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
-import { MACHINE_METRICS, MACHINE_RECORD_METRICS } from '../../services/ecs/metrics.ts';
+import { GUEST_METRICS, GUEST_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../../services/fuxi/metrics.ts';
 import { KUAFU_METRICS } from '../../services/kuafu/metrics.ts';
 import { NUWA_METRICS } from '../../services/nuwa/metrics.ts';
@@ -18,8 +18,8 @@ const ALL = [
   DAYU_AGENT_METRICS,
   DAYU_MASTER_METRICS,
   ROLLOUT_METRICS,
-  MACHINE_METRICS,
-  MACHINE_RECORD_METRICS,
+  GUEST_METRICS,
+  GUEST_RECORD_METRICS,
   FUXI_MASTER_METRICS,
   JOB_METRICS,
   TUBO_METRICS,

@@ -81,6 +81,6 @@ export async function withMetadata(): Promise<TestMetadata> {
       await postgres.stop();
     },
   };
-  Object.assign(metadata.context, { together: batchOperations(metadata.context, quick.db) });
+  Object.assign(metadata.context, { batched: batchOperations(metadata.context, quick.db) });
   return metadata;
 }

@@ -3,8 +3,8 @@ import type { Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
-import { register as registerKey } from '../../infra/cli/zhongkui/key.ts';
 import { register as registerStatus } from '../../infra/cli/cluster/status.ts';
+import { register as registerKey } from '../../infra/cli/zhongkui/key.ts';
 import { serveControl } from '../../infra/cluster/control.ts';
 import { Identities } from '../../infra/cluster/identities.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
@@ -59,7 +59,7 @@ describe('a key that was revoked', () => {
   async function up(): Promise<string[]> {
     const replaced: string[] = [];
     const identities = await Identities.open(join(dir, 'keys'), 'test', (name, revoked) => replaced.push(`${name} ${revoked}`));
-    await identities.ofProcess('node/node-1', ['tubo', 'pangu-chunk']);
+    await identities.ensureProcess('node/node-1', ['tubo', 'pangu-chunk']);
     return replaced;
   }
   const ran = (...args: string[]): Promise<Ran> => runVerbs([registerKey, registerStatus], [...args, '--dir', dir]);

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { invalidatedIdentities, revokedIssuer } from '../../infra/cli/zhongkui/issuer-guard.ts';
 import { register } from '../../infra/cli/zhongkui/key.ts';
-import { leftBehind, revokedIssuer } from '../../infra/cli/zhongkui/issuer-guard.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { createGuard, NO_REVOCATIONS, openIdentity, readKeyFile, readTrustFile, trustOf } from '../../services/zhongkui/client.ts';
 import { REVOCATIONS_PATH } from '../../services/zhongkui/contract.ts';
@@ -71,7 +71,7 @@ describe('feitian key', () => {
 
   test('gives rights with the issuer’s key, and a server lets the key in with these', async () => {
     await key('create', 'alice');
-    await fails(/only be granted on the machine that has the issuer's key/, 'grant', 'alice', 'pangu://local/a:read');
+    await fails(/only be granted on the host that has the issuer's key/, 'grant', 'alice', 'pangu://local/a:read');
     const issuer = await json('create', 'issuer');
     expect((await json('create', 'issuer')).fingerprint).toBe(issuer.fingerprint);
     await fails(/of cluster local, not of other/, 'create', 'issuer', '--cluster', 'other');
@@ -199,7 +199,7 @@ describe('feitian key', () => {
     expect(fromMs).toBe(rotated.previousUntilMs);
     expect(fromMs - Date.now()).toBeGreaterThan(9 * 60_000);
     expect(reason).toBe(`replaced by ${rotated.fingerprint}`);
-    expect(await leftBehind(file(''), fromMs)).toEqual([]); // its file has the new one
+    expect(await invalidatedIdentities(file(''), fromMs)).toEqual([]); // its file has the new one
   });
 
   test('does not sign again what nobody signed, or what was revoked', async () => {
@@ -236,10 +236,10 @@ describe('feitian key', () => {
     const listed = await key('list');
     expect(listed).toMatch(/user\/alice .* until .*: the issuer has a new key/);
     expect(listed.match(/a new key/g)).toHaveLength(1); // Bob has a new token
-    expect(await leftBehind(file(''), Date.now())).toEqual([]);
+    expect(await invalidatedIdentities(file(''), Date.now())).toEqual([]);
     const fromMs = keys[1]!.untilMs!;
     const because = `the issuer's key ${fingerprint}, which signed its token, was replaced`;
-    expect(await leftBehind(file(''), fromMs)).toEqual([{ name: 'user/alice', fromMs, because }]);
+    expect(await invalidatedIdentities(file(''), fromMs)).toEqual([{ name: 'user/alice', fromMs, because }]);
     vi.useFakeTimers({ now: fromMs, toFake: ['Date'] });
     try {
       expect(await key('list')).toMatch(/user\/alice .* ended .*: the issuer has a new key, so this one needs a new token/);

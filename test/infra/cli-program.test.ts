@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { expect, test, vi } from 'vitest';
-import { placesOf } from '../../infra/cli/completion/places.ts';
+import { completionContextsOf } from '../../infra/cli/completion/contexts.ts';
 import { createProgram, verbOf } from '../../infra/cli/program.ts';
+import { clusterCreatingVerb, verb } from '../../infra/cli/shared/verb.ts';
 import { findCluster } from '../../infra/connect/find-cluster.ts';
-import { makingVerb, verb } from '../../infra/cli/shared/verb.ts';
 import { feitian } from './feitian.ts';
 
 /** @returns what the verb was told. */
@@ -14,7 +14,7 @@ async function told(...args: string[]): Promise<{ dir: string; json?: boolean }>
   const action = vi.fn();
   const register = (program: Command): void => {
     verb(program, 'look', 'look').action(action);
-    makingVerb(program, 'make', 'make').action(action);
+    clusterCreatingVerb(program, 'make', 'make').action(action);
     verb(program.command('group'), 'look', 'look').action(action);
   };
   await createProgram([register]).parseAsync(args, { from: 'user' });
@@ -60,7 +60,7 @@ test('a shell is told of all verbs and options', async () => {
   const { stdout } = await feitian(['completion', 'bash']);
   const line = stdout.split('\n').find((each) => each.startsWith("    'job submit')"));
   expect(line).toMatch(/--dir --json --id --date --sign --set --wait --watch/);
-  const places = placesOf(createProgram([(program) => void verb(program.command('group'), 'look <what>', 'look; or not')]));
+  const places = completionContextsOf(createProgram([(program) => void verb(program.command('group'), 'look <what>', 'look; or not')]));
   expect(places.map(({ path }) => path)).toEqual(['', 'group', 'group look']);
   expect(places[1]!.verbs[0]).toEqual({ name: 'look', description: 'look' });
 });

@@ -1,14 +1,14 @@
 import { PassThrough } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { copyLine, createCopyBar, drawBar } from '../../infra/terminal/bars.ts';
-import { describeFailure, explainFailure } from '../../infra/temporal/failure.ts';
 import { describeStatus, type JobStatus, progressLine } from '../../infra/cli/fuxi/job-view.ts';
+import { createJobDisplay } from '../../infra/cli/fuxi/watch-job.ts';
 import { Listing } from '../../infra/cli/pangu/listing.ts';
-import { renderTable } from '../../infra/terminal/table.ts';
 import { endOf, startOfLines } from '../../infra/cli/shared/tail.ts';
+import { describeFailure, explainFailure } from '../../infra/temporal/failure.ts';
+import { copyLine, createCopyBar, drawBar } from '../../infra/terminal/bars.ts';
+import { renderTable } from '../../infra/terminal/table.ts';
 import { formatBytes, formatCount, formatMs, parseBytes, quantity } from '../../infra/terminal/units.ts';
-import { createJobPicture } from '../../infra/cli/fuxi/watch-job.ts';
 import { alignColumns, widthOf } from '../../services/base/columns.ts';
 import { Slots } from '../../services/base/slots.ts';
 import type { JobProgress, TaskProgress } from '../../services/fuxi/contract.ts';
@@ -91,7 +91,7 @@ describe('progress of a workflow', () => {
   const progress = { phase: 'running', tasks: { map: task, reduce: { ...task, done: 4 } }, startedAtMs: 0, finishedAtMs: 2_000 };
   const shown = (isTTY: boolean): string => {
     const stream = Object.assign(new PassThrough(), { isTTY, columns: 120 });
-    const picture = createJobPicture(stream as never);
+    const picture = createJobDisplay(stream as never);
     for (let i = 0; i < 2; i++) picture.show(progress as never);
     picture.say('a note');
     picture.stop();
@@ -136,9 +136,9 @@ describe('copying', () => {
     await slots.take(3);
     const many = slots.take(4).then(() => order.push('many'));
     const few = slots.take(1).then(() => order.push('few'));
-    slots.give(3);
+    slots.release(3);
     await many;
-    slots.give(4);
+    slots.release(4);
     await few;
     expect(order).toEqual(['many', 'few']);
   });

@@ -84,7 +84,7 @@ test('disks elsewhere are emptied too, and one that another cluster has taken st
     for (const { id, path } of await findDisks({ ...place, disks: disks.map((disk) => join(disk, 'node-1')) })) {
       const disk = await ChunkDisk.open({ id, path, retiring: false, calls: nodeDisk, clock: systemClock, onFailed: () => {} });
       await writeFile(disk.pathOf('chunk'), 'data');
-      await disk.become({ id: 'storage', generation: 1, atMs: 0 });
+      await disk.setStorageMark({ id: 'storage', generation: 1, atMs: 0 });
     }
     await writeFile(join(disks[0]!, 'notes'), 'mine');
     await makeIdentity(join(disks[1]!, 'node-1'), { node: 'node-1', cluster: 'other' });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { checkExistingDatabase } from '../../infra/cluster/existing-database.ts';
-import { settleHome } from '../../infra/cluster/home-file.ts';
+import { recordHome } from '../../infra/cluster/home-file.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { shapeOf } from '../../infra/cluster/options.ts';
 import { migrateDatabase } from '../../infra/database.ts';
@@ -37,7 +37,7 @@ test('a new cluster does not take the database of another one, nor does a copy w
   const { db, close } = openDatabase(server.url, { connectionsMax: 1 });
   await databaseMark(db);
   await mkdir(join(dir, 'own'));
-  settleHome(layoutOf(join(dir, 'own')));
+  recordHome(layoutOf(join(dir, 'own')));
   await cp(join(dir, 'own'), join(dir, 'copy'), { recursive: true });
   expect(await check('own')).toBe('fits');
   expect(await check('new')).toMatch(/^BadConfig: another cluster is using the database .*unset FEITIAN_DATABASE_URL/);

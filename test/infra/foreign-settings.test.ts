@@ -2,26 +2,26 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { callDirectly, forgetPostgresSettings } from '../../infra/cluster/foreign-settings.ts';
-import { settledNamespace } from '../../infra/cluster/temporal.ts';
+import { bypassProxyFor, clearPostgresVariables } from '../../infra/cluster/foreign-settings.ts';
+import { stableNamespace } from '../../infra/cluster/temporal.ts';
 
 test('the addresses of a cluster are called without the proxy of the environment, and its exceptions stay', () => {
   const env: Record<string, string> = { https_proxy: 'http://proxy:3128', NO_PROXY: '.corp, 10.0.0.1', no_grpc_proxy: 'temporal' };
-  callDirectly(['10.77.0.1:20500', 'tls://m2:20500', 'http://[fd00::1]:9000'], env);
-  callDirectly(['m2:2181'], env);
+  bypassProxyFor(['10.77.0.1:20500', 'tls://m2:20500', 'http://[fd00::1]:9000'], env);
+  bypassProxyFor(['m2:2181'], env);
   const all = '.corp,10.0.0.1,temporal,localhost,127.0.0.1,::1,10.77.0.1,m2,fd00::1';
   expect(env).toEqual({ https_proxy: 'http://proxy:3128', no_proxy: all, NO_PROXY: all, no_grpc_proxy: all });
 });
 
 test('an environment without a proxy stays as it is', () => {
   const env = { HTTP_PROXY: '', PATH: '/bin' };
-  callDirectly(['10.77.0.1:20500'], env);
+  bypassProxyFor(['10.77.0.1:20500'], env);
   expect(env).toEqual({ HTTP_PROXY: '', PATH: '/bin' });
 });
 
 test('settings for other Postgres servers are forgotten', () => {
   const env = { PGSSLMODE: 'require', PGIDLE_TIMEOUT: '1', PATH: '/bin' };
-  forgetPostgresSettings(env);
+  clearPostgresVariables(env);
   expect(env).toEqual({ PATH: '/bin' });
 });
 
@@ -29,10 +29,10 @@ test('a cluster keeps the namespace of its jobs when another one is set later', 
   const directory = mkdtempSync(join(tmpdir(), 'feitian-test-namespace-'));
   try {
     const [file, other] = [join(directory, 'a'), join(directory, 'b')];
-    expect(settledNamespace(file, undefined)).toBe('default');
-    expect(settledNamespace(file, 'production')).toBe('default');
-    expect(settledNamespace(other, 'mine')).toBe('mine');
-    expect(settledNamespace(other, undefined)).toBe('mine');
+    expect(stableNamespace(file, undefined)).toBe('default');
+    expect(stableNamespace(file, 'production')).toBe('default');
+    expect(stableNamespace(other, 'mine')).toBe('mine');
+    expect(stableNamespace(other, undefined)).toBe('mine');
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -2,10 +2,10 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
-import { monitoringPlace, startMonitoring } from '../../infra/cluster/monitoring.ts';
+import { prepareMonitoringProgram, startMonitoring } from '../../infra/cluster/monitoring.ts';
 import { type ProcessRun, type ProcessSpec, startRun } from '../../infra/cluster/process-run.ts';
 import type { StartContext } from '../../infra/cluster/start-context.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 
 /**
  * Does with passwords what Grafana does (pkg/setting/expanders.go, pkg/api/user.go): the setting, in which `$__file{…}` stands for a file, counts when the
@@ -73,7 +73,7 @@ async function start(): Promise<string> {
   } as unknown as StartContext;
   await startMonitoring(context, {
     shennong: '127.0.0.1:1',
-    prometheus: (await monitoringPlace(context, 'prometheus')).url,
+    prometheus: (await prepareMonitoringProgram(context, 'prometheus')).url,
     temporal: { namespace: 'default' },
     env: { PATH: join(dir, 'programs', 'bin') },
   });

@@ -20,10 +20,10 @@ test('during an upgrade, the administrator keeps the rights that the version bef
       return identityOf({ keyPair, token: token! }).grant.capabilities;
     };
     const identities = await Identities.open(dir, 'local', () => {}, { upgrades: true });
-    await identities.ofProcess('worker', ['worker']);
+    await identities.ensureProcess('worker', ['worker']);
     await identities.renew();
     expect(await rights()).toEqual(before);
-    await identities.keepAdmin();
+    await identities.ensureAdmin();
     expect(await rights()).toEqual(adminGrants('local'));
   } finally {
     await rm(dir, { recursive: true, force: true });
@@ -36,9 +36,9 @@ test('keys of a first start with the clock ahead are valid again after the next 
     const atMs = Date.now();
     vi.useFakeTimers({ now: atMs + 2 * 3_600_000, toFake: ['Date'] });
     const identities = await Identities.open(dir, 'local', () => {});
-    const { identityFile } = await identities.ofProcess('worker', ['worker']);
+    const { identityFile } = await identities.ensureProcess('worker', ['worker']);
     vi.setSystemTime(atMs);
-    await identities.keepAdmin();
+    await identities.ensureAdmin();
     await identities.renew();
     for (const file of [identityFile, keyDirectory(dir).fileOf(ADMIN)]) {
       const { keyPair, token } = await readKeyFile(file);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type AgentReport, differenceOf } from '../../infra/cli/dayu/missing-services.ts';
-import { worseThanBefore } from '../../infra/cli/dayu/services-back.ts';
+import { worseThanBefore } from '../../infra/cli/dayu/service-recovery.ts';
 import type { Application, Instance } from '../../services/dayu/contract.ts';
 
 const on = (node: string, version = 'v1') => ({ node, version, configuration: 0, instances: { web: 1 } });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { contentsOf, isMountPoint } from '../../infra/cluster/mount-point.ts';
-import { finishRestore, putInPlace, RESTORED, replaceContents } from '../../infra/cluster/postgres-place.ts';
+import { finishRestore, installData, RESTORED, replaceContents } from '../../infra/cluster/postgres-data-directory.ts';
 import { removeTree } from '../../infra/cluster/remove-tree.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksMounts } from '../helpers/requirements.ts';
@@ -41,7 +41,7 @@ describe.skipIf(lacksMounts())('a database on a disk of its own', () => {
 
   it('gets its first data, and loses it, but stays', async () => {
     await data(join(cluster, 'made'), 'new');
-    await putInPlace(join(cluster, 'made'), disk);
+    await installData(join(cluster, 'made'), disk);
     expect(await versionsIn(disk)).toEqual(['new', 'new', 'new']);
     expect((await stat(disk)).mode & 0o777).toBe((await stat(join(cluster, 'made'))).mode & 0o777);
     expect((await readdir(disk)).sort()).toEqual(['PG_VERSION', 'base', 'lost+found', 'postgresql.conf']);

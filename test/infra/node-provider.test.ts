@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { afterAll, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { createNodeProvider } from '../../infra/roles/node-provider.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 
 afterAll(clearPlaces);
 

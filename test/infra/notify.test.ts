@@ -14,7 +14,7 @@ import { sendTestMessages, type TestMessage } from '../../infra/prometheus/test-
 import { findMonitoring } from '../../infra/setup/monitoring.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { certificateFor } from '../helpers/certificate.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-places.ts';
+import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { lacks } from '../helpers/requirements.ts';
 

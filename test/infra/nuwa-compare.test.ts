@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareServers, judge, type Seen } from '../../infra/cli/nuwa/nuwa-compare.ts';
+import { compareServers, judge, type NodeState } from '../../infra/cli/nuwa/nuwa-compare.ts';
 import type { NuwaServerClient } from '../../infra/connect/nuwa-group.ts';
 import { Harness, type NuwaServer } from '../services/nuwa/harness.ts';
 
-const seen = (modifyRevision: number, text = `${modifyRevision}`): Seen => ({
+const seen = (modifyRevision: number, text = `${modifyRevision}`): NodeState => ({
   value: Buffer.from(text),
   version: 0,
   createRevision: 1,
@@ -12,7 +12,7 @@ const seen = (modifyRevision: number, text = `${modifyRevision}`): Seen => ({
 });
 
 describe('what servers hold at a path', () => {
-  test.each<[string, Seen[][], ReturnType<typeof judge>]>([
+  test.each<[string, NodeState[][], ReturnType<typeof judge>]>([
     [
       'is the same when they agree at last',
       [

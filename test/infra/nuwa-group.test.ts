@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { groupTable, type ServerAnswer, silenceOf, viewAsJson, viewOf } from '../../infra/connect/nuwa-group.ts';
+import { groupTable, type ServerAnswer, unavailableReason, viewAsJson, viewOf } from '../../infra/connect/nuwa-group.ts';
 import type { ServerStatus } from '../../services/nuwa/contract.ts';
 
 const MEMBERS = ['nuwa-1', 'nuwa-2', 'nuwa-3'].map((id) => ({ id, address: `tcp://${id}:7`, role: 'voter' as const }));
@@ -91,7 +91,7 @@ describe('a group', () => {
     const problem = 'Unauthenticated: TokenRevoked';
     const refusing: ServerAnswer = { address: 'tcp://a:1', problem, refused: true };
     expect(viewOf([refusing])).toMatchObject({ refusal: problem });
-    expect(silenceOf(viewOf([refusing]))).toBe(`this command is refused: ${problem}`);
+    expect(unavailableReason(viewOf([refusing]))).toBe(`this command is refused: ${problem}`);
     expect(viewOf([refusing, LEADER]).refusal).toBeUndefined();
   });
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
-import { newNuwaServers, readNuwaServers, settledNuwaServers, writeNuwaServers } from '../../infra/cluster/nuwa-servers.ts';
+import { newNuwaServers, readNuwaServers, reuseNuwaServers, writeNuwaServers } from '../../infra/cluster/nuwa-servers.ts';
 import { shapeOf } from '../../infra/cluster/options.ts';
-import { nuwaSpec, type PlanInput, placeSpec, placesOf } from '../../infra/cluster/plan.ts';
+import { nuwaSpec, type PlanInput, plannedSpec, planProcesses } from '../../infra/cluster/plan.ts';
 
 /** Free ports from 30000 on, in order. */
 function portsFrom(first: number) {
@@ -56,23 +56,23 @@ describe('the Nuwa servers of a cluster that was up before', () => {
   });
 
   test('keep their ports, however many are wanted now', async () => {
-    expect(await settledNuwaServers(THREE, { count: 5 }, portsFrom(30_000), anyFree)).toEqual(THREE);
+    expect(await reuseNuwaServers(THREE, { count: 5 }, portsFrom(30_000), anyFree)).toEqual(THREE);
   });
 
   test('one moves whose port somebody else has by now, or that is wanted elsewhere', async () => {
     const [first, second, third] = THREE;
-    expect(await settledNuwaServers(THREE, {}, portsFrom(30_000), allBut(1002, 2003))).toEqual([
+    expect(await reuseNuwaServers(THREE, {}, portsFrom(30_000), allBut(1002, 2003))).toEqual([
       first,
       { ...second, port: 30_000 },
       { ...third, zookeeperPort: 30_001 },
     ]);
-    expect((await settledNuwaServers(THREE, { port: 7 }, portsFrom(30_000), anyFree))[0]!.port).toBe(7);
+    expect((await reuseNuwaServers(THREE, { port: 7 }, portsFrom(30_000), anyFree))[0]!.port).toBe(7);
   });
 
   test('but not most of them, which would not find each other', async () => {
-    const settled = settledNuwaServers(THREE, {}, portsFrom(30_000), allBut(1001, 1003));
+    const settled = reuseNuwaServers(THREE, {}, portsFrom(30_000), allBut(1001, 1003));
     await expect(settled).rejects.toThrow(/StartFailed: .*1001 \(nuwa-1\), 1003 \(nuwa-3\)/);
-    const alone = await settledNuwaServers(THREE.slice(0, 1), {}, portsFrom(30_000), allBut(1001));
+    const alone = await reuseNuwaServers(THREE.slice(0, 1), {}, portsFrom(30_000), allBut(1001));
     expect(alone[0]!.port).toBe(30_000);
   });
 });
@@ -113,7 +113,7 @@ describe('the plan of a cluster', () => {
   });
 
   test('tells every other role all Nuwa servers', () => {
-    const { env } = placeSpec(input, { name: 'pangu-master', roles: ['pangu-master'] });
+    const { env } = plannedSpec(input, { name: 'pangu-master', roles: ['pangu-master'] });
     expect(env.FEITIAN_NUWA).toBe('tcp://127.0.0.1:1001,tcp://127.0.0.1:1002,tcp://127.0.0.1:1003');
     expect(env).not.toHaveProperty('FEITIAN_NUWA_ID');
   });
@@ -121,8 +121,8 @@ describe('the plan of a cluster', () => {
   test('gives the process of the masters the port that was chosen for it, also when there is only one master', () => {
     const alone = shapeOf({ nodes: 1, together: true, storageOnly: true });
     const security = new Map([['masters', { identityFile: '/k', trustFile: '/t' }]]);
-    const [masters] = placesOf(alone);
-    const { env } = placeSpec({ ...input, shape: alone, security, ports: new Map([['masters', 1200]]) }, masters!);
+    const [masters] = planProcesses(alone);
+    const { env } = plannedSpec({ ...input, shape: alone, security, ports: new Map([['masters', 1200]]) }, masters!);
     expect(env.FEITIAN_LISTEN).toBe('tcp://127.0.0.1:1200');
   });
 
@@ -134,7 +134,7 @@ describe('the plan of a cluster', () => {
     ]);
     const security = new Map([...ports.keys()].map((name) => [name, { identityFile: '/k', trustFile: '/t' }]));
     const envOf = (role: 'pangu-chunk' | 'tubo', disks?: number | string[]) =>
-      placeSpec({ ...input, ports, security, shape: { ...shape, disks } }, { name: role, roles: [role], node }).env;
+      plannedSpec({ ...input, ports, security, shape: { ...shape, disks } }, { name: role, roles: [role], node }).env;
     expect(envOf('pangu-chunk', 2)).toMatchObject({
       FEITIAN_DISKS: '/cluster/nodes/node-1/pangu-chunk/disk-1,/cluster/nodes/node-1/pangu-chunk/disk-2',
       UV_THREADPOOL_SIZE: '8',
@@ -145,20 +145,20 @@ describe('the plan of a cluster', () => {
   });
 
   test('has a place for every role but Nuwa', () => {
-    const roles = placesOf(shape).map(({ name, node }) => (node ? `${name} ${node.id}` : name));
+    const roles = planProcesses(shape).map(({ name, node }) => (node ? `${name} ${node.id}` : name));
     expect(roles).toContain('tubo node-2');
     expect(roles).toContain('pangu-master');
     expect(roles).not.toContain('nuwa');
   });
 
   test('has one for all masters and one for each node where roles share processes, and the authority on its own', () => {
-    const places = placesOf({ ...shape, together: true, tls: true });
+    const places = planProcesses({ ...shape, together: true, tls: true });
     expect(places.map(({ name, node }) => (node ? `${name} ${node.id}` : name))).toEqual([
       'masters',
       'zhongkui',
       ...shape.nodes.map(({ id }) => `node ${id}`),
     ]);
     const played = places.filter(({ node }) => !node || node.id === 'node-1').flatMap(({ roles }) => roles);
-    expect(played.toSorted()).toEqual([...new Set(placesOf({ ...shape, tls: true }).flatMap(({ roles }) => roles))].toSorted());
+    expect(played.toSorted()).toEqual([...new Set(planProcesses({ ...shape, tls: true }).flatMap(({ roles }) => roles))].toSorted());
   });
 });

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { awaitFree, freePort, isFree, takeOverPorts, wantedPort } from '../../infra/cluster/ports.ts';
 
-const SETTLED = fileURLToPath(new URL('../../infra/cluster/settled-port.ts', import.meta.url));
+const SETTLED = fileURLToPath(new URL('../../infra/cluster/stable-port.ts', import.meta.url));
 const PORTS = fileURLToPath(new URL('../../infra/cluster/ports.ts', import.meta.url));
 
 test('ports that are given out are free and never the same, also when many are asked for at once', async () => {
@@ -76,8 +76,8 @@ test('a port that another cluster took from a killed launcher is no port that a 
 
 /** Settles the port in another process, as the launcher is, which then runs until `use` is done. */
 async function withSettledPort<T>(file: string, wanted: number | undefined, use: (port: number) => Promise<T>): Promise<T> {
-  const script = `import { settledPort } from ${JSON.stringify(SETTLED)};
-    console.log(await settledPort(${JSON.stringify(file)}, ${JSON.stringify({ temporalUi: wanted })}, 'temporalUi', 'the Web UI'));
+  const script = `import { stablePort } from ${JSON.stringify(SETTLED)};
+    console.log(await stablePort(${JSON.stringify(file)}, ${JSON.stringify({ temporalUi: wanted })}, 'temporalUi', 'the Web UI'));
     await new Promise((resolve) => process.stdin.once('end', resolve).resume());`;
   const running = promisify(execFile)(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script]);
   const told = new Promise<number>((resolve) => running.child.stdout!.once('data', (text) => resolve(Number(text))));

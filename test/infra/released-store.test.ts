@@ -13,7 +13,7 @@ import { processRegistry } from '../../services/base/metrics.ts';
 import { connectNuwa } from '../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';
-import { startZookeeperDoor } from '../../services/nuwa/zookeeper/door.ts';
+import { startZookeeperListener } from '../../services/nuwa/zookeeper/listener.ts';
 import { ERRORS, OPS } from '../../services/nuwa/zookeeper/protocol.ts';
 import { fsck } from '../../services/pangu/client.ts';
 import type { MasterOptions } from '../../services/pangu/master/server.ts';
@@ -92,7 +92,7 @@ describe('files of the released version', () => {
     cluster = await startPanguCluster({ directory, databaseUrl: postgres.url, nodes: NODES_OF_STORE, control });
   };
   const startWithControl = async (): Promise<void> => {
-    await start({ watchMs: 20, mendMs: 100, markMs: 50 });
+    await start({ watchMs: 20, repairMs: 100, markMs: 50 });
     await master().setHealing({ settings: { sweepMs: 20, orphanGraceMs: 0 } });
   };
 
@@ -227,7 +227,7 @@ describe('nodes of the released version', () => {
       { cluster: 'test', dataDir: join(directory, 'nuwa'), listen: 'tcp://127.0.0.1:0' },
       { log: silentLogger },
     );
-    const door = await startZookeeperDoor({ group: server.group, listen: '127.0.0.1:0', log: silentLogger });
+    const door = await startZookeeperListener({ group: server.group, listen: '127.0.0.1:0', log: silentLogger });
     const nuwa = await connectNuwa({ addresses: [server.address], cluster: 'test', creator: 'test' });
     const zookeeper = new ZkClient(door.address);
     try {

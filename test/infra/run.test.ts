@@ -41,7 +41,7 @@ test('a Nuwa server ends its own session while it can still answer', async () =>
   const dir = await mkdtemp(join(tmpdir(), 'feitian-test-run-'));
   const keys = join(dir, 'keys');
   const identities = await Identities.open(keys, 'local', () => {});
-  const { identityFile, trustFile } = await identities.ofProcess('nuwa', ['nuwa']);
+  const { identityFile, trustFile } = await identities.ensureProcess('nuwa', ['nuwa']);
   const address = `tcp://127.0.0.1:${await freePort()}`;
   const security = ['--identity', identityFile, '--trust', trustFile];
   const server = startFeitian(['run', 'nuwa', '--data', join(dir, 'nuwa'), '--listen', address, ...security]);

@@ -1,6 +1,6 @@
 import { TestWorkflowEnvironment } from '@temporalio/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createSchedule, removeSchedule, schedulesOf, timesOf } from '../../infra/cli/ace/schedules.ts';
+import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from '../../infra/cli/ace/schedules.ts';
 import { ensureTemporalCli } from '../../infra/setup/temporal.ts';
 import { CRON_WORKFLOW_TYPE } from '../../services/ace/contract.ts';
 import { eventually } from '../helpers/eventually.ts';
@@ -19,7 +19,7 @@ const document = { cluster: 'local', application: 'shop', command: ['true'], use
 async function runsAfter(startAt: string, cron: string): Promise<string[]> {
   const { schedule } = temporal.client;
   const action = { type: 'startWorkflow', workflowType: 'none', taskQueue: 'none' } as const;
-  const made = await schedule.create({ scheduleId: cron, spec: { ...timesOf(cron), startAt: new Date(startAt) }, action });
+  const made = await schedule.create({ scheduleId: cron, spec: { ...scheduleSpecOf(cron), startAt: new Date(startAt) }, action });
   const { nextActionTimes } = (await made.describe()).info;
   await made.delete();
   return nextActionTimes.slice(0, 3).map((time) => time.toISOString().slice(0, 16));

@@ -7,7 +7,7 @@ import { summarize } from './summary.ts';
 
 const [suite, ...args] = process.argv.slice(2) as [Suite, ...string[]];
 const { filter, options } = parseCLI(['vitest', 'run', ...args]);
-if (options.help) process.exit(0); // Vitest has printed it
+if ('help' in options) process.exit(0); // Vitest has printed it
 const isCi = Boolean(process.env.CI);
 
 const seed = process.env.FEITIAN_SEED ?? String(randomInt(1, 2 ** 30));

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { startContainer } from '../../services/ecs/keeper/container.ts';
-import type { GuestParts } from '../../services/ecs/keeper/guest.ts';
+import type { GuestStartOptions } from '../../services/ecs/keeper/guest.ts';
 import { BRIDGE } from '../../services/ecs/keeper/network.ts';
 import { Sandbox } from '../../services/ecs/keeper/sandbox.ts';
 import { openControlGroups } from '../../services/fuxi/tubo/control-groups.ts';
@@ -54,7 +54,7 @@ async function bootContainer(): Promise<void> {
     disk: { read: async (position: number, length: number) => (await device.read(Buffer.alloc(length), 0, length, position)).buffer },
     serveDisk: async () => sandbox.at('nbd'),
     show: (output: NodeJS.ReadableStream) => output.resume(),
-  } as unknown as GuestParts);
+  } as unknown as GuestStartOptions);
   const group = `/sys/fs/cgroup/${sandbox.name}`;
   await until('the systemd of the container', () => existsSync(`${group}/guest/payload/system.slice`));
   assert.match(read(`${group}/guest/payload/cgroup.controllers`), /cpu .*memory .*pids/);

@@ -16,7 +16,7 @@ import { rulesOf } from '../helpers/prometheus.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { SteadyRequests } from '../helpers/steady-requests.ts';
 import { feitian } from '../infra/feitian.ts';
-import { until } from '../services/rds/machines.ts';
+import { until } from '../services/rds/hosts.ts';
 import { ask } from '../services/router/ask.ts';
 
 export async function run({ minutes, say }: { minutes: number; say: (line: string) => void }): Promise<void> {

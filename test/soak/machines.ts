@@ -1,4 +1,4 @@
-/** Follows docs/machines.md on five machines with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
+/** Follows docs/deployment.md on five machines with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { chmod, cp, mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -12,16 +12,16 @@ import { joinSockets } from '../../services/base/join-sockets.ts';
 import { withPostgres } from '../helpers/postgres.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { SteadyRequests } from '../helpers/steady-requests.ts';
-import { until, whyNoMachines } from '../services/rds/machines.ts';
+import { until, whyNoMachines } from '../services/rds/hosts.ts';
 import { ask } from '../services/router/ask.ts';
-import { ip, SystemdMachine } from './systemd-machine.ts';
+import { ip, SystemdMachine } from './systemd-host.ts';
 
 const SERVERS = '10.77.0.100';
 /** Short enough that the run ends only if the processes renew their tokens. */
 const TOKEN_MINUTES = 5;
 
 async function blocksOf(title: string): Promise<string[]> {
-  const page = await readFile(new URL('../../docs/machines.md', import.meta.url), 'utf8');
+  const page = await readFile(new URL('../../docs/deployment.md', import.meta.url), 'utf8');
   const section = page.split(/^## /m).find((each) => each.startsWith(title))!;
   return [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block!);
 }

@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describeMoments } from '../../services/archive/moments.ts';
+import { describeRanges } from '../../services/archive/spans.ts';
 import { seededRandom } from '../../services/base/random.ts';
 import { FAULTS, type FaultName, type Target, Victim } from '../services/rds/faults.ts';
-import { until, whyNoMachines } from '../services/rds/machines.ts';
+import { until, whyNoMachines } from '../services/rds/hosts.ts';
 
 const FAULTS_MIN = 100;
 const GAP_MS_MAX = 30_000;
@@ -70,5 +70,5 @@ async function assertNoGap(victim: Victim): Promise<void> {
     'the backups',
     async () => (await victim.status()).instances.find(({ backups }) => backups)?.backups?.moments,
   );
-  if (moments.length !== 1) throw new Error(`the backups have a gap: ${describeMoments(moments)}`);
+  if (moments.length !== 1) throw new Error(`the backups have a gap: ${describeRanges(moments)}`);
 }

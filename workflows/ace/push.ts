@@ -22,7 +22,7 @@ import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contr
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained } from '../root-of.ts';
+import { rootFailureOf } from '../root-cause.ts';
 
 const LIMITS = {
   startToCloseTimeout: '1 day',
@@ -52,7 +52,7 @@ export async function acePush(document: unknown): Promise<BuiltPackage> {
     return built;
   } catch (error) {
     enter(isCancellation(error) ? 'cancelled' : 'failed');
-    throw explained(error);
+    throw rootFailureOf(error);
   }
 }
 

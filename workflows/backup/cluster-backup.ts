@@ -18,8 +18,8 @@ import { setName } from '../../services/backup/core/sets.ts';
 import { longStepMs } from '../../services/base/long-state.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { LongWork } from '../long-work.ts';
-import { rootOf } from '../root-of.ts';
-import { untilMended } from './until-mended.ts';
+import { rootCauseOf } from '../root-cause.ts';
+import { retryUntilFixed } from './retry-until-fixed.ts';
 
 /** Temporal retries activities whose worker has died. The workflow handles other failures: see `retryUntilFixed`. */
 const TRIES = 20;
@@ -58,7 +58,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
     );
 
   const step = <T>(work: () => Promise<T>): Promise<T> =>
-    untilMended(work, (reason) => {
+    retryUntilFixed(work, (reason) => {
       state.waits(reason);
       long.record();
     });
@@ -99,11 +99,11 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
     try {
       const result = await body();
       await report(state.lost);
-      const gone = result.removed.length > 0 ? `older sets were removed: ${result.removed.join(', ')}` : '';
-      long.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || gone);
+      const removedNote = result.removed.length > 0 ? `older sets were removed: ${result.removed.join(', ')}` : '';
+      long.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || removedNote);
       return result;
     } catch (error) {
-      const root = rootOf(error);
+      const root = rootCauseOf(error);
       if (!(root instanceof ApplicationFailure) || root.type !== RESTORED) throw error;
       long.end('cancelled', root.message);
       return { outcome: 'restored', set, bytes: 0, missing: 0, removed: [] };
@@ -113,7 +113,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
   try {
     return await long.main(main, {
       undo: async (error) => {
-        if (!isCancellation(error)) await report(rootOf(error).message);
+        if (!isCancellation(error)) await report(rootCauseOf(error).message);
       },
       cancelled: 'cancelled; the next backup removes the incomplete set',
     });

@@ -34,7 +34,8 @@ import { judgesAnswers, parseRollout } from '../../services/dayu/core/rollout.ts
 import { RolloutState, type Stop } from '../../services/dayu/core/rollout-state.ts';
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
+import { agentOf, describeAgentFailure } from './agent-requests.ts';
 import {
   abortUpdate,
   approveUpdate,
@@ -45,7 +46,6 @@ import {
   resumeUpdate,
   rollbackUpdate,
 } from './messages.ts';
-import { agentOf, describeOrderFailure } from './node-orders.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 
 const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
@@ -59,8 +59,8 @@ const { beginRollout, place, splitRequests, endRollout } = proxyActivities<
  * Attempts to roll back a node, each with several activity retries. An attempt on a lost node takes a minute or more and delays the other nodes, so it gets
  * fewer.
  */
-const TAKE_BACK_TRIES = 4;
-const TAKE_BACK_TRIES_LOST = 2;
+const ROLLBACK_TRIES = 4;
+const ROLLBACK_TRIES_LOST = 2;
 const REASON_MAX = 4_000;
 const WHY_MAX = 500;
 
@@ -71,15 +71,15 @@ export async function dayuRollout(document: unknown): Promise<RolloutResult> {
   const { state } = run;
   setHandler(progressQuery, () => state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => state.plan ?? null, { description: DESCRIPTIONS.plan });
-  setHandler(pauseUpdate, () => run.told(() => state.pause()), {
+  setHandler(pauseUpdate, () => run.update(() => state.pause()), {
     validator: () => state.assertCanPause(),
     description: DESCRIPTIONS.pause,
   });
-  setHandler(resumeUpdate, () => run.told(() => state.resume()), {
+  setHandler(resumeUpdate, () => run.update(() => state.resume()), {
     validator: () => state.assertCanResume(),
     description: DESCRIPTIONS.resume,
   });
-  setHandler(approveUpdate, () => run.told(() => state.approve()), {
+  setHandler(approveUpdate, () => run.update(() => state.approve()), {
     validator: () => state.assertCanApprove(),
     description: DESCRIPTIONS.approve,
   });
@@ -103,7 +103,7 @@ class RolloutRun {
   #interruptible!: CancellationScope;
   #deploying!: CancellationScope;
   #cancellation: unknown;
-  #phaseTold: RolloutPhase = 'planning';
+  #publishedPhase: RolloutPhase = 'planning';
 
   constructor(rollout: Rollout) {
     this.#rollout = rollout;
@@ -135,7 +135,7 @@ class RolloutRun {
       await this.#roll();
       await this.#conclude();
     } catch (error) {
-      if (!this.state.ended) this.#enter('failed', rootOf(error).message);
+      if (!this.state.ended) this.#enter('failed', rootCauseOf(error).message);
       throw explained(error);
     } finally {
       const { outcome, reason = '' } = this.state.result();
@@ -187,7 +187,7 @@ class RolloutRun {
       const failure = state.gateFailure(wave);
       if (state.stopped || failure === undefined) return;
       if (this.#rollout.onFailure === 'rollback') return this.stop({ kind: 'gate', reason: failure });
-      this.told(() => state.holdAt(failure));
+      this.update(() => state.holdAt(failure));
       await condition(() => !state.paused);
     }
   }
@@ -216,9 +216,9 @@ class RolloutRun {
       const why = `${this.#self.workflowId}, ${name}`;
       const summary = `${name}, ${node}: ${describeChange(from, to)}`;
       if (this.#rollout.stop) {
-        const deployment = this.#before(node)!;
-        const order = { deployment: withoutInstances(deployment), healthyWithinMs };
-        await this.#deploying.run(() => agentOf(node).deploy.executeWithOptions({ summary }, [order]));
+        const deployment = this.#previousDeployment(node)!;
+        const request = { deployment: withoutInstances(deployment), healthyWithinMs };
+        await this.#deploying.run(() => agentOf(node).deploy.executeWithOptions({ summary }, [request]));
         await this.#place(node, deployment, `stopped by ${this.#self.workflowId}`);
       } else if (to === NO_VERSION) {
         const { application } = this.#rollout;
@@ -234,7 +234,7 @@ class RolloutRun {
       }
       this.state.becomeHealthy(node);
     } catch (error) {
-      this.state.becomeFailed(node, isCancellation(error) ? 'interrupted' : describeOrderFailure(node, error));
+      this.state.becomeFailed(node, isCancellation(error) ? 'interrupted' : describeAgentFailure(node, error));
     }
     this.#show();
   }
@@ -280,7 +280,7 @@ class RolloutRun {
         const instances = await agentOf(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...answers }]);
         this.state.noteAnswers(node, instances);
       } catch (error) {
-        if (!isCancellation(error)) this.state.becomeFailed(node, describeOrderFailure(node, error));
+        if (!isCancellation(error)) this.state.becomeFailed(node, describeAgentFailure(node, error));
         scope.cancel();
       }
     };
@@ -297,7 +297,7 @@ class RolloutRun {
     if (stopped.kind === 'abort') return this.#enter('aborted', stopped.reason);
     const { application, version } = this.#rollout;
     this.#enter('rollingBack', stopped.reason);
-    const left = await this.#takeAllBack(stopped.reason);
+    const left = await this.#rollBackAll(stopped.reason);
     if (left.length > 0) {
       const reason = `${stopped.reason}; not rolled back: ${left.join('; ')}`;
       this.#enter('failed', reason);
@@ -319,12 +319,12 @@ class RolloutRun {
   }
 
   /** Rolls back all changed nodes. A node that fails does not stop the others. @returns the nodes that could not be rolled back, with the reason. */
-  async #takeAllBack(reason: string): Promise<string[]> {
+  async #rollBackAll(reason: string): Promise<string[]> {
     const queue = this.state.changed();
     const left: string[] = [];
     const work = async (): Promise<void> => {
       for (let node = queue.shift(); node !== undefined; node = queue.shift()) {
-        const failure = await this.#takeBack(node, reason);
+        const failure = await this.#rollBackNode(node, reason);
         if (failure !== undefined) left.push(`${node}: ${failure}`);
       }
     };
@@ -332,7 +332,7 @@ class RolloutRun {
     return left;
   }
 
-  async #takeBack(node: string, reason: string): Promise<string | undefined> {
+  async #rollBackNode(node: string, reason: string): Promise<string | undefined> {
     const { application, gate } = this.#rollout;
     const { from, to } = this.state.step(node);
     const summary = `roll back, ${node}: ${to} → ${from ?? '(none)'}`;
@@ -341,16 +341,16 @@ class RolloutRun {
     this.#show();
     for (let attempt = 1; ; attempt++) {
       try {
-        const deployment = this.#before(node);
-        const order = deployment && this.#facts!.stopped ? withoutInstances(deployment) : deployment;
-        if (order) await agent.deploy.executeWithOptions({ summary }, [{ deployment: order, healthyWithinMs: gate.healthyWithinMs }]);
+        const deployment = this.#previousDeployment(node);
+        const request = deployment && this.#facts!.stopped ? withoutInstances(deployment) : deployment;
+        if (request) await agent.deploy.executeWithOptions({ summary }, [{ deployment: request, healthyWithinMs: gate.healthyWithinMs }]);
         else await agent.removeApplication.executeWithOptions({ summary }, [{ application }]);
         await this.#place(node, deployment, `rolled back: ${oneLine(reason)}`);
         this.state.becomeRolledBack(node);
         return this.#show();
       } catch (error) {
-        const failure = describeOrderFailure(node, error);
-        if (attempt >= (failure.startsWith('NodeLost: ') ? TAKE_BACK_TRIES_LOST : TAKE_BACK_TRIES)) {
+        const failure = describeAgentFailure(node, error);
+        if (attempt >= (failure.startsWith('NodeLost: ') ? ROLLBACK_TRIES_LOST : ROLLBACK_TRIES)) {
           this.state.becomeFailed(node, failure);
           this.#show();
           return failure;
@@ -361,7 +361,7 @@ class RolloutRun {
   }
 
   /** The deployment that a node had when the rollout started; undefined if it had none. */
-  #before(node: string): Deployment | undefined {
+  #previousDeployment(node: string): Deployment | undefined {
     const { placements, earlier } = this.#facts!;
     const placement = placements.find((each) => each.node === node);
     const deployment = earlier.find(
@@ -399,27 +399,27 @@ class RolloutRun {
 
   // ---- queries and updates ----
 
-  told(apply: () => void): void {
+  update(apply: () => void): void {
     apply();
-    this.#tellPhase();
+    this.#publishPhase();
   }
 
   stop(stop: Stop): void {
     if (this.state.ended || this.state.stopped) return;
-    this.told(() => this.state.stop(stop));
+    this.update(() => this.state.stop(stop));
     this.#interruptible.cancel();
     if (stop.kind === 'rollback') this.#deploying.cancel();
   }
 
   #enter(phase: Exclude<RolloutPhase, 'paused' | 'removed'>, reason?: string): void {
     this.state.enter(phase, Date.now(), reason);
-    this.#tellPhase();
+    this.#publishPhase();
   }
 
-  #tellPhase(): void {
+  #publishPhase(): void {
     const { phase } = this.state;
-    if (phase !== this.#phaseTold) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
-    this.#phaseTold = phase;
+    if (phase !== this.#publishedPhase) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    this.#publishedPhase = phase;
     this.#show();
   }
 
@@ -430,7 +430,7 @@ class RolloutRun {
 
 /** Fails the workflow with the root cause, which tells a person what to do. */
 function explained(error: unknown): unknown {
-  const root = rootOf(error);
+  const root = rootCauseOf(error);
   if (root instanceof DayuError)
     return ApplicationFailure.create({ nonRetryable: true, type: root.code, message: root.message, details: [root.details] });
   if (!(root instanceof ApplicationFailure)) return error;

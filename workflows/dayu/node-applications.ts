@@ -1,6 +1,6 @@
 /** Removes the services from a node that leaves the cluster: records that they no longer belong there, and stops them gracefully. */
 import { ActivityFailure, ApplicationFailure, log, patched, sleep, workflowInfo } from '@temporalio/workflow';
-import { agentOf, describeOrderFailure } from './node-orders.ts';
+import { agentOf, describeAgentFailure } from './agent-requests.ts';
 import { long, quick } from './nodes-run.ts';
 
 /** Shrinks that began before this patch poll every 5 s for the end of a rollout, which fills the history in a day. */
@@ -8,13 +8,13 @@ const WAITS_FOR_ROLLOUTS = 'shrink-waits-for-rollouts';
 const ROLLOUT_PAUSE_MS = 5_000;
 
 /** Waits for applications that a running rollout has locked. `onWaiting` gets the reason for the wait, and '' when the wait ends. */
-export async function removeApplications(node: string, tell: (waiting: string) => void): Promise<void> {
+export async function removeApplications(node: string, onWaiting: (waiting: string) => void): Promise<void> {
   const { workflowId, runId } = workflowInfo();
   for (;;) {
-    const there = await quick.applicationsOn.executeWithOptions({ summary: `list the services on ${node}` }, [{ node }]);
-    if (there.length === 0) return;
+    const applications = await quick.applicationsOn.executeWithOptions({ summary: `list the services on ${node}` }, [{ node }]);
+    if (applications.length === 0) return;
     const holders: string[] = [];
-    for (const { application, configuration } of there) {
+    for (const { application, configuration } of applications) {
       try {
         const why = `${node} leaves the cluster: ${workflowId}`;
         const request = { workflowId, runId, application, node, configuration, why };
@@ -27,11 +27,11 @@ export async function removeApplications(node: string, tell: (waiting: string) =
       await stop(node, application);
     }
     if (holders.length === 0) continue;
-    tell(`waiting for a rollout to end: ${holders.join('; ')}`);
+    onWaiting(`waiting for a rollout to end: ${holders.join('; ')}`);
     const summary = 'wait for a running rollout';
     if (patched(WAITS_FOR_ROLLOUTS)) await long.applicationsOn.executeWithOptions({ summary }, [{ node, untilFree: true }]);
     else await sleep(ROLLOUT_PAUSE_MS, { summary });
-    tell('');
+    onWaiting('');
   }
 }
 
@@ -40,7 +40,7 @@ async function stop(node: string, application: string): Promise<void> {
   try {
     await agentOf(node).removeApplication.executeWithOptions({ summary: `stop ${application} on ${node}` }, [{ application }]);
   } catch (error) {
-    log.warn('application.not-stopped', { node, application, why: describeOrderFailure(node, error) });
+    log.warn('application.not-stopped', { node, application, why: describeAgentFailure(node, error) });
   }
 }
 

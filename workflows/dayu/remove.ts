@@ -12,8 +12,8 @@ import {
 import { nodeTable } from '../../services/dayu/core/details.ts';
 import { parseRemoval } from '../../services/dayu/core/rollout.ts';
 import { invalidDocument } from '../invalid-document.ts';
+import { agentOf, describeAgentFailure } from './agent-requests.ts';
 import { DESCRIPTIONS, progressQuery } from './messages.ts';
-import { agentOf, describeOrderFailure } from './node-orders.ts';
 
 const { beginRemoval, place, endRollout } = proxyActivities<Pick<Activities, 'beginRemoval' | 'place' | 'endRollout'>>({
   startToCloseTimeout: '20 seconds',
@@ -61,7 +61,7 @@ async function remove(removal: Removal): Promise<RolloutResult> {
       return [];
     } catch (error) {
       step.state = 'failed';
-      step.message = describeOrderFailure(node, error);
+      step.message = describeAgentFailure(node, error);
       return [`${node}: ${step.message}`];
     } finally {
       show();

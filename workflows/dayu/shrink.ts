@@ -19,7 +19,7 @@ const OPEN_CHUNKS_MS = 15_000;
 /** Running batches have this long to end before they are restarted on other nodes. */
 const WORK_GRACE_MS = 60_000;
 /** Duration of the first re-replication steps; later ones are longer. */
-const MEND_STEP_MS = 60_000;
+const REPAIR_STEP_MS = 60_000;
 
 export async function dayuShrink(document: unknown): Promise<NodesResult> {
   const parsed = parseShrink(document);
@@ -141,10 +141,10 @@ class ShrinkRun {
     this.#run.enter('leaving');
     await Promise.all(
       nodes.map(async (node) => {
-        const tell = (waiting: string): void =>
+        const showWaiting = (waiting: string): void =>
           this.#run.show(node, { state: 'leaving', message: waiting || 'stopping services and jobs' });
-        tell('');
-        await removeApplications(node, tell);
+        showWaiting('');
+        await removeApplications(node, showWaiting);
         await this.#leaveTubo(node);
         // Drain again, for data in chunks that were open, or that masters placed here before they knew that the node is draining.
         await this.#drain(node, 0);
@@ -153,7 +153,7 @@ class ShrinkRun {
     if (this.#state.paused) await this.#run.work.unpaused();
     this.#run.enter('removing');
     await Promise.all(nodes.map((node) => this.#remove(node)));
-    const underReplicated = await this.#mend();
+    const underReplicated = await this.#repairReplicas();
     this.#run.work.end('done', underReplicated > 0 ? `${underReplicated} chunks have fewer replicas than they should` : '');
     return this.#state.result('done', underReplicated);
   }
@@ -186,11 +186,11 @@ class ShrinkRun {
   }
 
   /** Creates missing replicas. @returns the number of chunks for which that was not possible. */
-  async #mend(): Promise<number> {
+  async #repairReplicas(): Promise<number> {
     for (let step = 0; ; step++) {
       const summary = 'create missing replicas';
       const { made, left } = await long.mendReplicas.executeWithOptions({ summary }, [
-        { stepMs: Math.max(MEND_STEP_MS, longStepMs(step)) },
+        { stepMs: Math.max(REPAIR_STEP_MS, longStepMs(step)) },
       ]);
       if (left === 0 || made === 0) return left;
     }

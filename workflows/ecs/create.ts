@@ -3,26 +3,26 @@ import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { diskPath, EcsError, kindOf, SIZE_DEFAULT } from '../../services/ecs/contract.ts';
-import { halfMade } from '../../services/ecs/core/findings.ts';
-import { enginesFor, type ProbedNode, place, whatIsMissing } from '../../services/ecs/core/placement.ts';
-import { type Create, createSchema, type MachineResult, namesOf } from '../../services/ecs/work-contract.ts';
+import { unfinishedMessage } from '../../services/ecs/core/findings.ts';
+import { enginesFor, type ProbedNode, placeGuests, whatIsMissing } from '../../services/ecs/core/placement.ts';
+import { type Create, createSchema, type GuestResult, namesOf } from '../../services/ecs/work-contract.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
-import { MachineSteps } from './machine-steps.ts';
+import { GuestSteps } from './guest-steps.ts';
 import { probeNodes } from './probe-nodes.ts';
-import { long, quick, type Work, withLocks } from './run.ts';
+import { long, quick, type WorkflowContext, withLocks } from './run.ts';
 
 type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 
-export function ecsCreate(document: unknown): Promise<MachineResult> {
+export function ecsCreate(document: unknown): Promise<GuestResult> {
   return withLocks(createSchema, document, async (work, create) => {
-    if (work.found[0]?.phase) throw new EcsError('MachineExists', halfMade(work.found[0]));
+    if (work.found[0]?.phase) throw new EcsError('MachineExists', unfinishedMessage(work.found[0]));
     if (work.found[0]) throw new EcsError('MachineExists', `there is a guest ${work.found[0].name} already; choose another name`);
     const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
     const { drafts, notes } = await plan(work, create, origin);
     const added = await CancellationScope.nonCancellable(() =>
       quick.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
     );
-    const all = added.map((machine) => new MachineSteps(work, machine));
+    const all = added.map((guest) => new GuestSteps(work, guest));
     try {
       notes.push(...new Set((await allOrNone(all.map((steps) => () => make(steps, origin)))).flat()));
       await Promise.all(all.map((steps) => steps.change({ phase: null })));
@@ -36,10 +36,10 @@ export function ecsCreate(document: unknown): Promise<MachineResult> {
   });
 }
 
-async function plan({ step, user }: Work, create: Create, origin: Origin) {
-  const like = origin.machine ?? { ...SIZE_DEFAULT, quotaGroup: DEFAULT_GROUP, keys: [] };
-  const { cpu = like.cpu, memoryMiB = like.memoryMiB, quotaGroup = like.quotaGroup, keys } = create;
-  const { diskBytes = origin.machine ? origin.bytes : Math.max(like.diskBytes, origin.bytes) } = create;
+async function plan({ step, user }: WorkflowContext, create: Create, origin: Origin) {
+  const defaults = origin.machine ?? { ...SIZE_DEFAULT, quotaGroup: DEFAULT_GROUP, keys: [] };
+  const { cpu = defaults.cpu, memoryMiB = defaults.memoryMiB, quotaGroup = defaults.quotaGroup, keys } = create;
+  const { diskBytes = origin.machine ? origin.bytes : Math.max(defaults.diskBytes, origin.bytes) } = create;
   if (diskBytes < origin.bytes)
     throw new EcsError('InvalidMachine', `the disk must be as large as ${origin.name}: ${formatBytes(origin.bytes)}`);
   if (origin.machine && create.kind && create.kind !== kindOf(origin.machine.engine))
@@ -49,7 +49,7 @@ async function plan({ step, user }: Work, create: Create, origin: Origin) {
   const names = namesOf(create);
   const wanted = { count: names.length, cpu, memoryMiB };
   const probed = await probeNodes((await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes);
-  const { engine, nodes } = place(probed, { ...wanted, engines, siblings: [] });
+  const { engine, nodes } = placeGuests(probed, { ...wanted, engines, siblings: [] });
   if (engine === 'emulation')
     step(`the processor is emulated, so the VM is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);
   const group = create.count === undefined ? undefined : create.machine;
@@ -64,23 +64,23 @@ function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): s
 }
 
 /** The keeper starts while the disk is being cloned, and waits for it. @returns notes for the user */
-async function make(steps: MachineSteps, { name, source }: Origin): Promise<string[]> {
-  const { machine } = steps;
-  const options = steps.step(`clone the disk of ${machine.name} from ${name}`);
+async function make(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
+  const { guest } = steps;
+  const options = steps.step(`clone the disk of ${guest.name} from ${name}`);
   const [unsynced] = await allOrNone([
-    () => long.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(machine), bytesMax: machine.diskBytes }]),
-    () => steps.deploy(machine.node!).then(() => null),
+    () => long.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(guest), bytesMax: guest.diskBytes }]),
+    () => steps.deploy(guest.node!).then(() => null),
   ]);
   await steps.untilRunning();
-  const { closedPorts } = await steps.look();
+  const { closedPorts } = await steps.inspect();
   if (closedPorts[0]) throw new EcsError('NoRoom', `${closedPorts[0]}; another try takes another port`);
   return unsynced ? [`${name} could not sync first (${unsynced}), so the clone is as after a power cut`] : [];
 }
 
-async function undo(steps: MachineSteps): Promise<void> {
+async function undo(steps: GuestSteps): Promise<void> {
   await steps.change({ phase: 'creating', wanted: 'stopped', node: null, owner: null });
-  await steps.releaseOthers(await steps.look());
-  await quick.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.machine, keepsDisks: false }]);
+  await steps.releaseOthers(await steps.inspect());
+  await quick.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.guest, keepsDisks: false }]);
 }
 
 /** Like `Promise.all`, but the first failure cancels the others, and is thrown once they have ended. */

@@ -1,65 +1,65 @@
 /** Migrates a guest to another node. It is restarted only if the document asks for that. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
-import { type MachineResult, migrateSchema } from '../../services/ecs/work-contract.ts';
-import { type Facts, type MachineSteps, withMachine } from './machine-steps.ts';
+import { type GuestResult, migrateSchema } from '../../services/ecs/work-contract.ts';
+import { type Facts, type GuestSteps, withGuest } from './guest-steps.ts';
 import { long } from './run.ts';
 
-export function ecsMigrate(document: unknown): Promise<MachineResult> {
-  return withMachine(migrateSchema, document, async (steps, { to, restart }) => {
-    const { name, node, wanted, engine } = steps.machine;
+export function ecsMigrate(document: unknown): Promise<GuestResult> {
+  return withGuest(migrateSchema, document, async (steps, { to, restart }) => {
+    const { name, node, wanted, engine } = steps.guest;
     if (wanted === 'stopped') throw new EcsError('NotPossible', `${name} is stopped, and so on no node`);
     if (to !== undefined && to === node) return `${name} is on ${to} already`;
-    const facts = await steps.look();
+    const facts = await steps.inspect();
     if (to !== undefined && !facts.up.includes(to)) throw new EcsError('NoRoom', `no node ${to} is up; see: feitian fuxi nodes`);
-    const among = (other: string): boolean => (to === undefined ? other !== node : other === to);
+    const isEligible = (other: string): boolean => (to === undefined ? other !== node : other === to);
     if (restart) {
-      const place = await steps.choosePlace({ among });
+      const placement = await steps.choosePlacement({ isEligible });
       const note = await steps.shutDown();
-      return `${name} has booted on ${place.node}${await steps.boot(place)}${note}`;
+      return `${name} has booted on ${placement.node}${await steps.boot(placement)}${note}`;
     }
     if (engine === 'container')
       throw new EcsError(
         'NotPossible',
         `${name} is a container, which cannot move while it runs; --restart shuts it down and boots it on the other node`,
       );
-    return await moveLive(steps, facts, among);
+    return await migrateLive(steps, facts, isEligible);
   });
 }
 
 /** Live-migrates a running VM. @returns the summary */
-export async function moveLive(steps: MachineSteps, { status }: Facts, among: (node: string) => boolean): Promise<string> {
-  const { name, node: from } = steps.machine;
+export async function migrateLive(steps: GuestSteps, { status }: Facts, isEligible: (node: string) => boolean): Promise<string> {
+  const { name, node: from } = steps.guest;
   if (status?.state !== 'running')
     throw new EcsError(
       'NotPossible',
       status ? `${name} is ${status.state}, and can move when it runs` : `the keeper of ${name} does not answer`,
     );
   const boot = status.boot!;
-  const { node } = await steps.choosePlace({ among, boot });
+  const { node } = await steps.choosePlacement({ isEligible, boot });
   try {
     await steps.change({ moveTo: node });
     await steps.deploy(node);
-    await long.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.machine]);
+    await long.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.guest]);
   } catch (error) {
     await settle(steps);
     // The migration may have succeeded with only the reply lost.
-    if (steps.machine.node !== node) throw error;
+    if (steps.guest.node !== node) throw error;
   }
   await settle(steps);
   const after = await steps.untilRunning(`wait until ${name} goes on`);
   if (after.boot?.id !== boot.id)
     throw new EcsError(
       'GuestFailed',
-      `${name} crashed while it moved, and has booted on ${steps.machine.node}; it has lost what it had not synced`,
+      `${name} crashed while it moved, and has booted on ${steps.guest.node}; it has lost what it had not synced`,
     );
   return `${name} has moved to ${node} while it ran${after.problem ? `, but ${after.problem}` : ''}`;
 }
 
 /** Finalizes a migration. Once `moveTo` is cleared, the record's `node` can't change any more. */
-export function settle(steps: MachineSteps): Promise<void> {
+export function settle(steps: GuestSteps): Promise<void> {
   return CancellationScope.nonCancellable(async () => {
     await steps.change({ moveTo: null, stuck: null });
-    await steps.releaseOthers(await steps.look());
+    await steps.releaseOthers(await steps.inspect());
   });
 }

@@ -1,31 +1,31 @@
 /** Starts and stops a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
-import { type MachineResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
-import { withMachine } from './machine-steps.ts';
+import { type GuestResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
+import { withGuest } from './guest-steps.ts';
 
-export function ecsStart(document: unknown): Promise<MachineResult> {
-  return withMachine(plainSchema, document, async (steps) => {
-    const { name, node, wanted } = steps.machine;
-    const { keepers, status } = await steps.look();
+export function ecsStart(document: unknown): Promise<GuestResult> {
+  return withGuest(plainSchema, document, async (steps) => {
+    const { name, node, wanted } = steps.guest;
+    const { keepers, status } = await steps.inspect();
     if (wanted === 'running' && node !== undefined && keepers.includes(node)) {
       if (status?.state !== 'running') await steps.untilRunning();
       return `${name} runs already, on ${node}`;
     }
-    const place = await steps.choosePlace({ stays: true });
+    const placement = await steps.choosePlacement({ prefersCurrent: true });
     // The guest may still be shutting down.
     if (wanted === 'stopped' && node !== undefined) await steps.shutDown();
-    return `${name} runs on ${place.node}${await steps.boot(place)}`;
+    return `${name} runs on ${placement.node}${await steps.boot(placement)}`;
   });
 }
 
-export function ecsStop(document: unknown): Promise<MachineResult> {
-  return withMachine(stopSchema, document, async (steps, { force }) => `${steps.name} is stopped${await steps.shutDown({ force })}`);
+export function ecsStop(document: unknown): Promise<GuestResult> {
+  return withGuest(stopSchema, document, async (steps, { force }) => `${steps.name} is stopped${await steps.shutDown({ force })}`);
 }
 
 /** Also restarts the keeper, which then runs the node's current Feitian version. */
-export function ecsRestart(document: unknown): Promise<MachineResult> {
-  return withMachine(stopSchema, document, async (steps, { force }) => {
-    const place = await steps.choosePlace({ stays: true });
+export function ecsRestart(document: unknown): Promise<GuestResult> {
+  return withGuest(stopSchema, document, async (steps, { force }) => {
+    const placement = await steps.choosePlacement({ prefersCurrent: true });
     const note = await steps.shutDown({ force });
-    return `${steps.name} runs again on ${place.node}${await steps.boot(place)}${note}`;
+    return `${steps.name} runs again on ${placement.node}${await steps.boot(placement)}${note}`;
   });
 }

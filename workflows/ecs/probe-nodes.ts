@@ -2,7 +2,7 @@ import { isCancellation, proxyActivities } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
 import type { Candidate, ProbedNode } from '../../services/ecs/core/placement.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 
 /** Asks each node which engines it supports. A node that does not answer supports none. */
 export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
@@ -18,7 +18,7 @@ export function probeNodes(nodes: readonly Candidate[]): Promise<ProbedNode[]> {
       return { ...node, ...(await probeMachineNode()) };
     } catch (error) {
       if (isCancellation(error)) throw error;
-      const lack = `Tubo did not answer, or is of a version without ECS (${rootOf(error).message.slice(0, 60)})`;
+      const lack = `Tubo did not answer, or is of a version without ECS (${rootCauseOf(error).message.slice(0, 60)})`;
       return { ...node, lacks: { kvm: lack, container: lack, emulation: lack }, models: {} };
     }
   };

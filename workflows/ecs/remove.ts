@@ -1,20 +1,20 @@
 /** Shuts a guest down, and moves its disk and its snapshots to Pangu's trash. */
 import { CancellationScope } from '@temporalio/workflow';
 import { shellWords } from '../../services/base/shell-words.ts';
-import { type MachineResult, stopSchema } from '../../services/ecs/work-contract.ts';
-import { type MachineSteps, withMachine } from './machine-steps.ts';
+import { type GuestResult, stopSchema } from '../../services/ecs/work-contract.ts';
+import { type GuestSteps, withGuest } from './guest-steps.ts';
 import { quick } from './run.ts';
 
-export function ecsRemove(document: unknown): Promise<MachineResult> {
-  return withMachine(stopSchema, document, remove, { inAnyPhase: true });
+export function ecsRemove(document: unknown): Promise<GuestResult> {
+  return withGuest(stopSchema, document, remove, { inAnyPhase: true });
 }
 
-async function remove(steps: MachineSteps, { force }: { force: boolean }): Promise<string> {
-  const note = await steps.shutDown({ force: force || steps.machine.phase !== undefined });
+async function remove(steps: GuestSteps, { force }: { force: boolean }): Promise<string> {
+  const note = await steps.shutDown({ force: force || steps.guest.phase !== undefined });
   const kept = await CancellationScope.nonCancellable(async () => {
     await steps.change({ phase: 'removing' });
     return await quick.endMachine.executeWithOptions(steps.step('remove its disk, and free its name'), [
-      { machine: steps.machine, keepsDisks: true },
+      { machine: steps.guest, keepsDisks: true },
     ]);
   });
   if (!kept) return `${steps.name} is removed${note}`;

@@ -1,13 +1,13 @@
 /** Resizes a guest. The disk grows online; a change of CPU or memory needs a restart. */
 import { formatBytes } from '../../services/base/units.ts';
 import { EcsError, MIB } from '../../services/ecs/contract.ts';
-import { type MachineResult, resizeSchema } from '../../services/ecs/work-contract.ts';
-import { withMachine } from './machine-steps.ts';
+import { type GuestResult, resizeSchema } from '../../services/ecs/work-contract.ts';
+import { withGuest } from './guest-steps.ts';
 import { long } from './run.ts';
 
-export function ecsResize(document: unknown): Promise<MachineResult> {
-  return withMachine(resizeSchema, document, async (steps, resize) => {
-    const { name, machine: before } = steps;
+export function ecsResize(document: unknown): Promise<GuestResult> {
+  return withGuest(resizeSchema, document, async (steps, resize) => {
+    const { name, guest: before } = steps;
     const { cpu = before.cpu, memoryMiB = before.memoryMiB, diskBytes = before.diskBytes } = resize;
     if (diskBytes < before.diskBytes)
       throw new EcsError('NotPossible', `a disk cannot shrink, and that of ${name} has ${formatBytes(before.diskBytes)}`);
@@ -18,15 +18,15 @@ export function ecsResize(document: unknown): Promise<MachineResult> {
     if (isRunning && (cpu !== before.cpu || memoryMiB !== before.memoryMiB)) {
       if (!resize.restart)
         throw new EcsError('NotPossible', `${name} must restart to get other processors or memory; --restart allows that`);
-      const place = await steps.choosePlace({ stays: true, size });
+      const placement = await steps.choosePlacement({ prefersCurrent: true, size });
       await steps.enlarge(size);
       const note = await steps.shutDown();
-      return `${summary}, and runs on ${place.node}${await steps.boot(place)}${note}`;
+      return `${summary}, and runs on ${placement.node}${await steps.boot(placement)}${note}`;
     }
 
     await steps.enlarge(size);
     if (!isRunning || resize.diskBytes === undefined) return summary;
-    const problem = await long.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.machine]);
+    const problem = await long.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.guest]);
     if (problem)
       throw new EcsError('GuestFailed', `${summary}, but its root file system has not grown (${problem}). It grows at the next boot`);
     return summary;

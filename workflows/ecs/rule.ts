@@ -3,29 +3,34 @@ import { EcsError, NODES, OUTSIDE } from '../../services/ecs/contract.ts';
 import { isLoopback, SLIRP } from '../../services/ecs/core/addresses.ts';
 import { hasRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
-import { type MachineResult, ruleSchema } from '../../services/ecs/work-contract.ts';
-import { withMachine } from './machine-steps.ts';
+import { type GuestResult, ruleSchema } from '../../services/ecs/work-contract.ts';
+import { withGuest } from './guest-steps.ts';
 import { long } from './run.ts';
 
-export function ecsRule(document: unknown): Promise<MachineResult> {
-  return withMachine(ruleSchema, document, async (steps, rule) => {
+export function ecsRule(document: unknown): Promise<GuestResult> {
+  return withGuest(ruleSchema, document, async (steps, rule) => {
     const { allow, port, from, to } = rule;
-    const [who, what] = [from ?? steps.name, `${to ?? steps.name}:${port}`];
-    const hadRule = hasRule(steps.machine, rule);
-    const { machine, beside, silent } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
-    const late = silent.length > 0 ? `. This is not in force yet for ${silent.join(', ')}, whose keeper does not answer` : '';
+    const [source, target] = [from ?? steps.name, `${to ?? steps.name}:${port}`];
+    const hadRule = hasRule(steps.guest, rule);
+    const {
+      machine: guest,
+      beside: overlapping,
+      silent: unconfirmed,
+    } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
+    const late = unconfirmed.length > 0 ? `. This is not in force yet for ${unconfirmed.join(', ')}, whose keeper does not answer` : '';
     if (!allow) {
-      const ended = hadRule ? `the rule for ${who} to ${what} has ended` : `there is no rule for ${who} to ${what}`;
-      if (beside.length > 0) throw new EcsError('NotPossible', `${ended}, but the port is still open by these rules: ${beside.join(', ')}`);
+      const ended = hadRule ? `the rule for ${source} to ${target} has ended` : `there is no rule for ${source} to ${target}`;
+      if (overlapping.length > 0)
+        throw new EcsError('NotPossible', `${ended}, but the port is still open by these rules: ${overlapping.join(', ')}`);
       if (!hadRule) throw new EcsError('NotPossible', `${ended}; the rules are in: feitian ecs status ${steps.name}`);
       return `${ended}${late}`;
     }
     if (from !== OUTSIDE) {
-      const address = to === undefined ? machine.address : isLoopback(to) && SLIRP.node;
-      const unbridged = from === NODES && (await steps.look()).status?.unbridged;
-      return `${who} may reach ${what}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${late}`;
+      const address = to === undefined ? guest.address : isLoopback(to) && SLIRP.node;
+      const unbridged = from === NODES && (await steps.inspect()).status?.unbridged;
+      return `${source} may reach ${target}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${late}`;
     }
-    const [closed] = (await steps.look()).closedPorts;
-    return `port ${routesOf(machine)[routeOf(port)]} of the router leads to ${what}${closed ? `, but ${closed}` : ''}${late}`;
+    const [closed] = (await steps.inspect()).closedPorts;
+    return `port ${routesOf(guest)[routeOf(port)]} of the router leads to ${target}${closed ? `, but ${closed}` : ''}${late}`;
   });
 }

@@ -13,12 +13,12 @@ import {
 import type { Activities } from '../../activities/index.ts';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
-import { applicationOf, EcsError, type Machine } from '../../services/ecs/contract.ts';
-import { type DocumentSchema, type MachineProgress, type MachineResult, namesOf } from '../../services/ecs/work-contract.ts';
+import { applicationOf, EcsError, type Guest } from '../../services/ecs/contract.ts';
+import { type DocumentSchema, type GuestProgress, type GuestResult, namesOf } from '../../services/ecs/work-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained } from '../root-of.ts';
+import { rootFailureOf } from '../root-cause.ts';
 
 const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
 export const quick = proxyActivities<Activities>({
@@ -34,27 +34,27 @@ export const long = proxyActivities<Activities>({
   cancellationType: ActivityCancellationType.WAIT_CANCELLATION_COMPLETED,
 });
 
-export interface Work {
+export interface WorkflowContext {
   readonly user: string;
   readonly holder: { workflowId: string; runId: string };
   /** The records of those guests in the document that exist. */
-  readonly found: readonly Machine[];
+  readonly found: readonly Guest[];
   /** Adds a step to the progress. @returns activity options with the same summary */
   step(summary: string): { summary: string };
 }
 
-type Outcome = string | Omit<MachineResult, 'machine'>;
+type Outcome = string | Omit<GuestResult, 'machine'>;
 
 /** Runs `act` while holding the locks of the document's guests. `act` returns the summary. */
 export async function withLocks<Document extends { machine: string; user: string; count?: number | undefined }>(
   schema: DocumentSchema<Document>,
   given: unknown,
-  act: (work: Work, document: Document) => Promise<Outcome>,
-): Promise<MachineResult> {
+  act: (context: WorkflowContext, document: Document) => Promise<Outcome>,
+): Promise<GuestResult> {
   const parsed = schema.safeParse(given);
   if (!parsed.success) throw invalidDocument('InvalidMachine', schemaProblems(parsed.error));
   const { machine, user } = parsed.data;
-  const progress: MachineProgress = { machine, phase: 'running', steps: [], startedAtMs: Date.now() };
+  const progress: GuestProgress = { machine, phase: 'running', steps: [], startedAtMs: Date.now() };
   setHandler(progressQuery, () => progress, { description: 'The steps so far' });
   upsertSearchAttributes([
     { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
@@ -69,7 +69,7 @@ export async function withLocks<Document extends { machine: string; user: string
   };
   const holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   const lock = { names: namesOf(parsed.data), holder };
-  let phase: MachineProgress['phase'] = 'done';
+  let phase: GuestProgress['phase'] = 'done';
   try {
     const found = await quick.lockMachines.executeWithOptions({ summary: `lock ${machine}` }, [lock]);
     const outcome = await act({ user, holder, found, step }, parsed.data);
@@ -78,7 +78,7 @@ export async function withLocks<Document extends { machine: string; user: string
     phase = isCancellation(error) ? 'cancelled' : 'failed';
     throw error instanceof EcsError
       ? ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason })
-      : explained(error);
+      : rootFailureOf(error);
   } finally {
     await CancellationScope.nonCancellable(() => quick.unlockMachines.executeWithOptions({ summary: `unlock ${machine}` }, [lock]));
     Object.assign(progress, { phase, finishedAtMs: Date.now() });

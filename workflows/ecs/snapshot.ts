@@ -1,16 +1,16 @@
 /** Creates or removes a snapshot of a guest's disk. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError, snapshotPath } from '../../services/ecs/contract.ts';
-import { type MachineResult, snapshotSchema } from '../../services/ecs/work-contract.ts';
-import { withMachine } from './machine-steps.ts';
+import { type GuestResult, snapshotSchema } from '../../services/ecs/work-contract.ts';
+import { withGuest } from './guest-steps.ts';
 import { long, quick } from './run.ts';
 
 const SNAPSHOTS_MAX = 200;
 
-export function ecsSnapshot(document: unknown): Promise<MachineResult> {
-  return withMachine(snapshotSchema, document, async (steps, { snapshot = timeName(), remove }) => {
-    const { name, snapshots, diskBytes } = steps.machine;
-    const path = snapshotPath(steps.machine, snapshot);
+export function ecsSnapshot(document: unknown): Promise<GuestResult> {
+  return withGuest(snapshotSchema, document, async (steps, { snapshot = timeName(), remove }) => {
+    const { name, snapshots, diskBytes } = steps.guest;
+    const path = snapshotPath(steps.guest, snapshot);
     const others = snapshots.filter((each) => each.name !== snapshot);
     const removeFile = (skipTrash: boolean) =>
       quick.removeMachineFile.executeWithOptions({ summary: 'remove the file' }, [{ path, skipTrash }]);

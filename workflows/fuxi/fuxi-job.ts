@@ -22,20 +22,20 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
+import { withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE, type JobPhase, type JobResult, type TaskInput } from '../../services/fuxi/contract.ts';
 import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
 import { jobDetails } from '../../services/fuxi/core/details.ts';
 import { type Job, type ParsedJob, parseJob, type Task } from '../../services/fuxi/core/document.ts';
-import { JobState, RERUN_SHARD, type Steered } from '../../services/fuxi/core/job-state.ts';
+import { type JobControls, JobState, RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX, SHARDS_AT_ONCE, shardsOf } from '../../services/fuxi/core/shards.ts';
-import { inputOf, outputOf } from '../../services/fuxi/core/task-ends.ts';
+import { inputOf, outputOf } from '../../services/fuxi/core/task-io.ts';
 import { withStages } from '../../services/fuxi/core/task-stages.ts';
-import { withTypesOf } from '../../services/datasets/core/unlike-samples.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { joinWinners, replaceWinners } from '../../services/fuxi/core/winners.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import { startOf } from './job-start.ts';
 import { recordOf, startReport, waitForOthers, watchDue } from './job-times.ts';
@@ -83,9 +83,9 @@ const STEP = {
 const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
 
 /** @param controls the pause and priority settings that carry over when the job restarts itself (continue-as-new) */
-export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobResult> {
+export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
   beginCountingJob();
-  const { document, problems, notes, repeats } = await startOf(given, steered !== undefined);
+  const { document, problems, notes, repeats } = await startOf(given, controls !== undefined);
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
@@ -94,7 +94,7 @@ export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobRes
   }
   const run = new JobRun(parsed.job, document);
   run.state.startNotes = notes;
-  if (steered?.pausedTasks) run.state.steer(steered);
+  if (controls?.pausedTasks) run.state.steer(controls);
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
   setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
@@ -132,7 +132,7 @@ export async function fuxiJob(given: unknown, steered?: Steered): Promise<JobRes
     validator: (priority) => run.state.assertPriority(priority),
     description: DESCRIPTIONS.setPriority,
   });
-  return repeats === undefined ? run.main() : run.leaveTo(repeats);
+  return repeats === undefined ? run.main() : run.skipAsDuplicateOf(repeats);
 }
 
 /** If the parser throws, the document is invalid. Without this, Temporal would retry the workflow task forever. */
@@ -197,7 +197,7 @@ class JobRun {
   }
 
   /** Ends this run without work and without a record, because the run `workflowId` has the same date. */
-  leaveTo(workflowId: string): JobResult {
+  skipAsDuplicateOf(workflowId: string): JobResult {
     this.state.startNotes = [`the clocks have gone back, and ${workflowId} is the run for this time, so this run does nothing`];
     this.#enter('done');
     return { outputs: [], tasks: {} };
@@ -233,7 +233,7 @@ class JobRun {
 
   /** Returns the document with corrected column types, if sampling inferred wrong ones. Not for signed jobs: it would void the signature. */
   #corrected(error: unknown): unknown {
-    const root = rootOf(error);
+    const root = rootCauseOf(error);
     if (isCancellation(error) || !(root instanceof ApplicationFailure) || this.#job.submitter) return undefined;
     const [failed] = (root.details ?? []) as [FailedTask?];
     return failed?.task === undefined ? undefined : withTypesOf(this.#document, failed.task, root.message);
@@ -405,7 +405,7 @@ class JobRun {
       return result;
     } catch (error) {
       // A failed TaskMaster puts its progress into the details of its failure.
-      const root = rootOf(error);
+      const root = rootCauseOf(error);
       const [failed] = root instanceof ApplicationFailure ? ((root.details ?? []) as [FailedTask?]) : [];
       if (failed?.progress) this.state.report(task.name, shard, { ...failed.progress, running: 0 }, failed.decisions, Date.now());
       throw error;
@@ -419,7 +419,7 @@ class JobRun {
     const owner: TaskOwner = {
       names: () => ({ task: name, siblings: [...this.inJob.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
       report: (master) => {
-        this.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNews(), Date.now());
+        this.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNewDecisions(), Date.now());
         this.show();
         return Number.POSITIVE_INFINITY;
       },
@@ -550,8 +550,8 @@ class JobRun {
   /** Sends a control message to the running TaskMasters of the task `only`, or of all tasks. */
   async control(controlOf: (task: string) => Control, only?: string): Promise<void> {
     this.show();
-    const told = [...this.#running].filter(({ task }) => only === undefined || task === only);
-    await Promise.allSettled(told.map((running) => running.control(controlOf(running.task))));
+    const targets = [...this.#running].filter(({ task }) => only === undefined || task === only);
+    await Promise.allSettled(targets.map((running) => running.control(controlOf(running.task))));
   }
 
   // ---- FuxiMaster ----
@@ -559,20 +559,20 @@ class JobRun {
   /** Releases the containers of ended tasks. A task that starts immediately does this in its first exchange instead, and gets them. */
   #giveBack(): void {
     if (this.#ended.length > 0)
-      this.#givingBack.push(CancellationScope.nonCancellable(() => this.#exchangeNothing({ ended: [...this.#ended] })));
+      this.#givingBack.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
   }
 
   /** FuxiMaster has restarted, and waits for every TaskMaster's containers. A job without TaskMasters sends an empty exchange. */
   async resync(epoch: string): Promise<void> {
     for (const task of this.inJob.values()) task.resync(epoch);
-    if (this.inJob.size === 0) await this.#exchangeNothing({ epoch });
+    if (this.inJob.size === 0) await this.#sendEmptyExchange({ epoch });
   }
 
-  async #exchangeNothing(more: { epoch?: string; ended?: string[] }): Promise<void> {
+  async #sendEmptyExchange(more: { epoch?: string; ended?: string[] }): Promise<void> {
     const { workflowId, runId } = workflowInfo();
     const { user, quotaGroup, priority } = this.#job;
     const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
-    const words = {
+    const request = {
       taskWorkflowId: workflowId,
       taskRunId: runId,
       sequence: ++this.#exchanges,
@@ -582,7 +582,7 @@ class JobRun {
       ...nothing,
       ...more,
     };
-    await runStep(true, EXCHANGE, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [words]), {
+    await runStep(true, EXCHANGE, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
       turns: this.#turns,
     });
   }
@@ -600,7 +600,7 @@ class JobRun {
     const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
     if (!again) count('jobs', 1, { outcome });
     if (failure !== undefined) {
-      this.state.failed(isCancellation(failure) ? undefined : rootOf(failure).message, Date.now());
+      this.state.failed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
       if (again) this.show();
       else this.#enter(isCancellation(failure) ? 'cancelled' : 'failed');
     }
@@ -634,7 +634,7 @@ class JobRun {
   /** Fails the job with the root cause, which tells a person what to do. The chain of causes is kept. */
   #explained(error: unknown): unknown {
     if (isCancellation(error)) return error;
-    const root = rootOf(error);
+    const root = rootCauseOf(error);
     if (!(root instanceof ApplicationFailure)) return error;
     const reset = `this run was reset in Temporal to a point after its planning, but the private files of the previous run are deleted; reset it to event ${this.#plannedAtEvent} instead. The failure was: `;
     return ApplicationFailure.create({

@@ -31,10 +31,10 @@ import {
 
 const READING = { startToCloseTimeout: '1 minute', retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } } as const;
 
-export async function fuxiTask(asked: TaskMasterRunnerInput): Promise<TaskRunResult> {
+export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunResult> {
   beginCountingTask();
-  const { facts } = asked.instances;
-  const input = facts === undefined ? asked : await withFacts(asked, facts);
+  const { facts } = given.instances;
+  const input = facts === undefined ? given : await withFacts(given, facts);
   const run = new TaskMasterRunner(input, new ParentJob(input));
   setHandler(grantSignal, (grant) => run.granted(grant));
   setHandler(containersLostSignal, (lost) => run.containersLost(lost));
@@ -58,14 +58,14 @@ async function withFacts(input: TaskMasterRunnerInput, path: string): Promise<Ta
 class ParentJob implements TaskOwner {
   readonly turns: Turns | undefined;
   readonly #input: TaskMasterRunnerInput;
-  #toldAtMs: number;
-  #told = '';
+  #reportedAtMs: number;
+  #reported = '';
 
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
     this.turns = input.stepsTakeTurns ? new Turns() : undefined;
     // A task that ends within the first interval sends no report before its result.
-    this.#toldAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
+    this.#reportedAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
   }
 
   report(master: TaskMaster, ended: boolean): number {
@@ -74,15 +74,15 @@ class ParentJob implements TaskOwner {
     const { task, shard, shards = 1 } = this.#input;
     setCurrentDetails(taskDetails(task.name, progress));
     const counts = JSON.stringify(progress);
-    const nothingNew = counts === this.#told || (progress.containers === 0 && progress.waits === undefined);
+    const nothingNew = counts === this.#reported || (progress.containers === 0 && progress.waits === undefined);
     if (ended || !parent || nothingNew) return Number.POSITIVE_INFINITY;
     const nowMs = Date.now();
-    const dueAtMs = this.#toldAtMs + Math.min(shards, SHARDS_AT_ONCE) * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
+    const dueAtMs = this.#reportedAtMs + Math.min(shards, SHARDS_AT_ONCE) * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
     if (nowMs < dueAtMs) return dueAtMs;
-    this.#toldAtMs = nowMs;
-    this.#told = counts;
-    const told = { task: task.name, shard, progress: { ...progress }, decisions: master.takeNews() };
-    void getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(taskProgressSignal, told).catch(ignoreCancellation);
+    this.#reportedAtMs = nowMs;
+    this.#reported = counts;
+    const report = { task: task.name, shard, progress: { ...progress }, decisions: master.takeNewDecisions() };
+    void getExternalWorkflowHandle(parent.workflowId, parent.runId).signal(taskProgressSignal, report).catch(ignoreCancellation);
     return Number.POSITIVE_INFINITY;
   }
 

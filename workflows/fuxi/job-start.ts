@@ -39,15 +39,16 @@ async function checkStart(document: Fields): Promise<Partial<JobStart>> {
   const { typedSearchAttributes, cronSchedule, memo } = workflowInfo();
   const scheduleId = typedSearchAttributes.get(SCHEDULED_BY);
   // Only `feitian job` sets `memo.source`, and it has already shown its warnings.
-  const isOfClient = memo?.source === undefined;
+  const isFromPlainClient = memo?.source === undefined;
   if (scheduleId === undefined) {
     const problems = cronSchedule ? cronWorkflowProblems(document) : [];
     if (problems.length > 0 && patched('reads-its-schedule')) return { problems };
-    return isOfClient ? { notes: unscheduledNotes(document) } : {};
+    return isFromPlainClient ? { notes: unscheduledNotes(document) } : {};
   }
   if (!patched('reads-its-schedule')) return {};
-  const { problems = [], notes = [] } = isOfClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
-  const repeats = problems.length === 0 ? await earlierTwin(document) : undefined;
+  const { problems = [], notes = [] } =
+    isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
+  const repeats = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
   return { problems, notes, ...(repeats ? { repeats } : {}) };
 }
 
@@ -58,10 +59,10 @@ async function readSchedule(scheduleId: string, document: Fields): Promise<Parti
     steps.readSchedule.executeWithOptions({ summary: 'read the time zone and the times of the schedule' }, [request]),
   );
   if (fields) upsertMemo({ [SCHEDULE_MEMO]: fields });
-  const untold = isUntold ? ['nobody is told if this job fails; see: feitian job notify --help'] : [];
+  const notifyNotes = isUntold ? ['nobody is told if this job fails; see: feitian job notify --help'] : [];
   return {
     problems: scheduledProblems(document, fields),
-    notes: [...(fields ? scheduleNotes(document, fields, plannedStartMs()) : []), ...untold],
+    notes: [...(fields ? scheduleNotes(document, fields, plannedStartMs()) : []), ...notifyNotes],
   };
 }
 
@@ -69,7 +70,7 @@ async function readSchedule(scheduleId: string, document: Fields): Promise<Parti
  * Finds an earlier run for the same local time. When clocks go back, Temporal may start two runs for one time, or only the second. Each workflow id
  * ends with its scheduled timestamp.
  */
-async function earlierTwin(document: Fields): Promise<string | undefined> {
+async function findEarlierDuplicate(document: Fields): Promise<string | undefined> {
   const { workflowId, memo } = workflowInfo();
   const fields = { ...(memo?.[SCHEDULE_MEMO] as Fields | undefined), ...document };
   const firstMs = timetableOf(fields).repeatedStartMs(plannedStartMs());

@@ -15,7 +15,7 @@ import type { Job } from '../../services/fuxi/core/document.ts';
 import { dueMsOf } from '../../services/fuxi/core/job-dates.ts';
 import { identityOf, type RunStart } from '../../services/fuxi/core/run-identity.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { fuxiReport } from './fuxi-report.ts';
 
 /** Temporal sets this search attribute on workflows that a schedule starts, including catch-up runs. */
@@ -38,7 +38,7 @@ export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
   try {
     return await checkAfter.executeWithOptions({ summary: 'wait for other jobs and files' }, [job]);
   } catch (error) {
-    const root = rootOf(error);
+    const root = rootCauseOf(error);
     if (isCancellation(error) || (root instanceof ApplicationFailure && root.nonRetryable)) throw error;
     const isWaiting = root instanceof ApplicationFailure && root.type === 'Waiting';
     const reason = isWaiting

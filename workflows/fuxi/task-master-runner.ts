@@ -17,7 +17,7 @@ import {
   workflowInfo,
 } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
-import type { AttemptPlace } from '../../services/fuxi/attempt-contract.ts';
+import type { AttemptId } from '../../services/fuxi/attempt-contract.ts';
 import type {
   BatchResult,
   Decision,
@@ -101,7 +101,7 @@ export class TaskMasterRunner {
   readonly #batches = new Map<number, { container: string; scope: CancellationScope; ended: Promise<void> }>();
   #dirty = true;
   /** Attempts on lost nodes, which could not be killed. The next exchange revokes their tokens. */
-  #givenUp: AttemptPlace[] = [];
+  #givenUp: AttemptId[] = [];
   #source: TaskInput;
   #generation = 0;
   #priority: number;
@@ -239,10 +239,10 @@ export class TaskMasterRunner {
           });
       }
     } finally {
-      await CancellationScope.nonCancellable(() => this.#windUp());
+      await CancellationScope.nonCancellable(() => this.#shutDown());
     }
     const { winners, progress } = this.master;
-    return { winners, progress: { ...progress, finishedAtMs: Date.now() }, decisions: this.master.takeNews() };
+    return { winners, progress: { ...progress, finishedAtMs: Date.now() }, decisions: this.master.takeNewDecisions() };
   }
 
   #carryOut({ start, cancel, exchange, lost }: Decisions): void {
@@ -250,11 +250,11 @@ export class TaskMasterRunner {
     for (const batch of start) this.#start(batch);
     if (exchange) void this.#askForContainers(exchange);
     for (const { task, instances } of lost)
-      void this.#owner.shuffleLost({ task, instances, generation: this.#generation }).catch((error) => this.#notTold(task, error));
+      void this.#owner.shuffleLost({ task, instances, generation: this.#generation }).catch((error) => this.#failOnLostSignal(task, error));
   }
 
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
-  #notTold(task: string, error: unknown): void {
+  #failOnLostSignal(task: string, error: unknown): void {
     ignoreCancellation(error);
     if (!this.#shortSteps || isCancellation(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
@@ -353,7 +353,7 @@ export class TaskMasterRunner {
     this.#exchanged = true;
     const givenUp = this.#givenUp;
     this.#givenUp = [];
-    const words = {
+    const request = {
       taskWorkflowId: workflowId,
       taskRunId: runId,
       ...this.#owner.names?.(),
@@ -383,10 +383,10 @@ export class TaskMasterRunner {
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         this.#shortSteps,
         EXCHANGE,
-        (steps) => steps.exchange.executeWithOptions({ summary }, givenUp.length > 0 ? [words, givenUp] : [words]),
+        (steps) => steps.exchange.executeWithOptions({ summary }, givenUp.length > 0 ? [request, givenUp] : [request]),
         { onLong: endShort, turns: this.#owner.turns },
       );
-      if (this.#shortSteps) this.#event(() => this.master.heard());
+      if (this.#shortSteps) this.#event(() => this.master.acknowledge());
       if (answer?.grant) this.granted(answer.grant);
       const never = answer?.never;
       if (never !== undefined) this.#event(() => this.master.waitsFor(never, Date.now()));
@@ -398,7 +398,7 @@ export class TaskMasterRunner {
     }
   }
 
-  async #windUp(): Promise<void> {
+  async #shutDown(): Promise<void> {
     for (const { scope } of this.#batches.values()) scope.cancel();
     await Promise.all([...this.#batches.values()].map(({ ended }) => ended));
     if (this.#exchanged && (!this.#owner.names || this.#givenUp.length > 0))
@@ -423,7 +423,9 @@ export class TaskMasterRunner {
       nonRetryable: true,
       type: code,
       message: `${this.#input.task.name}: ${message}`,
-      details: [{ task: this.#input.task.name, progress: this.master.progress, decisions: this.master.takeNews() } satisfies FailedTask],
+      details: [
+        { task: this.#input.task.name, progress: this.master.progress, decisions: this.master.takeNewDecisions() } satisfies FailedTask,
+      ],
     });
   }
 }

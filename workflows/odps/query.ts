@@ -16,8 +16,8 @@ import {
 import type { Activities } from '../../activities/index.ts';
 import { codeBlock } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
+import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
 import type { JobResult } from '../../services/fuxi/contract.ts';
-import { withAskedTypes } from '../../services/datasets/core/unlike-samples.ts';
 import {
   type PlanRequest,
   type QueryDocument,
@@ -28,7 +28,7 @@ import {
 import { SEARCH_ATTRIBUTE_KEYS } from '../fuxi/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained, rootOf } from '../root-of.ts';
+import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 
 const { planQuery } = proxyActivities<Activities>({
   startToCloseTimeout: '10 minutes',
@@ -60,7 +60,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
     return result;
   } catch (error) {
     enter(isCancellation(error) ? 'cancelled' : 'failed');
-    throw explained(error);
+    throw rootFailureOf(error);
   }
 }
 
@@ -82,7 +82,7 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, 
     return (await handle.result()) as JobResult;
   } catch (error) {
     // If the service planned the query, it also does the replanning.
-    const more = query.planned ? undefined : withAskedTypes(types ?? {}, rootOf(error).message);
+    const more = query.planned ? undefined : withSuggestedTypes(types ?? {}, rootCauseOf(error).message);
     if (!more || !patched('plan-with-asked-types')) throw error;
     enter('planning');
     return run(query, progress, enter, more);

@@ -12,7 +12,7 @@ import {
 } from '../../services/ots/work-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { LongWork } from '../long-work.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { runSteps, STEP_OPTIONS } from '../run-steps.ts';
 
 const { otsStep, otsAbandon } = proxyActivities<Activities>(STEP_OPTIONS);
@@ -77,7 +77,7 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
   });
   const { task } = work;
   const undo = async (error: unknown): Promise<void> => {
-    if (task !== undefined) await otsAbandon({ kind, task, reason: rootOf(error).message, isCancelled: isCancellation(error) });
+    if (task !== undefined) await otsAbandon({ kind, task, reason: rootCauseOf(error).message, isCancelled: isCancellation(error) });
   };
   await long.main(
     () =>

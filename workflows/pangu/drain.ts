@@ -12,7 +12,7 @@ const UNDO_TRIES = 5;
 
 export async function panguDrain(document: unknown): Promise<WorkResult> {
   const run = new WorkRun('drain', document);
-  const here = (): string[] => run.state.plan!.nodes.filter(({ up }) => up).map(({ id }) => id);
+  const liveNodes = (): string[] => run.state.plan!.nodes.filter(({ up }) => up).map(({ id }) => id);
 
   const drain = async (node: string, sealAtMs: number): Promise<void> => {
     for (let count = 1; ; count++) {
@@ -30,7 +30,9 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
   const body = async (): Promise<'done'> => {
     // Mark all nodes before any replica moves, so that replicas do not move from one drained node to another.
     await Promise.all(
-      here().map((node) => quick.setDraining.executeWithOptions({ summary: `${node} accepts no new data` }, [{ node, draining: true }])),
+      liveNodes().map((node) =>
+        quick.setDraining.executeWithOptions({ summary: `${node} accepts no new data` }, [{ node, draining: true }]),
+      ),
     );
     const sealAtMs = Date.now() + OPEN_CHUNKS_MS;
     await Promise.all(run.work.nodes.map((node) => drain(node, sealAtMs)));
@@ -40,7 +42,7 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
     if (!run.state.plan) return;
     // A node that has failed meanwhile must not block this. It keeps its draining state until an administrator changes it.
     const options = (node: string) => ({ summary: `${node} accepts new data again`, retry: { maximumAttempts: UNDO_TRIES } });
-    await Promise.allSettled(here().map((node) => quick.setDraining.executeWithOptions(options(node), [{ node, draining: false }])));
+    await Promise.allSettled(liveNodes().map((node) => quick.setDraining.executeWithOptions(options(node), [{ node, draining: false }])));
   };
   return run.main(body, { undo });
 }

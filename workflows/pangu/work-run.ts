@@ -74,13 +74,13 @@ export class WorkRun {
   }
 
   /** Runs one step and adds its result to the state. While the work is paused, it waits first. `scope`: the node whose step this is, or `all`. */
-  async step(of: string, run: (stepMs: number) => Promise<WorkStep>): Promise<WorkStep> {
+  async step(scope: string, run: (stepMs: number) => Promise<WorkStep>): Promise<WorkStep> {
     for (;;) {
       await this.long.unpaused();
       const step = await this.long.step(
         () => run(longStepMs(this.#steps++)),
         (done) => {
-          this.state.stepped(of, done);
+          this.state.stepped(scope, done);
           this.long.show();
         },
       );

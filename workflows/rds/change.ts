@@ -38,7 +38,7 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     let extensions: string[] = [];
     if (added.length > 0 && guardsMoves()) {
       extensions = await prepareMove(run, staying.includes(primaryIn(run, facts)) ? 'newStandby' : 'newPrimary');
-      facts = await run.look();
+      facts = await run.readFacts();
     }
     const poolsReplication = startsPoolingReplication(before, after) && patched('pools-replication');
     if (added.length > 0 || (after.pool && !before.pool) || poolsReplication)
@@ -84,14 +84,14 @@ async function moveInstances(
       await run.deploy(added);
       await run.until('copy the database to the new instances', { kind: 'ready', nodes: [...new Set([primary, ...following])] });
     }
-    const now = primaryIn(run, await run.look());
+    const now = primaryIn(run, await run.readFacts());
     if (!nodes.includes(now)) await switchTo(run, following[0]!, [now, ...following]);
     await run.change({ nodes, instances });
     await run.untilReady(following);
   };
   await orUndo(move, async () => {
     // A new instance that may have the only copy of some commits must stay.
-    const { primary: now, synchronous } = await run.look();
+    const { primary: now, synchronous } = await run.readFacts();
     const needed = added.filter((node) => now === undefined || node === now || node === synchronous);
     await run.change({ nodes: [...before.nodes, ...needed], instances: before.instances });
     await run.release(
@@ -99,7 +99,7 @@ async function moveInstances(
       facts,
     );
   });
-  const after = await run.look();
+  const after = await run.readFacts();
   await run.release(
     [...new Set([...before.nodes, ...after.placed])].filter((node) => !nodes.includes(node)),
     after,
@@ -128,7 +128,8 @@ async function apply(
   const isNew = JSON.stringify(before) !== JSON.stringify(after);
   const set = async (): Promise<void> => {
     if (isNew) await run.change(after);
-    if (isNew && (!restarts || (await run.look()).primary !== undefined)) await run.until('apply the change', { kind: 'ready', nodes: [] });
+    if (isNew && (!restarts || (await run.readFacts()).primary !== undefined))
+      await run.until('apply the change', { kind: 'ready', nodes: [] });
     if (restarts) await restartAll(run);
   };
   await orUndo(set, async () => {

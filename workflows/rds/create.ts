@@ -3,7 +3,7 @@ import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
 import { createSchema, type DatabaseResult, restoreSchema } from '../../services/rds/work-contract.ts';
-import { agentOf } from '../dayu/node-orders.ts';
+import { agentOf } from '../dayu/agent-requests.ts';
 import { type DatabaseRun, failure, guardsMoves, long, orUndo, quick, withDatabase } from './run.ts';
 
 export function rdsCreate(document: unknown): Promise<DatabaseResult> {
@@ -59,7 +59,7 @@ async function make(run: DatabaseRun, planned: Draft): Promise<string> {
     return problem === null ? '' : `. The trial restore of its first backup failed: ${problem}`;
   };
   return await orUndo(start, async () => {
-    await run.release(nodes, await run.look());
+    await run.release(nodes, await run.readFacts());
     await long.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [{ database: run.database, keepsBackups: false }]);
   });
 }

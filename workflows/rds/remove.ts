@@ -2,24 +2,24 @@
 import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { type DatabaseRun, type Facts, failure, long, withDatabase } from './run.ts';
 
 export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   return withDatabase(removeSchema, document, async (run, { force }) => {
     const { name, state, nodes } = run.database;
-    const facts = await run.look();
+    const facts = await run.readFacts();
     const wasOpen = state !== 'creating';
     if (facts.hasOtsTables && wasOpen && state !== 'removing' && !force) {
-      const ways =
+      const advice =
         'Move them to another database first; see: feitian ots use --help. With --force it is removed anyway, and the tables with it';
-      throw failure('NotPossible', `${name} was not removed, because the cluster keeps its tables (OTS) there. ${ways}`);
+      throw failure('NotPossible', `${name} was not removed, because the cluster keeps its tables (OTS) there. ${advice}`);
     }
     const problem = wasOpen && state !== 'removing' ? await lastBackup(run, facts) : null;
     if (problem !== null && !force) {
       await run.change({ state: 'open' });
-      const ways = `With --force it is removed anyway, and what its earlier backups lack is lost`;
-      throw failure('BackupFailed', `${name} was not removed, because it has no last backup: ${problem}. ${ways}`);
+      const advice = `With --force it is removed anyway, and what its earlier backups lack is lost`;
+      throw failure('BackupFailed', `${name} was not removed, because it has no last backup: ${problem}. ${advice}`);
     }
     await CancellationScope.nonCancellable(async () => {
       if (wasOpen) await run.change({ state: 'removing' });
@@ -43,7 +43,7 @@ async function lastBackup(run: DatabaseRun, { primary }: Facts): Promise<string 
     const problem = await run.backUp({ isNew: true });
     return problem && `the trial restore failed: ${problem}`;
   } catch (error) {
-    if (!isCancellation(error)) return rootOf(error).message;
+    if (!isCancellation(error)) return rootCauseOf(error).message;
     await run.change({ state: 'open' });
     throw error;
   }

@@ -9,12 +9,12 @@ export async function reopen(run: DatabaseRun): Promise<Facts> {
   if (state === 'removing') throw failure('NotPossible', `the removal of ${name} was interrupted; finish it: feitian rds remove ${name}`);
   const wasInterrupted = state === 'closed' || upgrade !== undefined;
   if (wasInterrupted || nextPrimary) await run.change({ state: 'open', upgrade: null, nextPrimary: null });
-  const facts = await run.look();
+  const facts = await run.readFacts();
   const missing = run.upOf(facts).filter((node) => !facts.answering.includes(node));
   if (missing.length > 0) await run.deploy(missing);
   else if (!wasInterrupted) return facts;
   await run.untilReady(run.upOf(facts));
-  return await run.look();
+  return await run.readFacts();
 }
 
 export function primaryIn(run: DatabaseRun, { primary }: Facts): string {
@@ -115,7 +115,7 @@ export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'n
 
 /** Rolling restart of all keepers: the standbys one by one, then the primary, after a switchover. */
 export async function restartAll(run: DatabaseRun): Promise<void> {
-  const facts = await run.look();
+  const facts = await run.readFacts();
   const { primary } = facts;
   const nodes = run.upOf(facts);
   const standbys = nodes.filter((node) => node !== primary);
@@ -124,10 +124,10 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
     if (primary !== undefined) await run.untilReady([primary, node]);
   }
   if (primary !== undefined) {
-    if (standbys.length > 0) await switchTo(run, (await run.look()).synchronous ?? standbys[0]!, nodes);
+    if (standbys.length > 0) await switchTo(run, (await run.readFacts()).synchronous ?? standbys[0]!, nodes);
     else if (run.database.isReplicated) warnOfUnlogged(run, facts.unloggedTables ?? []);
     // Collects the old primary's notes, which its restart would lose.
-    if (standbys.length > 0 && guardsMoves()) await run.look();
+    if (standbys.length > 0 && guardsMoves()) await run.readFacts();
     await run.deploy([primary], { restart: true });
   }
   await run.untilReady(nodes);
@@ -136,7 +136,7 @@ export async function restartAll(run: DatabaseRun): Promise<void> {
 
 /** A standby can lower some limits, such as `max_connections`, only after its primary has. */
 async function restartWhereNeeded(run: DatabaseRun, nodes: readonly string[]): Promise<void> {
-  const { primary, needRestart } = await run.look();
+  const { primary, needRestart } = await run.readFacts();
   for (const node of [...needRestart.filter((each) => each === primary), ...needRestart.filter((each) => each !== primary)]) {
     await long.restartDatabaseIfNeeded.executeWithOptions(run.step(`restart Postgres on ${node}`), [{ database: run.database, node }]);
     await run.untilReady(nodes);

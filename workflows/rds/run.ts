@@ -21,11 +21,11 @@ import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contr
 import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
 import type { Goal } from '../../services/rds/core/goals.ts';
 import type { DatabaseProgress, DatabaseResult, DocumentSchema, Needs } from '../../services/rds/work-contract.ts';
-import { agentOf, describeOrderFailure } from '../dayu/node-orders.ts';
+import { agentOf, describeAgentFailure } from '../dayu/agent-requests.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained } from '../root-of.ts';
+import { rootFailureOf } from '../root-cause.ts';
 
 const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
 export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry });
@@ -70,7 +70,7 @@ export async function withDatabase<Document extends { database: string; user: st
     return { database: name, summary: [summary, ...run.notes].join('. ') };
   } catch (error) {
     run.end(isCancellation(error) ? 'cancelled' : 'failed');
-    throw error instanceof RdsError ? failure(error.code, error.reason) : explained(error);
+    throw error instanceof RdsError ? failure(error.code, error.reason) : rootFailureOf(error);
   } finally {
     await CancellationScope.nonCancellable(() => quick.unlockDatabase.executeWithOptions({ summary: `unlock ${name}` }, [lock]));
   }
@@ -117,7 +117,7 @@ export class DatabaseRun {
     );
   }
 
-  async look(): Promise<Facts> {
+  async readFacts(): Promise<Facts> {
     const facts = await quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
     // Collected here, because a keeper forgets these notes when it restarts.
     for (const note of facts.revertedSettings ?? []) this.notes.add(note);
@@ -183,7 +183,7 @@ export class DatabaseRun {
       if (up.includes(node))
         await agentOf(node)
           .removeApplication.executeWithOptions(options, [order])
-          .catch((error) => this.step(describeOrderFailure(node, error)));
+          .catch((error) => this.step(describeAgentFailure(node, error)));
       await quick.releaseDatabaseNode.executeWithOptions(options, [{ name: this.name, node, holder: this.holder }]);
     };
     await Promise.all(nodes.map(release));

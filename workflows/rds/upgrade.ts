@@ -12,7 +12,7 @@ import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
-import { rootOf } from '../root-of.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import { noteRebuild, prepareMove, primaryIn, reopen, restartAll } from './roles.ts';
 import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo, quick, withDatabase } from './run.ts';
 
@@ -22,9 +22,9 @@ export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
     const { name, nodes, version: from } = run.database;
     if (version !== undefined && version < from)
       throw failure('NotPossible', `${name} has version ${from}, and Postgres can't go back to ${version}`);
-    const away = nodes.find((node) => !facts.up.includes(node));
-    if (away !== undefined)
-      throw failure('NotPossible', `${away} is down, and an upgrade needs all instances; see: feitian rds status ${name}`);
+    const down = nodes.find((node) => !facts.up.includes(node));
+    if (down !== undefined)
+      throw failure('NotPossible', `${down} is down, and an upgrade needs all instances; see: feitian rds status ${name}`);
     return version === undefined || version === from ? await upgradeMinor(run, facts) : await upgradeMajor(run, version);
   });
 }
@@ -33,7 +33,7 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   const { name, nodes, build } = run.database;
   const extensions = await prepareMove(run, 'minor');
   const newest = await run.prepare(nodes, { ...needsOf(run.database), extensions, newest: true });
-  if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasOddBuild(await run.inspect())) {
+  if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasBuildMismatch(await run.inspect())) {
     const limit = extensions.length === 0 ? '' : ` with its extensions (${extensions.join(', ')})`;
     return `${name} runs ${describe(facts)}, the newest that its nodes have or can install${limit}`;
   }
@@ -46,15 +46,15 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
       await run.change({ build });
       await restartAll(run);
       if (!isCancellation(error))
-        throw failure('UpgradeFailed', `${name} stays on ${describe(facts)}, with all its data. ${rootOf(error).message}`);
+        throw failure('UpgradeFailed', `${name} stays on ${describe(facts)}, with all its data. ${rootCauseOf(error).message}`);
     },
   );
   noteRebuild(run, await run.inspect());
-  return `${name} runs ${describe(await run.look())}`;
+  return `${name} runs ${describe(await run.readFacts())}`;
 }
 
 /** An instance whose build does not match its data chooses a build again, even if the version stays the same. */
-const hasOddBuild = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
+const hasBuildMismatch = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;
 
@@ -64,7 +64,7 @@ async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true });
   await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true, version: to });
   await run.untilReady(nodes);
-  const node = primaryIn(run, await run.look());
+  const node = primaryIn(run, await run.readFacts());
 
   const upgrade = async (): Promise<void> => {
     await long.checkDatabaseUpgrade.executeWithOptions(run.step(`check whether Postgres ${to} can take the database`), [
@@ -85,18 +85,18 @@ async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   await orUndo(upgrade, async (error) => {
     if (run.database.state === 'closed') {
       await run.change({ state: 'open', version: from, oldVersion: null, upgrade: null });
-      await run.until(`start Postgres ${from} again`, { kind: 'ready', nodes: run.upOf(await run.look()) });
+      await run.until(`start Postgres ${from} again`, { kind: 'ready', nodes: run.upOf(await run.readFacts()) });
     }
     if (!isCancellation(error))
-      throw failure('UpgradeFailed', `${name} stays on Postgres ${from}, with all its data. ${rootOf(error).message}`);
+      throw failure('UpgradeFailed', `${name} stays on Postgres ${from}, with all its data. ${rootCauseOf(error).message}`);
   });
 
   await run.change({ state: 'open' });
   await run.until('let the clients in', { kind: 'ready', nodes });
   await quick.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
   await run.collectNotes();
-  const summary = `${name} runs ${describe(await run.look())}`;
-  const problem = await run.backUp({ isNew: false }).catch((error) => rootOf(error).message);
+  const summary = `${name} runs ${describe(await run.readFacts())}`;
+  const problem = await run.backUp({ isNew: false }).catch((error) => rootCauseOf(error).message);
   if (problem !== null) return `${summary}. The old files stay until "feitian rds backup ${name}" succeeds; now it failed: ${problem}`;
   await run.change({ oldVersion: null });
   return summary;

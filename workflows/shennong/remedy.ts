@@ -18,11 +18,11 @@ import { schemaProblems } from '../../services/base/problems.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { type RemedyPlan, type RemedyProgress, type Trouble, troubleSchema } from '../../services/shennong/remedy-contract.ts';
-import { agentOf } from '../dayu/node-orders.ts';
+import { agentOf } from '../dayu/agent-requests.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
-import { explained, rootOf } from '../root-of.ts';
+import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 
 const retry = { initialInterval: '1 second', maximumInterval: '10 seconds' } as const;
 const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: { ...retry, maximumAttempts: 10 } });
@@ -61,10 +61,10 @@ export async function shennongRemedy(document: unknown): Promise<RemedyProgress>
       if (!isApproved) return enter('left', isApproved === false ? `aborted: ${text}` : 'the alert has ended');
     }
     enter('mending', text);
-    return enter('done', `${text}${await mend(action)}`);
+    return enter('done', `${text}${await applyRemedy(action)}`);
   } catch (error) {
-    enter(isCancellation(error) ? 'left' : 'failed', isCancellation(error) ? `cancelled: ${progress.text}` : rootOf(error).message);
-    throw explained(error);
+    enter(isCancellation(error) ? 'left' : 'failed', isCancellation(error) ? `cancelled: ${progress.text}` : rootCauseOf(error).message);
+    throw rootFailureOf(error);
   }
 }
 
@@ -75,7 +75,7 @@ async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise
 }
 
 /** @returns a suffix for the plan's text */
-async function mend(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
+async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
   const { workflowId } = workflowInfo();
   if (action.kind === 'restart') await quick.killProcess({ pid: action.pid });
   else if (action.kind === 'retireDisk') await quick.retireDisk({ node: action.node, path: action.path });

@@ -16,7 +16,7 @@ export const ARCHIVER = 'archiver';
 const ENTRY = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 
 /** @returns a function that starts the archiver process; `undefined` if the cluster uses an external database */
-export function archiverStart(
+export function archiverStarter(
   { layout, shape, start }: StartContext,
   env: ProcessSpec['env'],
   databaseUrl: string,

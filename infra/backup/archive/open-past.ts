@@ -11,32 +11,32 @@ import type { BackupStore } from '../../../services/backup/contract.ts';
 import { Closers } from '../../../services/base/closers.ts';
 import type { OpenDatabase } from '../../../services/base/database.ts';
 import { formatBytes } from '../../../services/base/units.ts';
-import type { PastRequest } from '../../../services/ots/machine.ts';
+import type { OpenReplayRequest } from '../../../services/ots/host.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
 import { postgresPrograms, publicDirectory } from '../../setup/postgres.ts';
 import { canEnter, postgresUser } from '../../setup/postgres-user.ts';
 import { startPastPostgres } from './past-postgres.ts';
-import { makeScratch, removeLeftScratch, removeScratch } from './scratch-directory.ts';
+import { makeScratch, removeAbandonedScratch, removeScratch } from './scratch-directory.ts';
 
 /** Disk space to leave free. The original database may share the disk, and drops its WAL when less than 512 MiB is free. */
 const FREE_BYTES_MIN = 1024 * 1_048_576;
-const LOOK_AT_DISK_MS = 1_000;
+const DISK_CHECK_INTERVAL_MS = 1_000;
 
 /** Removes the copies that killed processes have left behind. */
-export async function removeLeftPasts(directory: string): Promise<void> {
-  for (const parent of [directory, await publicDirectory()]) await removeLeftScratch(parent);
+export async function removeAbandonedCopies(directory: string): Promise<void> {
+  for (const parent of [directory, await publicDirectory()]) await removeAbandonedScratch(parent);
 }
 
 /** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket. */
-export async function openPast(directory: string, { span, moment, user, database, ...request }: PastRequest): Promise<OpenDatabase> {
+export async function openPast(directory: string, { span, moment, user, database, ...request }: OpenReplayRequest): Promise<OpenDatabase> {
   const closers = new Closers();
   const isFull = new AbortController();
   const signal = AbortSignal.any([request.signal, isFull.signal]);
-  let looking: NodeJS.Timeout | undefined;
+  let diskCheckTimer: NodeJS.Timeout | undefined;
   try {
-    await removeLeftPasts(directory);
+    await removeAbandonedCopies(directory);
     const manifest = await readManifest(request.store, span);
-    const [bin, runAs] = await Promise.all([programsOf(Number.parseInt(manifest.postgres, 10)), postgresUser()]);
+    const [bin, runAs] = await Promise.all([binDirectoryOf(Number.parseInt(manifest.postgres, 10)), postgresUser()]);
     const scratchIn = async (parent: string): Promise<string> => {
       const path = await makeScratch(parent, runAs);
       closers.add(() => removeScratch(path));
@@ -45,11 +45,11 @@ export async function openPast(directory: string, { span, moment, user, database
     await mkdir(directory, { recursive: true, mode: 0o700 });
     const sockets = await scratchIn(await publicDirectory());
     const home = !runAs || (await canEnter(directory, runAs)) ? await scratchIn(directory) : sockets;
-    await assertRoom(
+    await assertFreeSpace(
       home,
       manifest.files.reduce((sum, { bytes }) => sum + bytes, 0),
     );
-    looking = setInterval(() => assertRoom(home, 0).catch((error) => isFull.abort(error)), LOOK_AT_DISK_MS);
+    diskCheckTimer = setInterval(() => assertFreeSpace(home, 0).catch((error) => isFull.abort(error)), DISK_CHECK_INTERVAL_MS);
     const [store, dataDir] = [untilAborted(request.store, signal), join(home, 'data')];
     await unpackBase(store, span, dataDir, runAs);
     const opened = await replayLog({ store, span, moment, dataDir, runAs }, (recovery) =>
@@ -61,17 +61,17 @@ export async function openPast(directory: string, { span, moment, user, database
     await closers.close();
     throw signal.aborted ? signal.reason : error;
   } finally {
-    clearInterval(looking);
+    clearInterval(diskCheckTimer);
   }
 }
 
 /** Directory of the Postgres binaries for a major version. Prefers the bundled Postgres. */
-async function programsOf(version: number): Promise<string> {
-  const brought = await postgresPrograms().catch(() => undefined);
-  return (await databasePrograms(hostname()).postgres({ version, tools: false }, brought && dirname(brought.postgres))).bin;
+async function binDirectoryOf(version: number): Promise<string> {
+  const bundled = await postgresPrograms().catch(() => undefined);
+  return (await databasePrograms(hostname()).postgres({ version, tools: false }, bundled && dirname(bundled.postgres))).bin;
 }
 
-async function assertRoom(path: string, bytes: number): Promise<void> {
+async function assertFreeSpace(path: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(path);
   if (bavail * bsize >= bytes + FREE_BYTES_MIN) return;
   const lack = `${dirname(path)} on ${hostname()} has only ${formatBytes(bavail * bsize)} free`;
@@ -90,7 +90,7 @@ function untilAborted(store: BackupStore, signal: AbortSignal): BackupStore {
     }
   }
   return {
-    place: store.place,
+    location: store.location,
     get,
     has: (name) => store.has(name),
     list: (prefix) => store.list(prefix),

@@ -11,7 +11,7 @@ import { SHARED_MEMORY_SETTINGS } from '../../../services/base/postgres-memory.t
 import { lastLines, type UserIds } from '../../../services/base/run-program.ts';
 import { postgresEnvironment } from '../../cluster/postgres.ts';
 
-export interface PastPostgres {
+export interface PastPostgresOptions {
   bin: string;
   dataDir: string;
   sockets: string;
@@ -47,7 +47,7 @@ const SETTINGS = {
 };
 
 /** Resolves when the WAL is replayed. Errors: RecoveryFailed, or the signal's abort reason. */
-export async function startPastPostgres(past: PastPostgres, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
+export async function startPastPostgres(past: PastPostgresOptions, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
   const { bin, dataDir, sockets, runAs, user, database, signal } = past;
   // The original's configuration may refer to files and libraries that this host lacks.
   const files = { 'postgresql.conf': '', 'postgresql.auto.conf': '', 'pg_ident.conf': '', 'pg_hba.conf': 'local all all trust\n' };

@@ -8,8 +8,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
 import { adoptCollations, type InDatabase } from '../../../services/archive/collations.ts';
 import { ArchiveError } from '../../../services/archive/contract.ts';
-import type { Span } from '../../../services/archive/moments.ts';
 import { replayLog } from '../../../services/archive/replay-log.ts';
+import type { Span } from '../../../services/archive/spans.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lastLines } from '../../../services/base/run-program.ts';
 import type { PostgresHome } from '../../cluster/postgres.ts';
@@ -46,11 +46,11 @@ export async function replay(options: ReplayOptions): Promise<number | undefined
 
 async function run({ home, log }: ReplayOptions, sockets: string, recovery: Readonly<Record<string, string>>): Promise<number | undefined> {
   const { size } = await stat(log).catch(() => ({ size: 0 }));
-  const place = { listen_addresses: '', unix_socket_directories: sockets, hba_file: join(sockets, 'hba.conf') };
-  const settings = { ...place, max_logical_replication_workers: '0', ...recovery };
+  const socketOnly = { listen_addresses: '', unix_socket_directories: sockets, hba_file: join(sockets, 'hba.conf') };
+  const settings = { ...socketOnly, max_logical_replication_workers: '0', ...recovery };
   const { ended, stop } = await startGuardedPostgres(home, { port: PORT, settings, logFile: log });
   try {
-    const lastTransactionMs = await finish(home, sockets, ended);
+    const lastTransactionMs = await awaitRecovery(home, sockets, ended);
     await adoptCollations(inDatabaseAt(sockets));
     await stop();
     if ((await ended) === 0) return lastTransactionMs;
@@ -59,9 +59,9 @@ async function run({ home, log }: ReplayOptions, sockets: string, recovery: Read
     const isEnded = error === ENDED;
     if (!isEnded) throw error;
   }
-  const said = (await readFile(log)).subarray(size).toString('utf8');
-  throw new ArchiveError('RecoveryFailed', `Postgres could not replay the log; the end of ${log}:\n${lastLines(said, 8)}`, {
-    details: { log: said },
+  const logText = (await readFile(log)).subarray(size).toString('utf8');
+  throw new ArchiveError('RecoveryFailed', `Postgres could not replay the log; the end of ${log}:\n${lastLines(logText, 8)}`, {
+    details: { log: logText },
   });
 }
 
@@ -88,30 +88,30 @@ const inDatabaseAt =
   };
 
 /** Waits, without a timeout, until the WAL is replayed, and sets the cluster's password. @returns the time of the last replayed commit */
-async function finish({ password }: PostgresHome, sockets: string, ended: Promise<unknown>): Promise<number | undefined> {
-  const over = ended.then(() => {
+async function awaitRecovery({ password }: PostgresHome, sockets: string, ended: Promise<unknown>): Promise<number | undefined> {
+  const rejectsOnExit = ended.then(() => {
     throw ENDED;
   });
-  over.catch(() => {});
+  rejectsOnExit.catch(() => {});
   const sql = connect(sockets, 'postgres');
-  const asked = async (): Promise<number | undefined> => {
+  const pollUntilReady = async (): Promise<number | undefined> => {
     for (;;) {
       try {
         const [last] = await sql`select (extract(epoch from pg_last_xact_replay_timestamp()) * 1000)::float8 as ms`;
         await sql.unsafe(`alter role current_user password '${password}'`);
         return (last as { ms: number | null }).ms ?? undefined;
       } catch (error) {
-        if (!NOT_YET.includes((error as { code: string }).code)) throw error;
-        await Promise.race([delay(50), over]);
+        if (!NOT_READY_CODES.includes((error as { code: string }).code)) throw error;
+        await Promise.race([delay(50), rejectsOnExit]);
       }
     }
   };
   try {
-    return await Promise.race([asked(), over]);
+    return await Promise.race([pollUntilReady(), rejectsOnExit]);
   } finally {
     await sql.end({ timeout: 1 });
   }
 }
 
 /** The server is not ready yet: no socket, connection closed, or "the database system is starting up". */
-const NOT_YET = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'CONNECTION_CLOSED', '57P03'];
+const NOT_READY_CODES = ['ENOENT', 'ECONNREFUSED', 'ECONNRESET', 'CONNECTION_CLOSED', '57P03'];

@@ -11,34 +11,34 @@
 import { lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ArchiveError } from '../../../services/archive/contract.ts';
-import { type Span, spanFor } from '../../../services/archive/moments.ts';
+import { type Span, spanFor } from '../../../services/archive/spans.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { unpackBase } from '../../../services/archive/unpack-base.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
-import { formatTime } from '../../terminal/units.ts';
 import { acceptParts } from '../../cluster/check-parts.ts';
 import { layoutOf } from '../../cluster/layout.ts';
-import { ownPassword } from '../../cluster/own-password.ts';
+import { ensurePasswordFile } from '../../cluster/password-file.ts';
 import type { PostgresHome } from '../../cluster/postgres.ts';
 import {
-  beforeName,
-  bringDataHome,
   finishRestore,
-  homeward,
   moveData,
-  placeData,
+  moveDataBack,
+  oldDatabaseName,
   RESTORED,
-  removePlacedData,
+  removeLinkedData,
   replaceContents,
-  restorePlace,
-} from '../../cluster/postgres-place.ts';
+  resolveDataDirectory,
+  restoreWorkDirectory,
+  returningPath,
+} from '../../cluster/postgres-data-directory.ts';
 import { readRecord } from '../../cluster/record.ts';
 import { postgresPrograms } from '../../setup/postgres.ts';
+import { formatTime } from '../../terminal/units.ts';
 import { replay } from './replay.ts';
 
-export interface RestoreMomentOptions {
+export interface PointInTimeOptions {
   /** Directory of a stopped cluster. Its `postgres` may be missing. */
   clusterDir: string;
   store: BackupStore;
@@ -49,20 +49,24 @@ export interface RestoreMomentOptions {
   onStep?: (step: string) => void;
 }
 
-export interface RestoredMoment {
+export interface PointInTimeResult {
   /** Time of the last commit that the database now has. Absent when nothing was committed after the base backup. */
   lastTransactionMs?: number;
   /** The new path of the previous database. */
   before?: string;
 }
 
-export function describeRestored({ lastTransactionMs }: RestoredMoment): string {
+export function describeRestored({ lastTransactionMs }: PointInTimeResult): string {
   if (lastTransactionMs === undefined) return 'as the base backup was: nothing was committed after it';
   return `up to the transaction of ${formatTime(lastTransactionMs)}`;
 }
 
 /** Finds the base backup and WAL segments needed for the target time. Changes nothing. Errors: NoMoment, which lists the restorable times. */
-export async function planMoment({ store, cluster, moment }: Pick<RestoreMomentOptions, 'store' | 'cluster' | 'moment'>): Promise<Span> {
+export async function planPointInTimeRestore({
+  store,
+  cluster,
+  moment,
+}: Pick<PointInTimeOptions, 'store' | 'cluster' | 'moment'>): Promise<Span> {
   const series = await readSeries(store);
   return spanFor(
     series.filter((each) => cluster === undefined || each.cluster === cluster),
@@ -71,22 +75,22 @@ export async function planMoment({ store, cluster, moment }: Pick<RestoreMomentO
 }
 
 /** Errors: NoMoment, NotPossible (the cluster is running), Damaged, RecoveryFailed. The old database is untouched until the last step. */
-export async function restoreMoment(options: RestoreMomentOptions): Promise<RestoredMoment> {
+export async function restoreToPointInTime(options: PointInTimeOptions): Promise<PointInTimeResult> {
   const { clusterDir, store, moment, onStep = () => {} } = options;
   await assertDown(clusterDir);
-  const span = await planMoment(options);
+  const span = await planPointInTimeRestore(options);
   const path = join(clusterDir, 'postgres');
   await finishRestore(clusterDir);
   await mkdir(clusterDir, { recursive: true, mode: 0o700 });
-  const place = await restorePlace(clusterDir);
-  const [restoring, restored] = [join(place, 'postgres.restoring'), join(place, RESTORED)];
+  const workDir = await restoreWorkDirectory(clusterDir);
+  const [restoring, restored] = [join(workDir, 'postgres.restoring'), join(workDir, RESTORED)];
   await discard(restoring);
   const programs = await postgresPrograms();
   const home: PostgresHome = {
     programs,
     directory: clusterDir,
-    dataDir: await placeData(restoring, programs.runAs),
-    password: await ownPassword(join(clusterDir, 'keys', 'postgres-password')),
+    dataDir: await resolveDataDirectory(restoring, programs.runAs),
+    password: await ensurePasswordFile(join(clusterDir, 'keys', 'postgres-password')),
   };
   try {
     onStep(`unpacking the base backup ${span.base.id}`);
@@ -97,9 +101,9 @@ export async function restoreMoment(options: RestoreMomentOptions): Promise<Rest
     const lastTransactionMs = await replay({ home, store, span, moment, log: join(logs, 'postgres-restore.log') });
     // The database is now older than the other parts of the cluster. That is intended, so tell the next start to accept it.
     acceptParts(layoutOf(clusterDir), ['postgres']);
-    await bringDataHome(restoring);
+    await moveDataBack(restoring);
     await moveData(restoring, restored);
-    const before = place === path ? await replaceContents(path, beforeName(Date.now())) : await replaceDirectory(restored, path);
+    const before = workDir === path ? await replaceContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
     return { ...(lastTransactionMs === undefined ? {} : { lastTransactionMs }), ...(before ? { before } : {}) };
   } finally {
     await discard(restoring);
@@ -108,9 +112,9 @@ export async function restoreMoment(options: RestoreMomentOptions): Promise<Rest
 
 /** @returns the new path of the old database, if there was one */
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
-  const before = (await exists(path)) ? join(dirname(path), beforeName(Date.now())) : undefined;
+  const before = (await exists(path)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
   if (before) {
-    await bringDataHome(path); // after a crash, its data may be in another directory
+    await moveDataBack(path); // after a crash, its data may be in another directory
     await moveData(path, before);
   }
   await moveData(restored, path);
@@ -125,8 +129,8 @@ async function assertDown(clusterDir: string): Promise<void> {
 }
 
 async function discard(path: string): Promise<void> {
-  await removePlacedData(path);
-  for (const each of [path, homeward(path)]) await rm(each, { recursive: true, force: true });
+  await removeLinkedData(path);
+  for (const each of [path, returningPath(path)]) await rm(each, { recursive: true, force: true });
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -25,7 +25,7 @@ export async function makeScratch(parent: string, runAs: UserIds | undefined): P
 export const removeScratch = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 10 });
 
 /** Removes the scratch directories of processes that have exited. */
-export async function removeLeftScratch(parent: string): Promise<void> {
+export async function removeAbandonedScratch(parent: string): Promise<void> {
   for (const name of await readdir(parent).catch(() => [])) {
     const pid = NAME.exec(name)?.[1];
     if (pid !== undefined && !name.startsWith(await prefixOf(Number(pid)))) await removeScratch(join(parent, name));

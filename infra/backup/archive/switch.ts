@@ -31,8 +31,8 @@ export async function switchArchive(
   const before = readArchiveSettings(layout.dir);
   if (directory !== undefined) {
     await claim(layout.dir, directory);
-    const goesOn = before?.directory === directory && before.series !== undefined;
-    writeArchiveSettings(layout.dir, { directory, keepMs, ...(goesOn ? { series: before.series } : {}) });
+    const continuesSeries = before?.directory === directory && before.series !== undefined;
+    writeArchiveSettings(layout.dir, { directory, keepMs, ...(continuesSeries ? { series: before.series } : {}) });
   } else {
     await rm(settingsFile(layout.dir), { force: true });
   }

@@ -1,16 +1,16 @@
 import type { Command } from 'commander';
 import { CronError } from '../../../services/base/cron.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { existingApp } from './existing-app.ts';
-import { leftOutSecrets } from './left-out-secrets.ts';
-import { createSchedule, removeSchedule, schedulesOf, timesOf } from './schedules.ts';
 import { inCluster } from '../../connect/cluster.ts';
-import { renderTable } from '../../terminal/table.ts';
 import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { existingApp } from './existing-app.ts';
+import { omittedSecretsWarning } from './omitted-secrets.ts';
+import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 
 /** `feitian app cron …`: runs an app's commands on a cron schedule. */
 export function registerCron(app: Command): void {
@@ -24,16 +24,16 @@ export function registerCron(app: Command): void {
     .enablePositionalOptions()
     .option('--user <name>', 'user name to record', userName())
     .answer(async (application: string, schedule: string, command: string[], options: VerbOptions & { user: string }) => {
-      assertTimes(schedule);
+      assertCronSchedule(schedule);
       const app = await inCluster(options.dir, (member) => existingApp(member, application));
-      const beside = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
+      const crontabAdvice = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
       await withTemporal(options.dir, async (client, cluster) => {
         if (cluster.requireSubmitter)
-          throw new UsageError(`this cluster requires signed jobs, and a schedule has no key to sign them. Instead, ${beside}`);
+          throw new UsageError(`this cluster requires signed jobs, and a schedule has no key to sign them. Instead, ${crontabAdvice}`);
         const document = { cluster: cluster.name, application, command, user: options.user };
         const { id, next } = await createSchedule(client, schedule, document);
-        const leftOut = leftOutSecrets(app, 'the command runs');
-        if (leftOut !== undefined) process.stderr.write(`feitian: ${leftOut}. If it needs them, ${beside}\n`);
+        const leftOut = omittedSecretsWarning(app, 'the command runs');
+        if (leftOut !== undefined) process.stderr.write(`feitian: ${leftOut}. If it needs them, ${crontabAdvice}\n`);
         if (options.json) return printJson({ id, next });
         print(id);
         const times = next.map((time) => time.toISOString().slice(0, 16).replace('T', ' '));
@@ -71,9 +71,9 @@ export function registerCron(app: Command): void {
   );
 }
 
-function assertTimes(schedule: string): void {
+function assertCronSchedule(schedule: string): void {
   try {
-    timesOf(schedule);
+    scheduleSpecOf(schedule);
   } catch (error) {
     throw error instanceof CronError ? new UsageError(`"${schedule}" is no schedule: ${error.message}`) : error;
   }

@@ -1,21 +1,21 @@
 import type { Command } from 'commander';
 import type { Application } from '../../../services/dayu/contract.ts';
+import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import { action, print, printJson, say } from '../../terminal/action.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerCron } from './app-cron.ts';
 import { type AppStatus, appStatus, appTable } from './app-view.ts';
 import { bindApp } from './bind-app.ts';
 import { changeDomains } from './change-domains.ts';
 import { changeVariables } from './change-variables.ts';
-import { addDayuVerb, alwaysWatching, scalingTheWebServer, withTimes } from './dayu-verbs.ts';
+import { addDayuVerb, defaultToWebRole, forceWatch, withTimes } from './dayu-verbs.ts';
 import { addressOf, existingApp, runtimeOf } from './existing-app.ts';
 import { pushApp } from './push-app.ts';
 import { removeSchedule, schedulesOf } from './schedules.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
-import { shownLines } from '../../terminal/shown.ts';
-import { withTemporal } from '../../connect/temporal.ts';
-import { userName } from '../shared/user-name.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { registerCron } from './app-cron.ts';
 
 /** `feitian app …`: deploys web apps from their source directories. Each app runs as a Dayu service. */
 export function register(program: Command): void {
@@ -57,7 +57,7 @@ export function register(program: Command): void {
       if (changes.length > 0) return await changeVariables(name, changes, options);
       const { values } = (await inCluster(options.dir, (member) => existingApp(member, name))).configuration;
       if (options.json) printJson(values);
-      else for (const [variable, value] of Object.entries(values)) print(`${variable}=${shownLines(value)}`);
+      else for (const [variable, value] of Object.entries(values)) print(`${variable}=${sanitizeText(value)}`);
     });
 
   verb(
@@ -96,9 +96,9 @@ export function register(program: Command): void {
     'feitian app scale shop 3',
     'feitian app scale shop worker=2',
   );
-  alwaysWatching(scale);
-  scalingTheWebServer(scale);
-  alwaysWatching(
+  forceWatch(scale);
+  defaultToWebRole(scale);
+  forceWatch(
     addDayuVerb(
       app,
       'rollback',
@@ -119,12 +119,12 @@ export function register(program: Command): void {
 }
 
 /** Whether the app was removed, or its first version never became healthy. */
-const isGone = ({ placements, desired, rollout }: Application): boolean =>
+const isInactive = ({ placements, desired, rollout }: Application): boolean =>
   !desired && placements.length === 0 && rollout?.state !== 'running';
 
 async function listApps(member: Membership): Promise<AppStatus[]> {
   const { applications } = await dayuMasterOf(member).applications({});
-  const apps = applications.filter((each) => runtimeOf(each) !== undefined && !isGone(each));
+  const apps = applications.filter((each) => runtimeOf(each) !== undefined && !isInactive(each));
   const { instances } = await instancesOf(member);
   return apps.map((each) => appStatus(each, instances, addressOf(member.cluster, each.application)));
 }

@@ -34,8 +34,8 @@ export async function changeVariables(app: string, changes: readonly string[], o
 function assertNoSecret({ application, configuration }: Application, changes: readonly string[]): void {
   const name = changes.map((change) => change.replace(/=.*|-$/s, '')).find((each) => Object.hasOwn(configuration.secrets ?? {}, each));
   if (name === undefined) return;
-  const ways = `To change it: feitian dayu secret set ${application} ${name}. To remove it: feitian dayu secret remove ${application} ${name}`;
-  throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${ways}`);
+  const advice = `To change it: feitian dayu secret set ${application} ${name}. To remove it: feitian dayu secret remove ${application} ${name}`;
+  throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${advice}`);
 }
 
 /** Restarts an app with its latest variables, unless it was removed. */

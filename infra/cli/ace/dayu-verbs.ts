@@ -21,13 +21,13 @@ export function addDayuVerb(group: Command, name: string, description: string, .
 }
 
 /** Forces `--watch`, as `app push` does. Otherwise the next command for the app would fail with RolloutInProgress. */
-export function alwaysWatching(command: Command): void {
+export function forceWatch(command: Command): void {
   for (const option of command.options) if (option.long === '--wait' || option.long === '--watch') option.hideHelp();
   command.hook('preAction', () => void command.setOptionValue('watch', true));
 }
 
 /** Applies a count or rule without a role to the web role only. Other processes, such as a clock, may have to stay single. */
-export function scalingTheWebServer(command: Command): void {
+export function defaultToWebRole(command: Command): void {
   command.hook('preAction', () => {
     const [application, counts] = command.processedArgs as [string, string[]];
     command.processedArgs = [application, counts.map((count) => (/^\d+$/.test(count) ? `${APP_ROLE}=${count}` : count))];

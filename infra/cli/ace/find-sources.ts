@@ -1,6 +1,6 @@
 import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type AppSource, tellsWhatItIs } from '../../../services/ace/core/app-source.ts';
+import { type AppSource, isNeededForDetection } from '../../../services/ace/core/app-source.ts';
 import {
   type IgnoreRules,
   isIgnored,
@@ -36,15 +36,17 @@ export async function findSources(directory: string): Promise<Sources> {
   }
   const paths = entries.filter(({ kind }) => kind === 'file').map(({ path }) => path);
   const texts: Record<string, string> = {};
-  for (const path of paths.filter(tellsWhatItIs)) texts[path] = await readText(directory, path);
+  for (const path of paths.filter(isNeededForDetection)) texts[path] = await readText(directory, path);
   return { entries, paths, texts, secrets };
 }
 
-async function* walk(root: string, below: string, above: IgnoreRules, secrets: string[]): AsyncGenerator<FoundEntry> {
-  const names = (await readdir(join(root, below))).sort();
-  const rules = names.includes('.gitignore') ? withIgnoreFile(above, await readText(root, `${below}.gitignore`), below) : above;
+async function* walk(root: string, prefix: string, parentRules: IgnoreRules, secrets: string[]): AsyncGenerator<FoundEntry> {
+  const names = (await readdir(join(root, prefix))).sort();
+  const rules = names.includes('.gitignore')
+    ? withIgnoreFile(parentRules, await readText(root, `${prefix}.gitignore`), prefix)
+    : parentRules;
   for (const name of names) {
-    const path = `${below}${name}`;
+    const path = `${prefix}${name}`;
     const found = await lstat(join(root, path));
     const isDirectory = found.isDirectory();
     if (isNeverSent(name) && found.isFile()) secrets.push(path);

@@ -1,16 +1,16 @@
 /** Shows the progress of an app's job, such as its build. */
 import type { WorkflowHandle } from '@temporalio/client';
-import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 import type { Membership } from '../../connect/cluster.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { followWorkflow } from '../../temporal/follow-workflow.ts';
-import { shownLines } from '../../terminal/shown.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** Number of log lines to print when a job fails. */
 const LINES_MAX = 40;
 /** Log lines to show while the job runs: build steps, such as `$ npm ci`, and notes for the user. */
-const TOLD = /^(?:\$|feitian:) .*$/gm;
+const PROGRESS_LINE = /^(?:\$|feitian:) .*$/gm;
 
 export interface AppJob {
   handle: WorkflowHandle;
@@ -37,7 +37,7 @@ export async function followAppJob(job: AppJob, following: Following): Promise<v
   await handle.result().catch(async (error) => {
     const logs = await logsOf(runId, following.member);
     const lines = logs.flatMap(({ text }) => text.trimEnd().split('\n'));
-    if (lines.length > 0) process.stderr.write(`${shownLines(lines.slice(-LINES_MAX).join('\n'))}\n`);
+    if (lines.length > 0) process.stderr.write(`${sanitizeText(lines.slice(-LINES_MAX).join('\n'))}\n`);
     const { type, message } = explainFailure(error);
     // The message of a failed program repeats the end of its log.
     const why = type === 'ProgramFailed' ? message.split('\n', 1)[0]! : describeFailure(explainFailure(error));
@@ -47,17 +47,17 @@ export async function followAppJob(job: AppJob, following: Following): Promise<v
 
 /** Prints each build step once, when it appears in the log. */
 async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Following): Promise<void> {
-  const told = new Set<string>();
-  const look = async (): Promise<undefined> => {
+  const printed = new Set<string>();
+  const poll = async (): Promise<undefined> => {
     for (const { text, attempt } of await logsOf(runId, member)) {
-      for (const [line] of text.matchAll(TOLD)) {
-        if (told.has(`${attempt} ${line}`)) continue;
-        told.add(`${attempt} ${line}`);
+      for (const [line] of text.matchAll(PROGRESS_LINE)) {
+        if (printed.has(`${attempt} ${line}`)) continue;
+        printed.add(`${attempt} ${line}`);
         say(`  ${line}`);
       }
     }
   };
-  await followWorkflow(handle, look, { intervalMs: LOOK_MS, signal });
+  await followWorkflow(handle, poll, { intervalMs: POLL_MS, signal });
 }
 
 /** Returns no logs if fetching them fails, because the job itself is not affected. */

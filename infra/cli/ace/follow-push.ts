@@ -17,7 +17,7 @@ interface Services extends Omit<Following, 'signal'> {
 export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
   let last: PushStep | undefined;
   /** A release command that runs in an instance is not a job and has no live log, so its output is shown when it ends. */
-  const sayOutput = async (): Promise<void> => {
+  const printReleaseOutput = async (): Promise<void> => {
     if (last?.kind !== 'releaseBeside') return;
     const path = releaseLogPath(push.app);
     const output = await services.pangu.readFile(path).catch(() => '');
@@ -27,20 +27,20 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
   };
   let shown = 0;
   const isOver = await untilInterrupted(async (signal) => {
-    const seen = async (progress: PushProgress): Promise<undefined> => {
+    const onProgress = async (progress: PushProgress): Promise<undefined> => {
       for (const step of progress.steps.slice(shown)) {
-        await sayOutput();
+        await printReleaseOutput();
         shown++;
         last = step;
         await followStep(step, { push, progress, ...services, signal });
       }
     };
-    const ended = await followProgress(handle, seen, { signal }).catch(async (error) => {
+    const ended = await followProgress(handle, onProgress, { signal }).catch(async (error) => {
       // Wait for the workflow to close, because the next push cannot start before that.
       await followWorkflow(handle, async () => undefined, { signal });
       throw error;
     });
-    if (ended) await sayOutput();
+    if (ended) await printReleaseOutput();
     return ended;
   });
   if (isOver)

@@ -11,17 +11,17 @@ import { type Application, applicationName, type Descriptor, healthPath } from '
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { inCluster, usePangu } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { sendArchives } from '../fuxi/local-programs.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
+import { sendArchives } from '../fuxi/local-programs.ts';
 import { addressOf, findApp } from './existing-app.ts';
 import { findSources, type Sources } from './find-sources.ts';
 import { followPush } from './follow-push.ts';
-import { leftOutSecrets } from './left-out-secrets.ts';
+import { omittedSecretsWarning } from './omitted-secrets.ts';
 import { packSources } from './pack-sources.ts';
 import { appRollout } from './roll-out.ts';
 
@@ -94,7 +94,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       await sendArchives(pangu, [{ path, archive, names: [] }]);
       return await withTemporal(dir, async (client) => {
         const handle = await startPush(client, push, cluster);
-        say((before && leftOutSecrets(before, 'building')) ?? 'building');
+        say((before && omittedSecretsWarning(before, 'building')) ?? 'building');
         const built = await followPush(handle, push, { client, member, pangu, say });
         return built && { app, version, address, ...built };
       });

@@ -27,7 +27,7 @@ type Memo = Pick<AppSchedule, 'app' | 'cron' | 'command'> & { isRead?: true };
 const CATCH_UP = '10 minutes';
 
 /** Converts a cron expression into a Temporal schedule spec. Errors: CronError. */
-export function timesOf(cron: string): ScheduleSpec {
+export function scheduleSpecOf(cron: string): ScheduleSpec {
   // `@every` is Temporal's own extension, so pass it through.
   if (/^@every\s/.test(cron)) return { cronExpressions: [cron] };
   return cronCalendars(parseCron(cron), new Date().getUTCFullYear());
@@ -40,7 +40,7 @@ export async function createSchedule(client: Client, cron: string, document: Cro
   const memo: Memo & Record<string, unknown> = { app, cron, command, isRead: true };
   const schedule = await client.schedule.create({
     scheduleId,
-    spec: timesOf(cron),
+    spec: scheduleSpecOf(cron),
     action: { type: 'startWorkflow', workflowType: CRON_WORKFLOW_TYPE, workflowId: scheduleId, taskQueue: FEITIAN_QUEUE, args: [document] },
     policies: { overlap: 'SKIP', catchupWindow: CATCH_UP },
     memo,
@@ -64,12 +64,12 @@ function appSchedule({ scheduleId, memo, info, state }: ScheduleSummary): AppSch
     ...own,
     ...(state.paused ? { paused: true } : next ? { next: next.toISOString() } : {}),
     ...(last ? { last: `${last.workflow.workflowId}-job` } : {}),
-    ...(isRead || isReadAlike(own.cron) ? {} : { differs: true }),
+    ...(isRead || temporalAgreesWithCron(own.cron) ? {} : { differs: true }),
   };
 }
 
 /** Whether Temporal interprets the expression as cron does, apart from daylight saving changes. */
-function isReadAlike(cron: string): boolean {
+function temporalAgreesWithCron(cron: string): boolean {
   try {
     return /^@every\s/.test(cron) || !parseCron(cron).isEitherDay;
   } catch (error) {

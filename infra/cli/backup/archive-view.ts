@@ -1,5 +1,5 @@
 import type { ArchiveStatus } from '../../../services/archive/contract.ts';
-import { describeMoments } from '../../../services/archive/moments.ts';
+import { describeRanges } from '../../../services/archive/spans.ts';
 import { readArchiveSettings } from '../../backup/archive/settings.ts';
 import { readArchiveStatus } from '../../backup/archive/status.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -17,7 +17,7 @@ export async function readArchive(clusterDir: string): Promise<ArchiveView | und
 
 /** One line with the time ranges that can be restored, and the archiver's problem if it has one. */
 export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
-  const has = moments.length > 0 ? `can restore ${describeMoments(moments)}` : 'can restore nothing yet';
+  const has = moments.length > 0 ? `can restore ${describeRanges(moments)}` : 'can restore nothing yet';
   if (!problem) return `${directory} ${has}`;
   const waiting = waitingBytes > 0 ? `; ${formatBytes(waitingBytes)} of log are waiting on the disk of Postgres` : '';
   const what = problem.isBase ? 'has had no new base backup since' : 'has not been written since';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { describeMoments, joined, spansOf } from '../../../services/archive/moments.ts';
+import { describeRanges, mergeSpans, spansOf } from '../../../services/archive/spans.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { runArchiver } from '../../backup/archive/archiver-process.ts';
@@ -8,9 +8,9 @@ import { askControl } from '../../cluster/control.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { SilentFailure } from '../../terminal/action.ts';
-import { describeArchive, readArchive } from './archive-view.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeArchive, readArchive } from './archive-view.ts';
 
 /** `feitian archive`: archives the database's write-ahead log (WAL) for point-in-time recovery. */
 export function register(program: Command): void {
@@ -45,7 +45,7 @@ export function register(program: Command): void {
     list,
     ({ moments }, directory) =>
       moments.length > 0
-        ? moments.map((each) => describeMoments([each])).join('\n')
+        ? moments.map((each) => describeRanges([each])).join('\n')
         : `${directory} has no point in time that can be restored`,
   );
 
@@ -68,5 +68,5 @@ async function start(directory: string, { dir, keep: keepMs }: VerbOptions & { k
 
 async function list(directory: string) {
   const spans = spansOf(await readSeries(openStore(storeAddress(directory))));
-  return { moments: joined(spans), baseBackups: spans.map(({ base }) => base), missing: spans.flatMap(({ missing }) => missing ?? []) };
+  return { moments: mergeSpans(spans), baseBackups: spans.map(({ base }) => base), missing: spans.flatMap(({ missing }) => missing ?? []) };
 }

@@ -3,18 +3,18 @@ import { assertStore, findSets, openStore, storeAddress } from '../../../service
 import { BACKUP_ID, BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../../services/backup/contract.ts';
 import type { RestoreStep } from '../../backup/restore-cluster.ts';
 import type { Verified } from '../../backup/verify-backup.ts';
-import { answer } from '../../terminal/answer.ts';
-import { positiveDuration, positiveNumber, positiveSize } from '../shared/arguments.ts';
-import { scheduleBackups, unscheduleBackups } from './backup-schedule.ts';
-import { backupsTable } from './backup-view.ts';
-import { BACKUP_WORK } from '../shared/long-work.ts';
-import { needs } from '../shared/needs.ts';
-import { type Started, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { type Started, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { answer } from '../../terminal/answer.ts';
 import { formatBytes, formatMs, formatTime, quantity } from '../../terminal/units.ts';
+import { stepLine } from '../cluster/up.ts';
+import { positiveDuration, positiveNumber, positiveSize } from '../shared/arguments.ts';
+import { BACKUP_WORK } from '../shared/long-work.ts';
+import { requiresOption } from '../shared/requires-option.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { stepLine } from '../cluster/up.ts';
+import { scheduleBackups, unscheduleBackups } from './backup-schedule.ts';
+import { backupsTable } from './backup-view.ts';
 
 interface BackupOptions extends VerbOptions {
   list?: true;
@@ -53,7 +53,7 @@ export function register(program: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .option('--take-over', 'use a store that has backups of another cluster, which no longer exists')
     .option('--no-wait', 'start the backup and return at once')
-    .hook('preAction', needs('--verify', '--backup'))
+    .hook('preAction', requiresOption('--verify', '--backup'))
     .addHelpText(
       'after',
       `
@@ -61,7 +61,7 @@ The store is a directory that the worker can write to, or s3://BUCKET/PREFIX. Fo
 The worker takes the access key from ~/.aws/credentials, or from the environment of "feitian up".
 A backup holds keys: keep it as safe as the cluster.`,
     )
-    .action((place: string, options: BackupOptions, command: Command) => actionOf(options)(place, options, command));
+    .action((location: string, options: BackupOptions, command: Command) => actionOf(options)(location, options, command));
 }
 
 /** Picks the action for the given flags. Each action has its own result type and text. */
@@ -72,19 +72,19 @@ function actionOf({ list: lists, verify: verifies, every }: BackupOptions): Retu
   return every === undefined ? answer(start, ({ ui, id }) => ui ?? id) : answer(schedule, describeSchedule);
 }
 
-async function list(place: string) {
-  const store = openStore(storeAddress(place));
+async function list(location: string) {
+  const store = openStore(storeAddress(location));
   await assertStore(store);
   return { backups: (await findSets(store)).map(({ set, manifest }) => manifest ?? { set, unfinished: true as const }) };
 }
 
 /** Written to standard error, so that the result on standard output can be piped. */
-const tellStep = ({ name, ms, detail }: RestoreStep): void =>
+const printStep = ({ name, ms, detail }: RestoreStep): void =>
   void process.stderr.write(`${stepLine({ kind: 'step', step: name, ms, detail })}\n`);
 
-async function verify(place: string, { backup: set }: BackupOptions): Promise<Verified> {
+async function verify(location: string, { backup: set }: BackupOptions): Promise<Verified> {
   const { verifyBackup } = await import('../../backup/verify-backup.ts');
-  return await verifyBackup({ from: storeAddress(place), set, onStep: tellStep });
+  return await verifyBackup({ from: storeAddress(location), set, onStep: printStep });
 }
 
 function describeVerified({ set, tables, rows, nodes, chunks, bytes, differences }: Verified): string {
@@ -93,8 +93,8 @@ function describeVerified({ set, tables, rows, nodes, chunks, bytes, differences
   return [...differences, `backup ${set} ${verdict}`, read].join('\n');
 }
 
-const documentOf = (place: string, { keep, rate: bytesPerSecond, files, takeOver, user }: BackupOptions): BackupDocument => {
-  return { to: storeAddress(place), files, user, keep, bytesPerSecond, takeOver };
+const documentOf = (location: string, { keep, rate: bytesPerSecond, files, takeOver, user }: BackupOptions): BackupDocument => {
+  return { to: storeAddress(location), files, user, keep, bytesPerSecond, takeOver };
 };
 
 const unschedule = async (_: string, { dir }: BackupOptions) => ({
@@ -102,9 +102,9 @@ const unschedule = async (_: string, { dir }: BackupOptions) => ({
   ended: await withTemporal(dir, unscheduleBackups),
 });
 
-async function schedule(place: string, options: BackupOptions & { every: number }) {
+async function schedule(location: string, options: BackupOptions & { every: number }) {
   const { dir, every: everyMs } = options;
-  const next = await withTemporal(dir, (client) => scheduleBackups(client, documentOf(place, options), everyMs));
+  const next = await withTemporal(dir, (client) => scheduleBackups(client, documentOf(location, options), everyMs));
   return { schedule: BACKUP_SCHEDULE_ID, everyMs, next };
 }
 
@@ -113,8 +113,8 @@ function describeSchedule({ schedule: id, everyMs, next }: Awaited<ReturnType<ty
 }
 
 /** @returns undefined if it waited for the backup and has already printed the outcome */
-async function start(place: string, options: BackupOptions): Promise<Started | undefined> {
-  const document = documentOf(place, options);
+async function start(location: string, options: BackupOptions): Promise<Started | undefined> {
+  const document = documentOf(location, options);
   return await withTemporal(options.dir, async (client, cluster) => {
     const handle = await startWorkflow(client, BACKUP_WORKFLOW, BACKUP_ID, document, {
       workflowIdConflictPolicy: 'FAIL',

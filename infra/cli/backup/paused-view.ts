@@ -5,9 +5,9 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { readRestored } from '../../backup/restored-file.ts';
 import { readClusterInfo } from '../../cluster/cluster-file.ts';
+import { temporalConfig } from '../../connect/temporal.ts';
 import { scheduledJob } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
-import { temporalConfig } from '../../connect/temporal.ts';
 
 /** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs). */
 export const EXPIRY = 'expiry';
@@ -16,7 +16,7 @@ export const LEFT_OUT_SINCE_BACKUP =
   'scheduled times since the backup are left out. For those that the original has not run, see: feitian job schedules backfill --help';
 
 /** Timeout for Temporal, so that `status` answers even while Temporal hangs. */
-const ASK_MS_MAX = 10_000;
+const TEMPORAL_MS_MAX = 10_000;
 
 const command = (dir: string, ...words: string[]): string => `feitian ${shellWords([...words, '--dir', resolve(dir)])}`;
 
@@ -50,7 +50,7 @@ export async function describeStillPaused(dir: string): Promise<string[]> {
   const ask = async (): Promise<PausedWork> => {
     const { lazyClient } = await import('../../temporal/connect.ts');
     const client = await lazyClient(await temporalConfig(dir, await readClusterInfo(dir)));
-    return await client.withDeadline(Date.now() + ASK_MS_MAX, () => pausedWork(client)).finally(() => client.connection.close());
+    return await client.withDeadline(Date.now() + TEMPORAL_MS_MAX, () => pausedWork(client)).finally(() => client.connection.close());
   };
   const lines = await ask().then(
     (work) => describePaused(work, dir),

@@ -2,19 +2,19 @@ import { basename, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { isLeftOut } from '../../../services/backup/core/manifest.ts';
-import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
-import { describeRestored, restoreMoment } from '../../backup/archive/restore.ts';
+import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
+import { describeRestored, restoreToPointInTime } from '../../backup/archive/restore.ts';
 import { loadTableBeside } from '../../backup/load-table.ts';
 import { chooseSet, restoreCluster, restoreLostDatabase } from '../../backup/restore-cluster.ts';
 import { restoreFile } from '../../backup/restore-file.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { type Told, textOf, told } from '../../terminal/answer.ts';
 import { clusterIn } from '../../connect/cluster.ts';
-import { needs } from '../shared/needs.ts';
-import { describeExpiry, describePaused } from './paused-view.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
-import { makingVerb, type VerbOptions } from '../shared/verb.ts';
 import { stepLine } from '../cluster/up.ts';
+import { requiresOption } from '../shared/requires-option.ts';
+import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
+import { describeExpiry, describePaused } from './paused-view.ts';
 
 interface RestoreFlags extends VerbOptions {
   backup?: string;
@@ -31,7 +31,7 @@ const NOT_PAUSED =
 
 /** `feitian restore`: needs only the backup, nothing of the old cluster. */
 export function register(program: Command): void {
-  makingVerb(
+  clusterCreatingVerb(
     program,
     'restore <store>',
     'restore a whole cluster into an empty directory, or only a file, a table or the database',
@@ -47,10 +47,10 @@ export function register(program: Command): void {
     .option('--file <path>', 'restore only this file, into the current directory')
     .option(
       '--to <file or time>',
-      `with --file: path to write it to. Otherwise: restore the database from its archive, as it was at this point in time: ${MOMENT_EXAMPLES}`,
+      `with --file: path to write it to. Otherwise: restore the database from its archive, as it was at this point in time: ${TARGET_TIME_EXAMPLES}`,
     )
     .option('--database', 'restore only the database, into a stopped cluster that has lost it')
-    .hook('preAction', needs('--table', '--as'))
+    .hook('preAction', requiresOption('--table', '--as'))
     .addHelpText(
       'after',
       `
@@ -59,29 +59,30 @@ After an interruption, run the same command again to continue. If FEITIAN_DATABA
     .answer(restore, textOf);
 }
 
-async function restore(place: string, flags: RestoreFlags): Promise<Told> {
-  const from = storeAddress(place);
+async function restore(location: string, flags: RestoreFlags): Promise<ResultWithText> {
+  const from = storeAddress(location);
   if (flags.table !== undefined) return await restoreTable(from, flags.table, flags);
-  if (flags.file !== undefined) return await takeFile(from, flags.file, flags);
-  const moment = flags.to === undefined ? undefined : momentOf(flags.to);
+  if (flags.file !== undefined) return await restoreOneFile(from, flags.file, flags);
+  const restoreTime = flags.to === undefined ? undefined : parseRestoreTime(flags.to);
   if (flags.database && process.env.FEITIAN_DATABASE_URL)
     throw new UsageError(
       "--database restores the database in the cluster's own directory, and FEITIAN_DATABASE_URL names another one. Unset it if this cluster has its own; else restore that database with its own tools, or a whole cluster into a new directory",
     );
-  if (flags.database) return moment === undefined ? await putDatabaseBack(from, flags) : await takeDatabaseBackTo(from, moment, flags);
+  if (flags.database)
+    return restoreTime === undefined ? await restoreDatabase(from, flags) : await restoreDatabaseToTime(from, restoreTime, flags);
   const { dir, backup, skipDamaged = false } = flags;
   const { manifest, paused } = await restoreCluster({
     from,
     set: backup,
     dir: resolve(dir),
     skipDamaged,
-    moment,
+    moment: restoreTime,
     databaseUrl: process.env.FEITIAN_DATABASE_URL || undefined,
     onChunks: (done, all) => process.stderr.write(`  files: ${formatCount(done)} of ${quantity(all, 'chunk')}\n`),
     onStep: ({ name, ms, detail }) => process.stderr.write(`${stepLine({ kind: 'step', step: name, ms, detail })}\n`),
   });
   const { set, cluster, endedAt, parts } = manifest;
-  const asOf = moment === undefined ? parts.postgres.takenAt : flags.to;
+  const asOf = restoreTime === undefined ? parts.postgres.takenAt : flags.to;
   const name = isLeftOut(parts.configuration) ? ` --name ${cluster}` : '';
   const text = [`${resolve(dir)}: the cluster ${cluster} as it was at ${asOf}. To start it:`, `  feitian up --dir ${dir}${name}`];
   if (isLeftOut(parts.files))
@@ -95,10 +96,10 @@ async function restore(place: string, flags: RestoreFlags): Promise<Told> {
     ...unpausable,
     describeExpiry(dir),
   );
-  return told(text.join('\n'), { dir: resolve(dir), set, cluster, endedAt, paused });
+  return resultWithText(text.join('\n'), { dir: resolve(dir), set, cluster, endedAt, paused });
 }
 
-async function restoreTable(from: string, table: string, { dir, backup, as }: RestoreFlags): Promise<Told> {
+async function restoreTable(from: string, table: string, { dir, backup, as }: RestoreFlags): Promise<ResultWithText> {
   const store = openStore(from);
   const manifest = await chooseSet(store, backup);
   const { tables } = manifest.parts.postgres;
@@ -108,10 +109,10 @@ async function restoreTable(from: string, table: string, { dir, backup, as }: Re
   const { postgres } = await clusterIn(dir);
   const target = await loadTableBeside(postgres.url, store, found, as);
   const text = `${target}: ${quantity(found.rows, 'row')} of ${table} as they were at ${manifest.parts.postgres.takenAt}`;
-  return told(text, { set: manifest.set, table: target, rows: found.rows });
+  return resultWithText(text, { set: manifest.set, table: target, rows: found.rows });
 }
 
-async function takeFile(from: string, path: string, { backup, to }: RestoreFlags): Promise<Told> {
+async function restoreOneFile(from: string, path: string, { backup, to }: RestoreFlags): Promise<ResultWithText> {
   const store = openStore(from);
   const manifest = await chooseSet(store, backup);
   const plain = path.replace(/^pangu:\/\/[^/]+/, '');
@@ -120,26 +121,26 @@ async function takeFile(from: string, path: string, { backup, to }: RestoreFlags
     throw error.code === 'EEXIST' ? new Error(`${target} already exists; choose another name with --to`, { cause: error }) : error;
   });
   const text = `${target}: ${formatBytes(bytes)}, as it was at ${manifest.parts.postgres.takenAt}`;
-  return told(text, { set: manifest.set, file: target, bytes });
+  return resultWithText(text, { set: manifest.set, file: target, bytes });
 }
 
-async function putDatabaseBack(from: string, { dir, backup }: RestoreFlags): Promise<Told> {
+async function restoreDatabase(from: string, { dir, backup }: RestoreFlags): Promise<ResultWithText> {
   const { set, parts } = await restoreLostDatabase({ from, set: backup, dir: resolve(dir) });
   const text = `the database is restored as it was at ${parts.postgres.takenAt}. To start the cluster with it:\n  feitian up --accept postgres --dir ${dir}`;
-  return told(text, { dir: resolve(dir), set });
+  return resultWithText(text, { dir: resolve(dir), set });
 }
 
-function momentOf(text: string): number | 'latest' {
-  const moment = parseMoment(text, Date.now());
-  if (moment === undefined) throw new UsageError(`--to takes a time such as ${MOMENT_EXAMPLES}, not ${JSON.stringify(text)}`);
-  return moment;
+function parseRestoreTime(text: string): number | 'latest' {
+  const restoreTime = parseTargetTime(text, Date.now());
+  if (restoreTime === undefined) throw new UsageError(`--to takes a time such as ${TARGET_TIME_EXAMPLES}, not ${JSON.stringify(text)}`);
+  return restoreTime;
 }
 
 /** Point-in-time recovery of a stopped cluster's database. If the cluster still has its current database, that is moved aside. */
-async function takeDatabaseBackTo(from: string, moment: number | 'latest', { dir }: RestoreFlags): Promise<Told> {
+async function restoreDatabaseToTime(from: string, restoreTime: number | 'latest', { dir }: RestoreFlags): Promise<ResultWithText> {
   const onStep = (step: string): void => void process.stderr.write(`${step}\n`);
-  const restored = await restoreMoment({ clusterDir: resolve(dir), store: openStore(from), moment, onStep });
+  const restored = await restoreToPointInTime({ clusterDir: resolve(dir), store: openStore(from), moment: restoreTime, onStep });
   const text = `the database is restored ${describeRestored(restored)}. To start the cluster with it:\n  feitian up --dir ${dir}`;
   const moved = restored.before ? `\nThe previous database was moved to ${restored.before}` : '';
-  return told(text + moved, { dir: resolve(dir), ...restored });
+  return resultWithText(text + moved, { dir: resolve(dir), ...restored });
 }

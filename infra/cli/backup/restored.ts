@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { isExpiryPaused, resumeExpiry } from '../../backup/restored-file.ts';
-import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
-import { asTyped, say, UsageError } from '../../terminal/action.ts';
-import { describeExpiry, describePaused, EXPIRY, LEFT_OUT_SINCE_BACKUP } from './paused-view.ts';
 import { onTemporal, type Temporal } from '../../connect/temporal.ts';
+import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
+import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeExpiry, describePaused, EXPIRY, LEFT_OUT_SINCE_BACKUP } from './paused-view.ts';
 
 const NOTHING = 'nothing is paused by a restore';
 
@@ -15,7 +15,8 @@ export function register(program: Command): void {
     .run(
       onTemporal,
       async ({ client }, { dir }: VerbOptions) => ({ ...(await pausedWork(client)), expiry: await isExpiryPaused(dir) }),
-      (paused, { dir }) => asTyped([...describePaused(paused, dir), ...(paused.expiry ? [describeExpiry(dir)] : [])].join('\n')) || NOTHING,
+      (paused, { dir }) =>
+        withNpxPrefix([...describePaused(paused, dir), ...(paused.expiry ? [describeExpiry(dir)] : [])].join('\n')) || NOTHING,
     );
 
   verb(

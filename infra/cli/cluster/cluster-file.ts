@@ -7,39 +7,42 @@ import { silentLogger } from '../../../services/base/log.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
-import { isLoopback, TABLE_FRONTS } from '../../../services/router/core/table-fronts.ts';
+import { isLoopback, TABLE_FRONTENDS } from '../../../services/router/core/table-frontends.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { callDirectly } from '../../cluster/foreign-settings.ts';
+import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
+import { commandIdentity } from '../../connect/identity.ts';
 import { ROLES } from '../../roles/all.ts';
 import { temporalFromEnvironment } from '../../temporal-config.ts';
 import { say, UsageError } from '../../terminal/action.ts';
-import { commandIdentity } from '../../connect/identity.ts';
-import { makingVerb, type VerbOptions } from '../shared/verb.ts';
+import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
 
 /** `feitian cluster-file`: writes the cluster.json that commands need to reach a cluster that `feitian up` did not start. */
 export function register(program: Command): void {
-  makingVerb(
+  clusterCreatingVerb(
     program,
     'cluster-file',
     'write the cluster.json for a cluster on many hosts, from the variables of its processes and from what runs now',
     'feitian cluster-file --dir /root/feitian',
   )
     .option('--key <file>', 'the key with which commands act (default: <dir>/keys/admin.pem)')
-    .addHelpText('after', `\nIt needs ${NEEDED.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`)
+    .addHelpText(
+      'after',
+      `\nIt needs ${REQUIRED_VARIABLES.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`,
+    )
     .answer(write, ({ file }) => `wrote ${file}`);
 }
 
-const NEEDED = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
+const REQUIRED_VARIABLES = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
 
 async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
   const layout = layoutOf(dir);
   if (existsSync(layout.homeFile))
     throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
   const known = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
-  callDirectly(known.nuwa.kuafu);
+  bypassProxyFor(known.nuwa.kuafu);
   const identity = await commandIdentity(known);
   const { nuwa, leave } = await joinCluster({
     cluster: known.name,
@@ -69,7 +72,7 @@ async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ fi
 async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInfo> {
   const { env } = process;
   const temporal = await temporalFromEnvironment(env, join(dir, 'tls'));
-  const missing = NEEDED.filter((name) => (name === 'TEMPORAL_ADDRESS' ? !temporal : !env[name]));
+  const missing = REQUIRED_VARIABLES.filter((name) => (name === 'TEMPORAL_ADDRESS' ? !temporal : !env[name]));
   if (missing.length > 0)
     throw new UsageError(`set ${missing.join(' and ')} as for the cluster's processes; see "Many machines" in docs/operations.md`);
   const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key, FEITIAN_TEMPORAL_UI: ui } = env;
@@ -91,10 +94,10 @@ const addressesOf = (processes: readonly RegisteredProcess[], role: string) => p
 
 /** With several OTS frontends, finds a router that reaches all: it needs plain HTTP, and cannot reach another host's loopback. */
 export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
-  const fronts = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
-  if (fronts.length < 2) return undefined;
+  const frontends = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
+  if (frontends.length < 2) return undefined;
   const reachesAll = (router: RegisteredProcess): boolean =>
-    fronts.every(({ host, address, hasTls }) => !hasTls && (host === router.host || !isLoopback(address.replace(/:\d+$/, ''))));
+    frontends.every(({ host, address, hasTls }) => !hasTls && (host === router.host || !isLoopback(address.replace(/:\d+$/, ''))));
   return addressesOf(processes.filter(reachesAll), 'router')[0];
 }
 
@@ -104,7 +107,7 @@ function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, ob
   for (const { name, endpoint } of ROLES.values()) {
     if (!endpoint?.shown) continue;
     const all = addressesOf(processes, name);
-    const router = name === TABLE_FRONTS.role ? routerForTables(processes) : undefined;
+    const router = name === TABLE_FRONTENDS.role ? routerForTables(processes) : undefined;
     if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} frontends`);
     const [first, ...others] = router ? [router] : all;
     if (!first) {

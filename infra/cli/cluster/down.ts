@@ -3,19 +3,19 @@ import type { Command } from 'commander';
 import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/launch.ts';
 import { clusterDirectory, layoutOf } from '../../cluster/layout.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { asTyped, print, printJson } from '../../terminal/action.ts';
-import { shutDownMachines } from '../ecs/local-machines.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
+import { print, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { formatMs } from '../../terminal/units.ts';
+import { shutDownGuests } from '../ecs/local-guests.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 interface Flags extends VerbOptions {
   deleteData?: boolean;
 }
 
-const ASK_MS_MAX = 2_000;
+const LIST_JOBS_MS_MAX = 2_000;
 const JOBS_MAX = 1_000;
-const NAMED_MAX = 10;
+const JOBS_SHOWN_MAX = 10;
 
 export function register(program: Command): void {
   verb(
@@ -31,28 +31,28 @@ export function register(program: Command): void {
 
 async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   const startedMs = performance.now();
-  const place = clusterDirectory(dir);
-  const jobs = await runningJobs(place);
+  const directory = clusterDirectory(dir);
+  const jobs = await runningJobs(directory);
   if (jobs.length > 0) {
-    const named = `${jobs.slice(0, NAMED_MAX).join(', ')}${jobs.length > NAMED_MAX ? ', …' : ''}`;
+    const named = `${jobs.slice(0, JOBS_SHOWN_MAX).join(', ')}${jobs.length > JOBS_SHOWN_MAX ? ', …' : ''}`;
     process.stderr.write(
-      asTyped(`feitian: these jobs run, and ${deleteData ? 'end here' : 'go on after the next feitian up'}: ${named}\n`),
+      withNpxPrefix(`feitian: these jobs run, and ${deleteData ? 'end here' : 'go on after the next feitian up'}: ${named}\n`),
     );
   }
-  if (!deleteData) await shutDownMachines(place);
-  const stopped = await stopCluster(place);
-  if (isWrittenByHand(place))
+  if (!deleteData) await shutDownGuests(directory);
+  const stopped = await stopCluster(directory);
+  if (isWrittenByHand(directory))
     throw new Error(
-      `${place}/cluster.json describes a cluster that was not started with "feitian up": stop its processes where they run. Nothing was ${stopped ? 'deleted' : 'changed'}`,
+      `${directory}/cluster.json describes a cluster that was not started with "feitian up": stop its processes where they run. Nothing was ${stopped ? 'deleted' : 'changed'}`,
     );
   // A cluster that has ever started has its own database here, or a link to it, unless it uses an external one.
-  const isDatabaseElsewhere = existsSync(layoutOf(place).homeFile) && !readdirSync(place).includes('postgres');
-  const others = deleteData ? await deleteClusterData(place) : [];
+  const isDatabaseElsewhere = existsSync(layoutOf(directory).homeFile) && !readdirSync(directory).includes('postgres');
+  const others = deleteData ? await deleteClusterData(directory) : [];
   const ms = Math.round(performance.now() - startedMs);
-  if (json) printJson({ dir: place, stopped, deleted: deleteData, ms, ...(jobs.length > 0 ? { jobs } : {}) });
+  if (json) printJson({ dir: directory, stopped, deleted: deleteData, ms, ...(jobs.length > 0 ? { jobs } : {}) });
   else {
-    print(stopped ? `stopped after ${formatMs(ms)}; no process is left and all ports are free` : `no cluster is running in ${place}`);
-    if (deleteData) print(describeDeleted(place, others));
+    print(stopped ? `stopped after ${formatMs(ms)}; no process is left and all ports are free` : `no cluster is running in ${directory}`);
+    if (deleteData) print(describeDeleted(directory, others));
     if (deleteData && isDatabaseElsewhere) print('its tables are still in the database of FEITIAN_DATABASE_URL');
   }
 }
@@ -64,14 +64,14 @@ async function runningJobs(dir: string): Promise<string[]> {
     const { info } = await attachCluster(dir);
     const [{ lazyClient }, { listJobs }] = await Promise.all([import('../../temporal/connect.ts'), import('../fuxi/job-list.ts')]);
     const client = await lazyClient(await temporalConfig(dir, info));
-    const listing = client.withDeadline(Date.now() + ASK_MS_MAX, () => listJobs(client, { limit: JOBS_MAX, running: true }));
+    const listing = client.withDeadline(Date.now() + LIST_JOBS_MS_MAX, () => listJobs(client, { limit: JOBS_MAX, running: true }));
     return (await listing.finally(() => client.connection.close())).map(({ id }) => id);
   } catch {
     return [];
   }
 }
 
-function describeDeleted(place: string, others: readonly string[]): string {
-  if (others.length > 0) return `removed the cluster from ${place}, which also has other files: ${others.slice(0, 5).join(', ')}`;
-  return existsSync(place) ? `${place} has no data of a cluster any more` : `removed ${place}`;
+function describeDeleted(directory: string, others: readonly string[]): string {
+  if (others.length > 0) return `removed the cluster from ${directory}, which also has other files: ${others.slice(0, 5).join(', ')}`;
+  return existsSync(directory) ? `${directory} has no data of a cluster any more` : `removed ${directory}`;
 }

@@ -4,20 +4,20 @@ import { stripVTControlCharacters } from 'node:util';
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import { parseMs } from '../../../services/base/units.ts';
-import { parseMoment } from '../../backup/archive/moment-text.ts';
+import { parseTargetTime } from '../../backup/archive/parse-target-time.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { type LogLine, LogsReader } from '../../cluster/read-logs.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
 import { isRoleName, roleOf } from '../../roles/all.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 type Options = VerbOptions & { since?: string; job?: string; follow?: boolean };
 
-const LOOK_EVERY_MS = 500;
+const POLL_EVERY_MS = 500;
 const LEVELS: Readonly<Record<number, string>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
 export function register(program: Command): void {
@@ -40,7 +40,7 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
   if (isWrittenByHand(dir))
     throw new Error("the logs of this cluster are on its hosts; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
   if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
-  const sinceMs = since === undefined && job !== undefined ? 0 : momentOf(since ?? '10m');
+  const sinceMs = since === undefined && job !== undefined ? 0 : parseSince(since ?? '10m');
   const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
   const names = existsSync(layoutOf(dir).logOf('masters')) ? given.flatMap(withSharedLog) : given;
   const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => isNamed(process, name)));
@@ -50,16 +50,16 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
   );
   if (unknown !== undefined) throw new UsageError(`there is no log of ${unknown}; there are ${all.join(', ')}`);
   // Match the job id only as a whole word. A slash may follow it, as in the workflow ids of the job's tasks.
-  const ofJob = job === undefined ? undefined : new RegExp(`(?<![\\w.-])${job.replaceAll(/[^\w]/g, '\\$&')}(?![\\w-]|\\.\\w)`);
+  const jobPattern = job === undefined ? undefined : new RegExp(`(?<![\\w.-])${job.replaceAll(/[^\w]/g, '\\$&')}(?![\\w-]|\\.\\w)`);
   let count = 0;
   do {
     for await (const line of reader.read(sinceMs)) {
       if (signal.aborted) return;
-      if (ofJob && !ofJob.test(line.text)) continue;
+      if (jobPattern && !jobPattern.test(line.text)) continue;
       count++;
-      if (!process.stdout.write(`${json ? JSON.stringify(line) : shownName(describe(line))}\n`)) await once(process.stdout, 'drain');
+      if (!process.stdout.write(`${json ? JSON.stringify(line) : sanitizeLine(describe(line))}\n`)) await once(process.stdout, 'drain');
     }
-    if (follow) await pause(LOOK_EVERY_MS, signal);
+    if (follow) await pause(POLL_EVERY_MS, signal);
   } while (follow && !signal.aborted);
   if (count === 0 && !follow)
     say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
@@ -69,11 +69,11 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
 const withSharedLog = (name: string): string[] =>
   isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
 
-function momentOf(text: string): number {
+function parseSince(text: string): number {
   const ago = parseMs(text);
-  const moment = ago === undefined ? parseMoment(text, Date.now()) : Date.now() - ago;
-  if (typeof moment !== 'number') throw new UsageError(`--since "${text}" is not a time such as 10m, 2h, 10:30 or "2026-12-21 10:30"`);
-  return moment;
+  const timestamp = ago === undefined ? parseTargetTime(text, Date.now()) : Date.now() - ago;
+  if (typeof timestamp !== 'number') throw new UsageError(`--since "${text}" is not a time such as 10m, 2h, 10:30 or "2026-12-21 10:30"`);
+  return timestamp;
 }
 
 function describe({ process, atMs, text }: LogLine): string {

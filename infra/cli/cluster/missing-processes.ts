@@ -4,10 +4,10 @@ import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import type { ProcessStatus } from '../../cluster/events.ts';
 import { processName } from '../../cluster/process-run.ts';
 import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
-import { isRoleName, type RoleName } from '../../roles/all.ts';
 import type { Membership } from '../../connect/cluster.ts';
+import { isRoleName, type RoleName } from '../../roles/all.ts';
 
-const WITHOUT: Partial<Record<RoleName, string>> = {
+const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
   'pangu-master': 'no file can be opened',
   'fuxi-master': 'no job gets a container',
   'dayu-master': 'no service can be changed or moved',
@@ -20,7 +20,7 @@ export async function describeMissingProcesses({ cluster, nuwa }: Membership, pr
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
   const needed = {
-    ...WITHOUT,
+    ...EFFECT_IF_MISSING,
     ...(cluster.router ? { router: 'no service can be reached' } : {}),
     ...(cluster.oss ? { oss: 'S3 clients get no answer' } : {}),
     ...(cluster.ots ? { ots: 'DynamoDB clients get no answer' } : {}),
@@ -38,15 +38,15 @@ export async function describeMissingProcesses({ cluster, nuwa }: Membership, pr
 }
 
 /** Grace period for a process to register after it has become ready. */
-const REGISTERS_MS = 15_000;
+const REGISTRATION_GRACE_MS = 15_000;
 
 /** Processes that the launcher considers ready but that are not registered in Nuwa. Postgres, Temporal and monitoring never register. */
-export function silentProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
+export function unregisteredProcesses(started: readonly ProcessStatus[], registered: readonly RegisteredProcess[]): ProcessStatus[] {
   const registers = (role: string): boolean => isRoleName(role) || role === 'masters' || role === 'node';
   return started.filter(
-    ({ role, pid, uptimeMs = 0 }) => registers(role) && uptimeMs > REGISTERS_MS && !registered.some((each) => each.pid === pid),
+    ({ role, pid, uptimeMs = 0 }) => registers(role) && uptimeMs > REGISTRATION_GRACE_MS && !registered.some((each) => each.pid === pid),
   );
 }
 
-export const describeSilent = ({ role, node, instance, pid }: ProcessStatus): string =>
+export const describeUnregistered = ({ role, node, instance, pid }: ProcessStatus): string =>
   `${processName(role, node ?? instance)} runs, but has no session in Nuwa. If that lasts, it hangs; the launcher starts it again after: kill -KILL ${pid}`;

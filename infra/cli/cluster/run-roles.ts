@@ -1,19 +1,19 @@
 /** Runs roles in this process until a signal arrives: opens the keys, starts the roles, serves metrics, and stops all in order. */
 import type { Logger } from '../../../services/base/log.ts';
-import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
 import { useProxy } from '../../../services/kuafu/client.ts';
 import { reportKuafu } from '../../../services/kuafu/report-metrics.ts';
+import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
 import { type MetricsEndpoint, startMetricsEndpoint } from '../../../services/shennong/endpoint/server.ts';
-import { callDirectly } from '../../cluster/foreign-settings.ts';
+import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
 import type { ProcessMessage } from '../../cluster/process-run.ts';
 import { clientAddresses } from '../../cluster/registered-processes.ts';
-import { openMachineTls, renewThroughNuwa } from '../../security/machine-tls.ts';
+import { openHostTls, renewThroughNuwa } from '../../security/host-tls.ts';
 import { openSecurity } from '../../security/process-security.ts';
 import { keepTokenFresh } from '../../security/renew-token.ts';
 import { feedWatchdog } from '../../systemd/watchdog.ts';
-import { VERSION } from '../../version.ts';
 import { describeError } from '../../terminal/action.ts';
-import { shownLines } from '../../terminal/shown.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { VERSION } from '../../version.ts';
 
 export interface RunRoles<Name extends string> {
   roles: readonly Name[];
@@ -28,13 +28,13 @@ export interface RunRoles<Name extends string> {
 export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRoles<Name>): Promise<void> {
   const names: readonly string[] = roles;
   const { cluster, nuwa: nuwaServers, security: given, proxy } = configs[0]!;
-  callDirectly(nuwaServers);
+  bypassProxyFor(nuwaServers);
   // The proxy itself connects directly.
   if (proxy && !names.includes('kuafu-proxy')) useProxy(proxy);
   feedWatchdog(log);
   const creator = `feitian run ${roles.join(' ')}`;
   const startsFirst = names.includes('nuwa') || names.includes('zhongkui');
-  const machine = given?.tls ? await openMachineTls(given.tls, { log }) : undefined;
+  const hostTls = given?.tls ? await openHostTls(given.tls, { log }) : undefined;
   const security = given ? await openSecurity({ cluster, security: given, nuwa: nuwaServers, startsFirst, creator, log }) : undefined;
   if (!security) log.warn({}, 'role.insecure');
 
@@ -52,12 +52,12 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
     // Stop in reverse order of starting.
     for (const role of running.toReversed()) await (signal === 'SIGINT' && role.end ? role.end() : role.stop());
     await security?.close();
-    await machine?.close();
+    await hostTls?.close();
     log.info({}, 'role.stopped');
-    if (why !== undefined) process.stderr.write(`feitian: ${shownLines(why)}\n`);
+    if (why !== undefined) process.stderr.write(`feitian: ${sanitizeText(why)}\n`);
     process.exit(why === undefined ? 0 : 1);
   };
-  const begin = (signal: string, why?: string): void => {
+  const beginStop = (signal: string, why?: string): void => {
     stop(signal, why).catch((error) => {
       log.error({ error }, 'role.stop_failed');
       process.exit(1);
@@ -65,27 +65,27 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   };
   for (const signal of ['SIGTERM', 'SIGINT'] as const)
     process.once(signal, () => {
-      tellLauncher({ kind: 'leaving' });
-      begin(signal);
+      notifyLauncher({ kind: 'leaving' });
+      beginStop(signal);
     });
 
   try {
     for (const [index, role] of roles.entries()) {
-      const onPortTaken = (): void => tellLauncher({ kind: 'waiting' });
+      const onPortTaken = (): void => notifyLauncher({ kind: 'waiting' });
       const started = await start(role, { ...configs[index]!, guard: security?.guard, identity: security?.identity, onPortTaken });
       running.push(started);
-      void started.over?.then((why) => begin('over', why));
+      void started.over?.then((why) => beginStop('over', why));
     }
   } catch (error) {
     // Exit: resources that the role opened before the error would keep the process alive without doing any work.
-    return begin('failed', describeError(error));
+    return beginStop('failed', describeError(error));
   }
   const address = running.find((role) => role.address)?.address;
   log.info({ address, startMs: Math.round(performance.now()) }, 'role.ready');
-  tellLauncher({ kind: 'ready', ...(address ? { address } : {}) });
+  notifyLauncher({ kind: 'ready', ...(address ? { address } : {}) });
   reportKuafu();
   const addresses = nuwaOf(roles, configs, running);
-  if (security) machine?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
+  if (security) hostTls?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
   // In a local cluster, the launcher renews the tokens instead.
   if (given && !process.env.FEITIAN_LAUNCH_ID)
     keepTokenFresh({ file: given.identityFile, cluster, nuwa: addresses, creator, identity: security!.identity, log });
@@ -101,7 +101,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
 }
 
 /** Sends an IPC message to the launcher. Does nothing if there is no launcher, or if it has exited. */
-function tellLauncher(message: ProcessMessage): void {
+function notifyLauncher(message: ProcessMessage): void {
   if (process.connected) process.send?.(message, () => {});
 }
 

@@ -11,7 +11,7 @@ import { inCluster, type Membership } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { askGroup, type GroupView, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
 import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
-import { asTyped } from '../../terminal/action.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
@@ -19,7 +19,7 @@ import { describeArchive, readArchive } from '../backup/archive-view.ts';
 import { describeStillPaused } from '../backup/paused-view.ts';
 import { describeMissingServices } from '../dayu/missing-services.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { describeMissingProcesses, describeSilent, silentProcesses } from './missing-processes.ts';
+import { describeMissingProcesses, describeUnregistered, unregisteredProcesses } from './missing-processes.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
 export function register(program: Command): void {
@@ -29,15 +29,15 @@ export function register(program: Command): void {
     'show the processes and addresses of the cluster, and what should run and does not; exit code 1 if it is not running, if its launcher hangs, or if it rejects the key of a process or of this command',
     'feitian status',
     'feitian status --json',
-  ).answer(status, page);
+  ).answer(status, statusPage);
 }
 
 async function status({ dir }: VerbOptions) {
   const cluster = await attachCluster(dir);
   const { info } = cluster;
-  const now = isWrittenByHand(cluster.dir) ? ELSEWHERE : await askLauncher(cluster);
-  const renewAll = now === ELSEWHERE ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
-  const { leftBehind, revokedIssuer } = await import('../zhongkui/issuer-guard.ts');
+  const current = isWrittenByHand(cluster.dir) ? EXTERNAL_STATUS : await askLauncher(cluster);
+  const renewAll = current === EXTERNAL_STATUS ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
+  const { invalidatedIdentities, revokedIssuer } = await import('../zhongkui/issuer-guard.ts');
   const { ADMIN } = await import('../../../services/zhongkui/client.ts');
   const revoked = await revokedIssuer(layoutOf(dir).keys, Date.now());
   if (revoked !== undefined) {
@@ -47,7 +47,7 @@ async function status({ dir }: VerbOptions) {
     process.exitCode = 1;
   }
   const processes = info.processes.map(({ role, node, instance }) => `service/${processName(role, node ?? instance)}`);
-  for (const { name, fromMs, because } of await leftBehind(layoutOf(dir).keys, Date.now(), [ADMIN, ...processes])) {
+  for (const { name, fromMs, because } of await invalidatedIdentities(layoutOf(dir).keys, Date.now(), [ADMIN, ...processes])) {
     const since = fromMs > 0 ? ` since ${formatTime(fromMs)}` : '';
     const isOwn = name === ADMIN || name.startsWith('service/');
     process.stderr.write(
@@ -57,9 +57,9 @@ async function status({ dir }: VerbOptions) {
   }
   const group = await nuwaGroup(info);
   // Without a launcher to ask, the cluster counts as running if its Nuwa servers have a leader.
-  if (group.refusal !== undefined || (now === ELSEWHERE && group.leader === undefined)) process.exitCode = 1;
+  if (group.refusal !== undefined || (current === EXTERNAL_STATUS && group.leader === undefined)) process.exitCode = 1;
   const archive = await readArchive(cluster.dir);
-  const known = group.leader === undefined || group.refusal !== undefined ? undefined : await askCluster(dir, now);
+  const known = group.leader === undefined || group.refusal !== undefined ? undefined : await findMissing(dir, current);
   const paused = await describeStillPaused(cluster.dir);
   return {
     ...info,
@@ -67,29 +67,30 @@ async function status({ dir }: VerbOptions) {
     nuwa: { ...info.nuwa, ...viewAsJson(group) },
     archive,
     dir: cluster.dir,
-    ...now,
+    ...current,
     ...known,
   };
 }
 
 /** Finds the processes and services that should run but do not. `registered` is set only for a cluster without a launcher. */
-async function askCluster(dir: string, now: typeof ELSEWHERE): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+async function findMissing(dir: string, current: typeof EXTERNAL_STATUS): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
   const unknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
   const ask = async (member: Membership) => {
     const registered = await registeredProcesses(member.nuwa);
-    const silent = silentProcesses(now.processes, registered);
+    const silent = unregisteredProcesses(current.processes, registered);
     for (const each of silent) each.state = 'silent';
-    const ofProcesses = now === ELSEWHERE ? await describeMissingProcesses(member, registered) : silent.map(describeSilent);
+    const missingProcesses =
+      current === EXTERNAL_STATUS ? await describeMissingProcesses(member, registered) : silent.map(describeUnregistered);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
-    const ofServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
-    return { ...(now === ELSEWHERE ? { registered } : {}), missing: [...ofProcesses, ...ofServices] };
+    const missingServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
+    return { ...(current === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
   };
   return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
 }
 
 /** Status of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */
-const ELSEWHERE: Pick<ClusterStatus, 'state' | 'processes'> = { state: 'elsewhere', processes: [] };
+const EXTERNAL_STATUS: Pick<ClusterStatus, 'state' | 'processes'> = { state: 'elsewhere', processes: [] };
 
 async function askLauncher(cluster: ClusterHandle): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
   try {
@@ -139,8 +140,8 @@ async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<Clu
 
 const COLUMNS = ['role', 'node', right('pid'), { title: 'state', coloured: true }, right('up'), right('restarts'), 'log'] as const;
 
-const FENCED = 'of jobs run as users of their own; those of services run as the user of the cluster';
-const NOT_FENCED =
+const SANDBOXED = 'of jobs run as users of their own; those of services run as the user of the cluster';
+const NOT_SANDBOXED =
   'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--fence)';
 
 const PROCESSES_UNKNOWN = 'unknown, because only Nuwa can list them for a cluster that "feitian up" has not started';
@@ -155,7 +156,7 @@ function registeredTable(processes: readonly RegisteredProcess[]): string {
   );
 }
 
-function page(info: Awaited<ReturnType<typeof status>>): string {
+function statusPage(info: Awaited<ReturnType<typeof status>>): string {
   const rows = info.processes.map((process) => [
     process.role,
     process.node ?? process.instance ?? '',
@@ -165,7 +166,7 @@ function page(info: Awaited<ReturnType<typeof status>>): string {
     `${process.restarts}`,
     process.log,
   ]);
-  const places: [string, string | undefined][] = [
+  const endpoints: [string, string | undefined][] = [
     ['Web UI', info.temporal.ui],
     ['Temporal', `${info.temporal.address} (namespace ${info.temporal.namespace})`],
     ['Postgres', info.postgres.url.replace(/:[^:@/]*@/, '@')],
@@ -178,12 +179,12 @@ function page(info: Awaited<ReturnType<typeof status>>): string {
     ['admin key', info.admin.keyFile],
     info.state === 'elsewhere'
       ? ['processes', info.registered ? undefined : PROCESSES_UNKNOWN]
-      : ['programs', info.fence ? FENCED : NOT_FENCED],
+      : ['programs', info.fence ? SANDBOXED : NOT_SANDBOXED],
     ['archive', info.archive && describeArchive(info.archive)],
   ];
-  const addresses = places.filter(([, place]) => place !== undefined).map(([what, place]) => `${what.padEnd(10)} ${place}`);
+  const addresses = endpoints.filter(([, address]) => address !== undefined).map(([what, address]) => `${what.padEnd(10)} ${address}`);
   const table = info.state === 'elsewhere' ? info.registered && registeredTable(info.registered) : renderTable(COLUMNS, rows);
-  const missing = [...(info.missing ?? []), ...(info.paused ?? [])].map((line) => pc.yellow(asTyped(line)));
+  const missing = [...(info.missing ?? []), ...(info.paused ?? [])].map((line) => pc.yellow(withNpxPrefix(line)));
   return [table, addresses.join('\n'), missing.join('\n')].filter(Boolean).join('\n\n');
 }
 

@@ -9,7 +9,7 @@ import type { Command } from 'commander';
 import { replaceFile } from '../../../services/base/replace-file.ts';
 import type { Unit, UnitFacts } from '../../systemd/units.ts';
 import { print, printJson, say } from '../../terminal/action.ts';
-import { needs } from '../shared/needs.ts';
+import { requiresOption } from '../shared/requires-option.ts';
 
 export interface SystemdFlags {
   systemd?: string | true;
@@ -21,7 +21,7 @@ export function withSystemdOptions<C extends Command>(command: C): C {
   return command
     .option('--systemd [user]', 'start nothing, and print a unit for systemd that runs this command as this user (default: you)')
     .option('--install [root]', 'write the unit and its settings into /etc, or into etc below this directory')
-    .hook('preAction', needs('--systemd', '--install'));
+    .hook('preAction', requiresOption('--systemd', '--install'));
 }
 
 const FEITIAN = [process.execPath, fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url))];

@@ -5,18 +5,18 @@ import { readRestored } from '../../backup/restored-file.ts';
 import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
 import { type ClusterInfo, type StartOptions, type Step, startCluster } from '../../cluster/launch.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { findCluster } from '../../connect/find-cluster.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
 import { localClusterUnit, type Unit } from '../../systemd/units.ts';
-import { asTyped, print, printJson, UsageError } from '../../terminal/action.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { print, printJson, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
-import { findCluster } from '../../connect/find-cluster.ts';
-import { describeMissingServices } from '../dayu/missing-services.ts';
+import { formatMs } from '../../terminal/units.ts';
 import { describeStillPaused } from '../backup/paused-view.ts';
+import { describeMissingServices } from '../dayu/missing-services.ts';
+import { clusterCreatingVerb, DIRECTORY_DEFAULT, type Verb, type VerbOptions } from '../shared/verb.ts';
 import { shownAddresses } from './shown-addresses.ts';
 import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from './systemd.ts';
-import { formatMs } from '../../terminal/units.ts';
-import { DIRECTORY_DEFAULT, makingVerb, type Verb, type VerbOptions } from '../shared/verb.ts';
 
 /** Flags of `feitian up`. There is also a `<role>Port` for each role with a user-facing address. */
 interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
@@ -50,7 +50,7 @@ const NOT_TAKEN_OVER =
 const NUWA_SERVERS = { 1: 1, 3: 3, 5: 5 } as const;
 
 export function register(program: Command): void {
-  const command: Verb = makingVerb(
+  const command: Verb = clusterCreatingVerb(
     program,
     'up',
     'start a local cluster in the background, and return when it is ready',
@@ -154,10 +154,10 @@ async function up(flags: Flags): Promise<void> {
   }
   // With --json, text for people goes to standard error, so that standard output is only JSON.
   const say = flags.json ? console.error : print;
-  const above = findCluster(DIRECTORY_DEFAULT);
-  if (flags.dir === DIRECTORY_DEFAULT && above !== DIRECTORY_DEFAULT)
+  const parentCluster = findCluster(DIRECTORY_DEFAULT);
+  if (flags.dir === DIRECTORY_DEFAULT && parentCluster !== DIRECTORY_DEFAULT)
     console.error(
-      `feitian: this is another cluster than the one in ${above}; commands in this directory use the new one. To use the other, run them in ${dirname(above)}`,
+      `feitian: this is another cluster than the one in ${parentCluster}; commands in this directory use the new one. To use the other, run them in ${dirname(parentCluster)}`,
     );
   const options: StartOptions = {
     dir: flags.dir,
@@ -210,8 +210,8 @@ async function up(flags: Flags): Promise<void> {
     else say(`ready after ${formatMs(performance.now() - startedMs)}`);
     if (flags.json) printJson(info);
     else say(addresses(info, cluster.dir));
-    if (info.router && (await readRestored(cluster.dir))) await tellMissingServices(cluster.dir);
-    for (const line of await describeStillPaused(cluster.dir)) console.error(asTyped(`feitian: ${line}`));
+    if (info.router && (await readRestored(cluster.dir))) await warnMissingServices(cluster.dir);
+    for (const line of await describeStillPaused(cluster.dir)) console.error(withNpxPrefix(`feitian: ${line}`));
     process.exit(0);
   } catch (error) {
     if (isTakingOver && hasCode(error, 'StartFailed')) console.error(`feitian: ${NOT_TAKEN_OVER}`);
@@ -222,7 +222,7 @@ async function up(flags: Flags): Promise<void> {
 }
 
 /** Lists the services that do not run. A restored cluster starts none by itself, because the original may still run them. */
-async function tellMissingServices(dir: string): Promise<void> {
+async function warnMissingServices(dir: string): Promise<void> {
   const lines = await inCluster(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
     `services may not run; see feitian status: ${messageOf(error)}`,
   ]);

@@ -1,10 +1,10 @@
-import type { Place } from './places.ts';
+import type { CompletionContext } from './contexts.ts';
 
 const namesOf = (words: readonly { name: string }[]): string => words.map(({ name }) => name).join(' ');
 
 /** Builds the bash completion script. It avoids associative arrays, which macOS's bash 3.2 lacks, and falls back to file names. */
-export function bashScript(places: readonly Place[]): string {
-  const cases = places.map(({ path, verbs, options }) => `    '${path}') verbs='${namesOf(verbs)}' options='${namesOf(options)}' ;;`);
+export function bashScript(contexts: readonly CompletionContext[]): string {
+  const cases = contexts.map(({ path, verbs, options }) => `    '${path}') verbs='${namesOf(verbs)}' options='${namesOf(options)}' ;;`);
   return `# feitian completion for bash. In ~/.bashrc: source <(feitian completion bash)
 _feitian_at() {
   case "$1" in

@@ -1,7 +1,7 @@
 import { Argument, type Command } from 'commander';
 import { bashScript } from './bash.ts';
+import { completionContextsOf } from './contexts.ts';
 import { fishScript } from './fish.ts';
-import { placesOf } from './places.ts';
 import { zshScript } from './zsh.ts';
 
 const SCRIPTS = { bash: bashScript, zsh: zshScript, fish: fishScript };
@@ -19,6 +19,6 @@ In ~/.zshrc, after compinit: source <(feitian completion zsh)
 For fish, once:              feitian completion fish > ~/.config/fish/completions/feitian.fish`,
     )
     .action((shell: keyof typeof SCRIPTS) => {
-      process.stdout.write(SCRIPTS[shell](placesOf(program)));
+      process.stdout.write(SCRIPTS[shell](completionContextsOf(program)));
     });
 }

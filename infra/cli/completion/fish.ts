@@ -1,9 +1,9 @@
-import type { Place } from './places.ts';
+import type { CompletionContext } from './contexts.ts';
 
 const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`;
 
-export function fishScript(places: readonly Place[]): string {
-  const lines = places.flatMap(({ path, verbs, options }) => {
+export function fishScript(contexts: readonly CompletionContext[]): string {
+  const lines = contexts.flatMap(({ path, verbs, options }) => {
     const at = `complete -c feitian -n ${quoted(`__feitian_at ${quoted(path)}`)}`;
     return [
       ...verbs.map(({ name, description }) => `${at} -f -a ${name} -d ${quoted(description)}`),
@@ -13,7 +13,7 @@ export function fishScript(places: readonly Place[]): string {
     ];
   });
   return `# feitian completion for fish: feitian completion fish > ~/.config/fish/completions/feitian.fish
-set -g __feitian_places ${places.map(({ path }) => quoted(path)).join(' ')}
+set -g __feitian_places ${contexts.map(({ path }) => quoted(path)).join(' ')}
 function __feitian_at
   set -l here ''
   for word in (commandline -opc)[2..-1]

@@ -1,9 +1,9 @@
-import type { Place, Word } from './places.ts';
+import type { CompletionContext, Word } from './contexts.ts';
 
 const quoted = ({ name, description }: Word): string => `'${`${name}:${description}`.replaceAll("'", `'\\''`)}'`;
 
-export function zshScript(places: readonly Place[]): string {
-  const cases = places.map(
+export function zshScript(contexts: readonly CompletionContext[]): string {
+  const cases = contexts.map(
     ({ path, verbs, options }) => `    '${path}')
       verbs=(${verbs.map(quoted).join(' ')})
       options=(${options.map(quoted).join(' ')}) ;;`,

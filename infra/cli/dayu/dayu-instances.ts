@@ -1,19 +1,19 @@
 import type { Command } from 'commander';
 import { withPackages } from '../../../services/ace/core/app-descriptor.ts';
 import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../services/dayu/contract.ts';
-import { print, UsageError } from '../../terminal/action.ts';
-import { runtimeOf } from '../ace/existing-app.ts';
-import { wholeNumber } from '../shared/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { dayuMasterOf, downNodes, instancesOf, warnUnreachable } from '../../connect/dayu.ts';
+import { print, UsageError } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
-import { dayuMasterOf, downNodes, instancesOf, tellSilent } from '../../connect/dayu.ts';
-import { chosenInstances, instanceName, type LogChoice, printLogs } from './instance-logs.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs } from '../../terminal/units.ts';
+import { runtimeOf } from '../ace/existing-app.ts';
+import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { chosenInstances, type InstanceFilter, instanceName, printLogs } from './instance-logs.ts';
 
-const LINES = 50;
+const LOG_LINES_DEFAULT = 50;
 
 /** The commands for the running instances of services. */
 export function registerInstanceVerbs(dayu: Command): void {
@@ -23,7 +23,7 @@ export function registerInstanceVerbs(dayu: Command): void {
       const { instances, silent } = await instancesOf(member, application);
       if (instances.length === 0 && silent.length > 0) throw new Error(`no answer from ${silent.join(', ')}`);
       const down = (await downNodes(member)).map((node) => `${node} (it is down, or cut off)`);
-      if (silent.length + down.length > 0) tellSilent([...silent, ...down]);
+      if (silent.length + down.length > 0) warnUnreachable([...silent, ...down]);
       return instances;
     },
     (instances) => (instances.length > 0 ? instanceTable(instances, Date.now()) : 'nothing is running'),
@@ -36,7 +36,7 @@ export function registerInstanceVerbs(dayu: Command): void {
     'feitian dayu logs hello -f',
     'feitian dayu logs hello --node node-1 --role web -n 200',
   )
-    .option('-n, --lines <n>', 'number of lines of each instance', wholeNumber, LINES)
+    .option('-n, --lines <n>', 'number of lines of each instance', wholeNumber, LOG_LINES_DEFAULT)
     .option('-f, --follow', 'keep printing')
     .option('-t, --times', 'begin each line with its time, to the second, and the version that wrote it')
     .option('--role <role>', 'only this role, or one instance such as web.2')
@@ -68,7 +68,7 @@ async function exec(application: string, command: string[], options: VerbOptions
   const { role, node } = options;
   if (options.json) throw new UsageError('the output is that of the command, so --json has no meaning here');
   await untilInterrupted(async (signal) => {
-    process.exitCode = await inCluster(options.dir, (member) => execBeside(member, { application, role, node }, command, signal));
+    process.exitCode = await inCluster(options.dir, (member) => execInInstance(member, { application, role, node }, command, signal));
   });
 }
 
@@ -99,7 +99,7 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
 }
 
 /** Runs a command in the first chosen instance's environment, connected to this process's stdio. @returns its exit code */
-async function execBeside(member: Membership, choice: LogChoice, command: string[], signal: AbortSignal): Promise<number> {
+async function execInInstance(member: Membership, choice: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
   const [instance] = await chosenInstances(member, choice);
   if (!instance) throw new Error(`no instance of ${choice.application} is running there; see: feitian dayu ps`);

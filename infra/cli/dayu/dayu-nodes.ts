@@ -2,9 +2,9 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblems, type Problem } from '../../../services/base/problems.ts';
 import { parseExpand, parseShrink } from '../../../services/dayu/core/nodes-documents.ts';
 import { type ExpandDocument, NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { NODES_WORK } from '../shared/long-work.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
 import { userName } from '../shared/user-name.ts';
 import { type Verb, verb } from '../shared/verb.ts';
 import { registerUpgrade } from './dayu-upgrade.ts';
@@ -22,10 +22,12 @@ export function registerNodeVerbs(dayu: Command): void {
   )
     .requiredOption('--nodes <id:rack,…>', 'the new nodes, each with its rack', nodesWithRacks)
     .option('--no-balance', 'do not move existing replicas to the new nodes; they only get new data');
-  shared(expand).answer(({ nodes, user, balance, ...options }: NodesOptions & { nodes: ExpandDocument['nodes']; balance: boolean }) => {
-    const document = { nodes, user, balance };
-    return run(NODES_WORKFLOWS.expand, shortId('expand', nodes[0]!.id), document, parseExpand(document), options);
-  });
+  withSharedOptions(expand).answer(
+    ({ nodes, user, balance, ...options }: NodesOptions & { nodes: ExpandDocument['nodes']; balance: boolean }) => {
+      const document = { nodes, user, balance };
+      return run(NODES_WORKFLOWS.expand, shortId('expand', nodes[0]!.id), document, parseExpand(document), options);
+    },
+  );
 
   const shrink = verb(
     dayu,
@@ -33,13 +35,13 @@ export function registerNodeVerbs(dayu: Command): void {
     'remove nodes from the cluster: their data is copied elsewhere first, and their work ends or moves to other nodes',
     'feitian dayu shrink node-5 --watch',
   );
-  shared(shrink).answer((nodes: string[], { user, ...options }: NodesOptions) => {
+  withSharedOptions(shrink).answer((nodes: string[], { user, ...options }: NodesOptions) => {
     const document = { nodes, user };
     return run(NODES_WORKFLOWS.shrink, shortId('shrink', nodes[0]!), document, parseShrink(document), options);
   });
 }
 
-function shared(command: Verb): Verb {
+function withSharedOptions(command: Verb): Verb {
   return withFollowing(
     command
       .option('--user <name>', 'user name to record', userName())

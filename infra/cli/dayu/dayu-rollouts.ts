@@ -12,24 +12,31 @@ import {
   type RolloutResult,
 } from '../../../services/dayu/contract.ts';
 import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
-import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
-import { startRollout } from '../../temporal/start-rollout.ts';
-import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
-import { duration, list } from '../shared/arguments.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { followProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
-import { needs } from '../shared/needs.ts';
+import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
+import { startRollout } from '../../temporal/start-rollout.ts';
+import {
+  createEndReporter,
+  type Following,
+  type StartOptions,
+  startAndFollow,
+  startWorkflow,
+  withFollowing,
+} from '../../temporal/start-workflow.ts';
+import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
+import { quantity } from '../../terminal/units.ts';
+import { duration, list } from '../shared/arguments.ts';
+import { requiresOption } from '../shared/requires-option.ts';
+import { userName } from '../shared/user-name.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { registerTrafficVerbs } from './dayu-traffic.ts';
 import { newRolloutId, type RolloutFlags, readRolloutDocument, rolloutDocument } from './rollout-document.ts';
 import { describeRollout, rolloutTable } from './rollout-view.ts';
 import { type RuleFlags, readRulesDocument, rulesDocument, setRules } from './scaling-rules.ts';
-import { type Following, type StartOptions, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../../temporal/start-workflow.ts';
-import { onTemporal, withTemporal } from '../../connect/temporal.ts';
-import { quantity } from '../../terminal/units.ts';
-import { userName } from '../shared/user-name.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 import { watchRollout } from './watch-rollout.ts';
-import { registerTrafficVerbs } from './dayu-traffic.ts';
 
 const REMOVAL_WORKFLOW_TYPE = 'dayuRemove';
 
@@ -88,22 +95,22 @@ export function registerRolloutVerbs(dayu: Command): void {
     .option('--pattern <pattern>', 'for files: those in Pangu that wait, such as /inbox/*')
     .option('--calm <time>', 'instances end when fewer have been enough for this time (default: 5m)', duration)
     .option('--role <role>', 'only this role gets the rule')
-    .hook('preAction', needs('--rule', '--target', '--min', '--max', '--pattern', '--calm', '--role'))
+    .hook('preAction', requiresOption('--rule', '--target', '--min', '--max', '--pattern', '--calm', '--role'))
     .answer(async (application: string, counts: string[], options: UserOptions & RuleFlags & { role?: string }) => {
       if (counts.length === 0 && options.rule === undefined) return await setRules(await readRulesDocument(application), options);
-      const { roles, versions: _versions, scaling = {}, ...runs } = await running(application, options);
+      const { roles, versions: _versions, scaling = {}, ...deployed } = await currentDeployment(application, options);
       if (options.rule !== undefined) {
         if (counts.length > 0) throw new UsageError('give either numbers or a rule');
         return await setRules(rulesDocument(application, options.role === undefined ? roles : [options.role], options), options);
       }
       const instances = parseCounts(counts, roles);
-      await endRules(
+      await removeScalingRules(
         application,
         Object.keys(scaling).filter((role) => Object.hasOwn(instances, role)),
         options,
       );
       // Scaling does not restart the instances that stay, so all nodes can change at once.
-      await start({ ...atOnce(application, runs, options), instances }, options);
+      await start({ ...allNodesRollout(application, deployed, options), instances }, options);
     });
 
   startVerb(
@@ -112,16 +119,16 @@ export function registerRolloutVerbs(dayu: Command): void {
     'end all instances of a service; what runs where, its releases and configuration stay',
     'feitian dayu stop hello --wait',
   ).answer(async (application: string, options: UserOptions) => {
-    const { version } = await running(application, options);
-    await start({ ...atOnce(application, { version }, options), stop: true }, options);
+    const { version } = await currentDeployment(application, options);
+    await start({ ...allNodesRollout(application, { version }, options), stop: true }, options);
   });
 
   startVerb(dayu, 'start <application>', 'start the instances again that `stop` has ended', 'feitian dayu start hello --wait').answer(
     async (application: string, options: UserOptions) => {
-      const { roles: _roles, scaling: _scaling, versions, ...runs } = await running(application, options);
+      const { roles: _roles, scaling: _scaling, versions, ...deployed } = await currentDeployment(application, options);
       if (versions.length > 1)
         throw new Error(`${application} has nodes with ${versions.join(' and ')}; deploy the version that all of them should run`);
-      await start(atOnce(application, runs, options), options);
+      await start(allNodesRollout(application, deployed, options), options);
     },
   );
 
@@ -131,7 +138,7 @@ export function registerRolloutVerbs(dayu: Command): void {
     'start all instances of a service anew, wave by wave, with the newest configuration',
     'feitian dayu restart hello --watch',
   ).answer(async (application: string, options: UserOptions) => {
-    const { version } = await running(application, options);
+    const { version } = await currentDeployment(application, options);
     const flags = { canary: 0, bake: 0, user: options.user };
     await start({ ...rolloutDocument(application, version, flags), restart: true }, options);
   });
@@ -152,7 +159,7 @@ export function registerRolloutVerbs(dayu: Command): void {
       const { rollout } = state;
       if (rollout?.state === 'running' && options.to === undefined && (await stillRuns(rollout, options))) {
         say('the nodes return to the version, settings and secrets that they had before this rollout');
-        return await tell(application, 'rollback', options);
+        return await updateRollout(application, 'rollback', options);
       }
       if (options.to === undefined && rollout?.state === 'rolledBack' && !isAutomatic(rollout))
         throw new DayuError(
@@ -178,7 +185,7 @@ export function registerRolloutVerbs(dayu: Command): void {
     if (!rollout) throw new Error(`${application} has no rollout yet; start one with: feitian dayu deploy ${application} <version>`);
     await withTemporal(options.dir, async (client, cluster) => {
       const { workflowId, runId } = rollout;
-      if ((await runStatus(client, workflowId, runId)) === undefined) return tellStored(rollout, options);
+      if ((await runStatus(client, workflowId, runId)) === undefined) return printStoredRollout(rollout, options);
       const handle = client.workflow.getHandle(workflowId, runId);
       await ROLLOUT.untilEnd(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
     });
@@ -198,15 +205,15 @@ export function registerRolloutVerbs(dayu: Command): void {
       await ROLLOUT.untilEnd(handle, { id }, options, { client, cluster });
     });
 
-  const words = {
+  const updates = {
     pause: 'start no further nodes of the running rollout',
     resume: 'continue after a pause; failed nodes are tried again',
     approve: 'accept the canary and continue with the other waves',
     abort: 'stop the running rollout and leave the nodes as they are',
   } as const;
-  for (const [word, description] of Object.entries(words))
-    verb(dayu, `${word} <application>`, description, `feitian dayu ${word} hello`).answer((application: string, options: VerbOptions) =>
-      tell(application, word, options),
+  for (const [update, description] of Object.entries(updates))
+    verb(dayu, `${update} <application>`, description, `feitian dayu ${update} hello`).answer((application: string, options: VerbOptions) =>
+      updateRollout(application, update, options),
     );
 }
 
@@ -219,7 +226,7 @@ function startVerb(dayu: Command, usage: string, description: string, ...example
 }
 
 const ROLLOUT: Following = {
-  untilEnd: tellEnd<RolloutProgress, RolloutResult>({
+  untilEnd: createEndReporter<RolloutProgress, RolloutResult>({
     watch: watchRollout,
     describe: ({ progress, result }) => {
       const table = progress && Object.keys(progress.nodes).length > 0 ? [rolloutTable(progress)] : [];
@@ -247,7 +254,7 @@ async function startOnce(client: Client, workflowId: string, document: RolloutDo
 }
 
 /** Prints a rollout from the master's record, for when Temporal has already deleted its workflow. */
-function tellStored(rollout: RolloutRecord, { json }: VerbOptions): void {
+function printStoredRollout(rollout: RolloutRecord, { json }: VerbOptions): void {
   if (json) printJson(rollout);
   else print(describeRollout(rollout, Date.now()));
   if (rollout.state === 'failed' || rollout.state === 'running') throw new SilentFailure();
@@ -259,7 +266,7 @@ function stillRuns({ workflowId, runId }: RolloutRecord, { dir }: VerbOptions): 
 }
 
 /** Sends an update to the running rollout. */
-async function tell(application: string, update: string, options: StartOptions): Promise<void> {
+async function updateRollout(application: string, update: string, options: StartOptions): Promise<void> {
   const { rollout } = await inCluster(options.dir, (member) => dayuMasterOf(member).application({ application }));
   if (rollout?.state !== 'running')
     throw new Error(`no rollout of ${application} is running; see the last one with: feitian dayu status ${application}`);
@@ -271,10 +278,10 @@ async function tell(application: string, update: string, options: StartOptions):
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = client.workflow.getHandle(workflowId, runId);
     await sendUpdate(handle, update);
-    const told = { id: workflowId, runId, update };
+    const sent = { id: workflowId, runId, update };
     if (!options.json) print(`${workflowId}: ${update}`);
-    if (options.watch || options.wait) await ROLLOUT.untilEnd(handle, told, options, { client, cluster });
-    else if (options.json) printJson(told);
+    if (options.watch || options.wait) await ROLLOUT.untilEnd(handle, sent, options, { client, cluster });
+    else if (options.json) printJson(sent);
   });
 }
 
@@ -294,24 +301,24 @@ export function versionBefore({ application, placements, desired }: Application,
 }
 
 /** A rollout that changes all nodes at the same time. */
-function atOnce(
+function allNodesRollout(
   application: string,
-  runs: { version: string; configuration?: number },
+  deployed: { version: string; configuration?: number },
   { user }: { user?: string | undefined },
 ): RolloutDocument {
   const flags = { canary: 0, waveSize: '100%', maxUnavailable: '100%', bake: 0, user };
-  return { ...rolloutDocument(application, runs.version, flags), ...runs };
+  return { ...rolloutDocument(application, deployed.version, flags), ...deployed };
 }
 
 /** Removes the autoscaling rules of these roles, which would otherwise soon override a count set by hand. */
-async function endRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
+async function removeScalingRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
   if (roles.length === 0) return;
   const rules = Object.fromEntries(roles.map((role) => [role, null]));
   await inCluster(dir, (member) => dayuMasterOf(member).setScaling({ application, rules }));
   process.stderr.write(`feitian: the rule for ${roles.join(' and ')} has ended\n`);
 }
 
-interface Running extends Pick<Application, 'scaling'> {
+interface CurrentDeployment extends Pick<Application, 'scaling'> {
   version: string;
   configuration?: number;
   roles: string[];
@@ -320,18 +327,18 @@ interface Running extends Pick<Application, 'scaling'> {
 }
 
 /** The version that runs now or ran last, with its roles. */
-async function running(application: string, { dir }: VerbOptions): Promise<Running> {
+async function currentDeployment(application: string, { dir }: VerbOptions): Promise<CurrentDeployment> {
   const { placements, desired, releases, rollout, scaling } = await inCluster(dir, (member) =>
     dayuMasterOf(member).application({ application }),
   );
-  const runs = placements[0] ?? desired;
-  const version = runs?.version ?? rollout?.version;
+  const deployed = placements[0] ?? desired;
+  const version = deployed?.version ?? rollout?.version;
   const release = releases.find((each) => each.version === version);
   if (!release)
     throw new Error(
       `${application} does not run yet; start it with: feitian dayu deploy ${application} ${releases[0]?.version ?? '<version>'}`,
     );
-  const configuration = runs ? { configuration: runs.configuration } : {};
+  const configuration = deployed ? { configuration: deployed.configuration } : {};
   const versions = [...new Set(placements.map((placement) => placement.version))];
   return { version: release.version, ...configuration, roles: Object.keys(release.descriptor.roles), versions, scaling };
 }

@@ -3,11 +3,11 @@ import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { variable } from '../../../services/dayu/data-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { EXIT_INTERRUPTED } from '../../terminal/interrupt.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
@@ -27,7 +27,7 @@ export function registerSecretVerbs(dayu: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (application: string, name: string, options: ChangeOptions) => {
       if (!variable.safeParse(name).success) throw new UsageError(`${name} is not the name of an environment variable`);
-      const value = await readSecret(`${name} of ${shownName(application)}: `);
+      const value = await readSecret(`${name} of ${sanitizeLine(application)}: `);
       return await change(application, name, value, options);
     }, describeChange);
 
@@ -74,7 +74,7 @@ const describeChange = ({ version }: Changed, application: string): string =>
 
 /** Reads a secret from stdin, without the trailing newline. On a terminal, prompts for it without echo. */
 async function readSecret(question: string): Promise<string> {
-  const text = process.stdin.isTTY ? await ask(question) : withoutLastBreak(decode(await buffer(process.stdin)));
+  const text = process.stdin.isTTY ? await promptWithoutEcho(question) : withoutTrailingNewline(decode(await buffer(process.stdin)));
   if (text === '') throw new UsageError('there is no value on standard input');
   return text;
 }
@@ -87,10 +87,10 @@ function decode(bytes: Buffer): string {
   }
 }
 
-const withoutLastBreak = (text: string): string => text.replace(/\r?\n$/, '');
+const withoutTrailingNewline = (text: string): string => text.replace(/\r?\n$/, '');
 
 /** Prompts without echo: readline echoes to its `output`, which here discards everything. */
-async function ask(question: string): Promise<string> {
+async function promptWithoutEcho(question: string): Promise<string> {
   process.stderr.write(question);
   const output = new Writable({ write: (_piece, _encoding, done) => done() });
   const lines = createInterface({ input: process.stdin, output, terminal: true });

@@ -2,22 +2,22 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
-import { VERSION } from '../../version.ts';
-import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
-import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { untilServicesAreBack } from './services-back.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
+import { VERSION } from '../../version.ts';
+import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
 import { stepLine } from '../cluster/up.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { waitForServiceRecovery } from './service-recovery.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 const FAILURES_SHOWN = 10;
 /** Enough for a lost instance to be replaced after a failed attempt. */
-const SERVICES_BACK_MS = 120_000;
+const SERVICE_RECOVERY_MS_MAX = 120_000;
 
 interface UpgradeOptions extends VerbOptions {
   check?: true;
@@ -48,7 +48,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
       else print(`the cluster runs this version already: ${VERSION}`);
       return;
     }
-    const from = running && versionBefore(running);
+    const from = running && upgradableVersion(running);
     const workflows = await replayWorkflows(dir, say, signal);
     if (from !== undefined) {
       say('upgrading the cluster, one process after the other:');
@@ -62,7 +62,7 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
         );
         isUpgraded = true;
         if (instances.length > 0) say('checking that the services are healthy');
-        return await untilServicesAreBack(member, instances, { dir, withinMs: SERVICES_BACK_MS, signal });
+        return await waitForServiceRecovery(member, instances, { dir, withinMs: SERVICE_RECOVERY_MS_MAX, signal });
       });
       if (down.length > 0)
         throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...down].join('\n  '));
@@ -88,7 +88,7 @@ const isThisBuild = ({ state, program, build }: ClusterStatus): boolean =>
   state === 'ready' && program === PROGRAM && build === process.env.FEITIAN_BUILD;
 
 /** Returns the version that the cluster runs. Throws if this installation cannot upgrade that cluster. */
-function versionBefore({ state, version, program }: ClusterStatus): string {
+function upgradableVersion({ state, version, program }: ClusterStatus): string {
   if (state !== 'ready') throw new UsageError(`the cluster is ${state}`);
   if (version === undefined)
     throw new UsageError(

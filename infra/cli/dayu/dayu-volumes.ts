@@ -2,14 +2,14 @@ import { Command } from 'commander';
 import { childrenOf, parseSet } from '../../../services/dayu/agent/volume-sets.ts';
 import { copiesDirectory, removedSet, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { type Membership, onCluster, withPangu } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
-import { instanceName } from './instance-logs.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { instanceName } from './instance-logs.ts';
 
 /** `feitian dayu volumes …`: persistent directories of service instances. */
 export function registerVolumeVerbs(dayu: Command): void {
@@ -58,7 +58,7 @@ async function removeVolumes(member: Membership, application: string, ids: reado
   for (const { path, version, ...set } of chosen) await member.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
 }
 
-function find(known: readonly KnownVolumes[], id: string, application: string): KnownVolumes {
+function find(known: readonly StoredVolumeSet[], id: string, application: string): StoredVolumeSet {
   const found = known.find((each) => each.id === id);
   if (found) return found;
   const there = known.length > 0 ? `its volumes are ${known.map((each) => each.id).join(', ')}` : 'it has none';
@@ -66,7 +66,7 @@ function find(known: readonly KnownVolumes[], id: string, application: string): 
 }
 
 /** A set of volumes that one instance uses, such as `web/1`. */
-interface KnownVolumes extends VolumeSet {
+interface StoredVolumeSet extends VolumeSet {
   id: string;
   /** Path of the set's record in Nuwa. */
   path: string;
@@ -74,7 +74,7 @@ interface KnownVolumes extends VolumeSet {
 }
 
 /** Lists the application's volume sets, except removed ones. */
-async function volumesOf(nuwa: NuwaClient, application: string): Promise<KnownVolumes[]> {
+async function volumesOf(nuwa: NuwaClient, application: string): Promise<StoredVolumeSet[]> {
   const roles = await childrenOf(nuwa, volumeSetsPath(application));
   const records = await Promise.all(roles.map(({ path }) => childrenOf(nuwa, path)));
   return records.flat().flatMap(({ path, value, version }) => {
@@ -83,7 +83,7 @@ async function volumesOf(nuwa: NuwaClient, application: string): Promise<KnownVo
   });
 }
 
-function volumeTable(known: readonly Omit<KnownVolumes, 'path' | 'version'>[]): string {
+function volumeTable(known: readonly Omit<StoredVolumeSet, 'path' | 'version'>[]): string {
   const columns = ['volume', 'name', 'node', 'used by', right('size'), right('files'), 'last copy'] as const;
   const rows = known.flatMap(({ id, node = '', instance, inUse, copies, problems = {} }) => {
     const names = [...new Set([...Object.keys(copies), ...Object.keys(problems)])];
@@ -95,8 +95,8 @@ function volumeTable(known: readonly Omit<KnownVolumes, 'path' | 'version'>[]): 
       return [id, name, ...common, ...of];
     });
   });
-  const troubles = known.flatMap(({ id, problems = {} }) =>
-    Object.entries(problems).map(([name, problem]) => `${id} ${name} is not copied now: ${shownName(problem)}`),
+  const problemLines = known.flatMap(({ id, problems = {} }) =>
+    Object.entries(problems).map(([name, problem]) => `${id} ${name} is not copied now: ${sanitizeLine(problem)}`),
   );
-  return [renderTable(columns, rows), ...troubles].join('\n');
+  return [renderTable(columns, rows), ...problemLines].join('\n');
 }

@@ -2,12 +2,21 @@ import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { packDirectory, uploadPackage } from '../../../services/dayu/client.ts';
 import { type Application, packagePath, type RolloutProgress } from '../../../services/dayu/contract.ts';
+import { inCluster, withPangu } from '../../connect/cluster.ts';
+import { dayuMasterOf, instancesOf, onDayu, warnUnreachable } from '../../connect/dayu.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded, runStatus } from '../../temporal/running-workflows.ts';
 import { UsageError } from '../../terminal/action.ts';
+import { formatBytes } from '../../terminal/units.ts';
 import { positiveNumber, wholeNumber } from '../shared/arguments.ts';
-import { inCluster, withPangu } from '../../connect/cluster.ts';
-import { dayuMasterOf, instancesOf, onDayu, tellSilent } from '../../connect/dayu.ts';
-import { queryProgress } from '../../temporal/follow-workflow.ts';
+import { userName } from '../shared/user-name.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { registerInstanceVerbs } from './dayu-instances.ts';
+import { registerNodeVerbs } from './dayu-nodes.ts';
+import { registerRolloutVerbs } from './dayu-rollouts.ts';
+import { registerSecretVerbs } from './dayu-secrets.ts';
+import { registerVolumeVerbs } from './dayu-volumes.ts';
 import { describeDifference, findMissingServices } from './missing-services.ts';
 import {
   type ApplicationStatus,
@@ -17,15 +26,6 @@ import {
   type ListedApplication,
   variablesOf,
 } from './rollout-view.ts';
-import { withTemporal } from '../../connect/temporal.ts';
-import { formatBytes } from '../../terminal/units.ts';
-import { userName } from '../shared/user-name.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { registerInstanceVerbs } from './dayu-instances.ts';
-import { registerNodeVerbs } from './dayu-nodes.ts';
-import { registerRolloutVerbs } from './dayu-rollouts.ts';
-import { registerSecretVerbs } from './dayu-secrets.ts';
-import { registerVolumeVerbs } from './dayu-volumes.ts';
 
 /** `feitian dayu …`: packages, configuration and status of services. The commands for rollouts are in dayu-rollouts.ts. */
 export function register(program: Command): void {
@@ -132,8 +132,8 @@ function status(name: string | undefined, { dir, json }: VerbOptions): Promise<L
     if (name === undefined) return await withProblems((await master.applications({})).applications);
     const application = (await withProblems([await master.application({ application: name })]))[0]!;
     const { instances, silent } = await instancesOf(member, name);
-    if (silent.length > 0 && !json) tellSilent(silent);
-    return { ...application, instances, silent, ...(await underWay(dir, application)) };
+    if (silent.length > 0 && !json) warnUnreachable(silent);
+    return { ...application, instances, silent, ...(await rolloutProgressOf(dir, application)) };
   });
 }
 
@@ -141,7 +141,7 @@ function status(name: string | undefined, { dir, json }: VerbOptions): Promise<L
  * Progress of the running rollout, if its workflow answers. A terminated workflow reports nothing to the master, whose record still says that the
  * rollout runs; `endedUnsaid` tells how the workflow ended.
  */
-async function underWay(dir: string, { rollout }: Application): Promise<Pick<ApplicationStatus, 'progress' | 'endedUnsaid'>> {
+async function rolloutProgressOf(dir: string, { rollout }: Application): Promise<Pick<ApplicationStatus, 'progress' | 'endedUnsaid'>> {
   if (rollout?.state !== 'running') return {};
   return withTemporal(dir, async (client) => {
     const handle = client.workflow.getHandle(rollout.workflowId, rollout.runId);

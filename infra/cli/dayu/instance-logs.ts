@@ -2,14 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
 import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
 import type { Membership } from '../../connect/cluster.ts';
-import { dayuAgentOf, instancesOf, leftLogs } from '../../connect/dayu.ts';
-import { startOfLines } from '../shared/tail.ts';
+import { dayuAgentOf, instancesOf, listInstanceLogs } from '../../connect/dayu.ts';
 import { formatTime } from '../../terminal/units.ts';
+import { startOfLines } from '../shared/tail.ts';
 
 const PIECE_BYTES = 1 << 20;
-const LOOK_EVERY_MS = 500;
+const POLL_EVERY_MS = 500;
 
-export interface LogChoice {
+export interface InstanceFilter {
   application: string;
   role?: string | undefined;
   node?: string | undefined;
@@ -24,7 +24,7 @@ interface Writer {
 }
 
 /** The log of one instance, with the offset up to which it was printed. */
-interface Followed {
+interface FollowedLog {
   read(offset: number, length: number): Promise<{ bytes: Buffer; totalBytes: number; marks?: LogMark[] | undefined }>;
   at: number;
 }
@@ -35,7 +35,7 @@ interface Followed {
  */
 export async function printLogs(
   member: Membership,
-  choice: LogChoice,
+  filter: InstanceFilter,
   {
     lines,
     follow,
@@ -44,39 +44,39 @@ export async function printLogs(
     print,
   }: { lines: number; follow: boolean; times?: boolean | undefined; signal: AbortSignal; print: (line: string) => void },
 ): Promise<void> {
-  const known = new Map<string, Followed>();
+  const known = new Map<string, FollowedLog>();
   for (let first = true; ; first = false) {
-    const running = (await chosenInstances(member, choice)).map((each) => ({ node: each.node, instance: instanceName(each) }));
-    const writers = first && running.length === 0 ? await writersBefore(member, choice) : running;
+    const running = (await chosenInstances(member, filter)).map((each) => ({ node: each.node, instance: instanceName(each) }));
+    const writers = first && running.length === 0 ? await endedWriters(member, filter) : running;
     const withNames = writers.length > 1 || follow;
     for (const writer of writers) {
       const name = `${writer.node} ${writer.instance}`;
       let followed = known.get(name);
       if (!followed) {
-        followed = await open(member, choice.application, writer, first ? lines : Number.POSITIVE_INFINITY, times);
+        followed = await open(member, filter.application, writer, first ? lines : Number.POSITIVE_INFINITY, times);
         known.set(name, followed);
       }
       for (const line of await newLines(followed, !follow)) print(withNames ? `${name} | ${line}` : line);
     }
     if (!follow) return;
-    await delay(LOOK_EVERY_MS, undefined, { signal }).catch(() => {});
+    await delay(POLL_EVERY_MS, undefined, { signal }).catch(() => {});
     if (signal.aborted) return;
   }
 }
 
-export async function chosenInstances(member: Membership, choice: LogChoice): Promise<Instance[]> {
-  const { instances } = await instancesOf(member, choice.application);
-  return instances.filter((each) => isChosen(choice, { node: each.node, instance: instanceName(each) }));
+export async function chosenInstances(member: Membership, filter: InstanceFilter): Promise<Instance[]> {
+  const { instances } = await instancesOf(member, filter.application);
+  return instances.filter((each) => isChosen(filter, { node: each.node, instance: instanceName(each) }));
 }
 
-const isChosen = ({ role, node }: LogChoice, writer: Writer): boolean =>
+const isChosen = ({ role, node }: InstanceFilter, writer: Writer): boolean =>
   (node === undefined || writer.node === node) && (role === undefined || writer.instance === role || roleIn(writer.instance) === role);
 
 /** Instances that have ended but still have logs. */
-async function writersBefore(member: Membership, choice: LogChoice): Promise<Writer[]> {
-  const found = (await leftLogs(member, choice.application)).filter((each) => isChosen(choice, each));
+async function endedWriters(member: Membership, filter: InstanceFilter): Promise<Writer[]> {
+  const found = (await listInstanceLogs(member, filter.application)).filter((each) => isChosen(filter, each));
   if (found.length > 0) return found;
-  throw new Error(`no instance of ${choice.application} is running there, and none has left a log; see: feitian dayu ps`);
+  throw new Error(`no instance of ${filter.application} is running there, and none has left a log; see: feitian dayu ps`);
 }
 
 async function open(
@@ -85,10 +85,10 @@ async function open(
   { node, instance }: Writer,
   lines: number,
   withMarks: boolean,
-): Promise<Followed> {
+): Promise<FollowedLog> {
   const agent = dayuAgentOf(member, node);
   const log = { application, role: instance, withMarks };
-  const read: Followed['read'] = async (offset, length) => {
+  const read: FollowedLog['read'] = async (offset, length) => {
     const { body, attachment } = await agent.log({ ...log, offset, length });
     return { bytes: Buffer.from(attachment), ...body };
   };
@@ -97,7 +97,7 @@ async function open(
 }
 
 /** Reads the new complete lines. With `isLast` there is no further read, so an unterminated last line is included. */
-async function newLines(followed: Followed, isLast: boolean): Promise<string[]> {
+async function newLines(followed: FollowedLog, isLast: boolean): Promise<string[]> {
   const lines: string[] = [];
   for (;;) {
     const { bytes, totalBytes, marks } = await followed.read(followed.at, PIECE_BYTES);

@@ -7,10 +7,10 @@ import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { oneLine } from '../../../services/dayu/core/details.ts';
 import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';
 import { bindingsIn } from '../../../services/dayu/core/rollback.ts';
-import { isRunning } from '../../temporal/running-workflows.ts';
 import type { Membership } from '../../connect/cluster.ts';
 import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { isRunning } from '../../temporal/running-workflows.ts';
 
 export interface Difference {
   application: string;
@@ -27,7 +27,7 @@ export interface AgentReport {
   applications?: string[] | undefined;
 }
 
-const LIMIT = { timeoutMs: AGENT_TIMEOUT_MS };
+const CALL_OPTIONS = { timeoutMs: AGENT_TIMEOUT_MS };
 
 export const describeDifference = ({ problem, advice }: Difference): string => `${problem}; ${advice}`;
 
@@ -37,10 +37,10 @@ export const describeMissingServices = async (member: Membership, dir: string): 
 
 /** Compares the desired and actual state of the `given` applications, or of all. */
 export async function findMissingServices(member: Membership, dir: string, given?: readonly Application[]): Promise<Difference[]> {
-  const applications = given ?? ((await dayuMasterOf(member).applications({}, LIMIT)).applications as Application[]);
+  const applications = given ?? ((await dayuMasterOf(member).applications({}, CALL_OPTIONS)).applications as Application[]);
   if (applications.length === 0) return [];
   const [{ found: reports }, changing] = await Promise.all([
-    askAgents(member, async (agent, node) => [{ node, ...(await agent.instances({}, LIMIT)) }]),
+    askAgents(member, async (agent, node) => [{ node, ...(await agent.instances({}, CALL_OPTIONS)) }]),
     beingChanged(applications, dir),
   ]);
   return applications.flatMap((each) => differenceOf(each, reports, { dir, isChanging: changing.includes(each) }) ?? []);
@@ -79,12 +79,12 @@ export function differenceOf(
 
   const instances = reports.flatMap((report) => report.instances).filter((instance) => instance.application === application);
   const counts = Object.entries(countInstances(service, instances));
-  const short = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isChanging && healthy > 0));
+  const degraded = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isChanging && healthy > 0));
   const releases = new Set(placements.map(({ version, configuration }) => `${version} with configuration ${configuration}`));
   const isHalfway = releases.size > 1 && placements.some((placement) => placement.instances) && !isChanging;
   const finish = `lost instances are not replaced until you choose one: ${command(`dayu deploy ${application} VERSION --wait`)}`;
-  if (short.length > 0) {
-    const numbers = short.map(([role, { healthy, wanted }]) => `${healthy} of ${wanted} instances of ${role}`).join(' and ');
+  if (degraded.length > 0) {
+    const numbers = degraded.map(([role, { healthy, wanted }]) => `${healthy} of ${wanted} instances of ${role}`).join(' and ');
     const cause = causeOf(service, reports, instances);
     const advice = held ? howToStart(service, command) : `see: ${command(`dayu status ${application}`)}`;
     const difference = found(
@@ -106,8 +106,8 @@ function causeOf({ placements, rollout, held }: Application, reports: readonly A
   if (held) return 'the cluster was restored from a backup';
   const silent = placements.map(({ node }) => node).filter((node) => !reports.some((report) => report.node === node));
   if (silent.length > 0) return `no answer from ${silent.join(', ')}`;
-  const ill = instances.find(({ state }) => state !== 'healthy');
-  if (ill) return `${ill.state} on ${ill.node}${ill.message ? `: ${oneLine(ill.message)}` : ''}`;
+  const unhealthy = instances.find(({ state }) => state !== 'healthy');
+  if (unhealthy) return `${unhealthy.state} on ${unhealthy.node}${unhealthy.message ? `: ${oneLine(unhealthy.message)}` : ''}`;
   if (rollout?.state === 'running') return `${rollout.workflowId} is under way`;
   if (!rollout || !isAutomatic(rollout)) return '';
   return `${rollout.reason ? oneLine(rollout.reason) : 'no node has free capacity'}; Dayu keeps trying`;

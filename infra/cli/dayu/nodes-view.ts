@@ -1,6 +1,6 @@
 import type { NodesProgress } from '../../../services/dayu/nodes-contract.ts';
-import type { Bar } from '../../terminal/picture.ts';
-import { shownName } from '../../terminal/shown.ts';
+import type { Bar } from '../../terminal/progress-display.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatMs, rateLines } from '../../terminal/units.ts';
 
@@ -18,21 +18,21 @@ export function describeNodes(progress: NodesProgress, nowMs = Date.now()): stri
   return [
     renderTable(columns, rows),
     ...messages(progress),
-    `${phase}${reason ? `: ${shownName(reason)}` : ''}, ${formatMs((finishedAtMs ?? nowMs) - startedAtMs)}`,
+    `${phase}${reason ? `: ${sanitizeLine(reason)}` : ''}, ${formatMs((finishedAtMs ?? nowMs) - startedAtMs)}`,
     ...rateLines(bytesPerSecond),
   ].join('\n');
 }
 
 /** Messages of the nodes, such as `node-5: 3 replicas: being written to`. */
 export function messages({ nodes }: NodesProgress): string[] {
-  return Object.entries(nodes).flatMap(([id, { message }]) => (message ? [shownName(`${id}: ${message}`)] : []));
+  return Object.entries(nodes).flatMap(([id, { message }]) => (message ? [sanitizeLine(`${id}: ${message}`)] : []));
 }
 
 /** Progress in one line. */
 export function nodesLine({ phase, nodes }: NodesProgress): string {
   const parts = Object.entries(nodes).map(([id, { state, bytesMoved, bytesLeft, message }]) => {
     const bytes = bytesMoved + bytesLeft > 0 ? `, ${formatBytes(bytesMoved)} of ${formatBytes(bytesMoved + bytesLeft)}` : '';
-    return `${id} ${state}${bytes}${message ? ` (${shownName(message)})` : ''}`;
+    return `${id} ${state}${bytes}${message ? ` (${sanitizeLine(message)})` : ''}`;
   });
   return `${phase}: ${parts.join('; ')}`;
 }

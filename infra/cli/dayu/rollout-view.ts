@@ -1,12 +1,12 @@
 import type { Application, HistoryEntry, Instance, Placement, RolloutProgress, RolloutRecord } from '../../../services/dayu/contract.ts';
 import { byUser, describeChange, oneLine } from '../../../services/dayu/core/details.ts';
-import { asTyped } from '../../terminal/action.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
-import { instanceName } from './instance-logs.ts';
-import { shownLines, shownName } from '../../terminal/shown.ts';
+import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
-import { describeTraffic } from './traffic-view.ts';
 import { formatBytes, formatMs, formatTime } from '../../terminal/units.ts';
+import { instanceName } from './instance-logs.ts';
+import { describeTraffic } from './traffic-view.ts';
 
 export interface ListedApplication extends Application {
   /** Differences from the desired state, each with advice. */
@@ -28,7 +28,7 @@ export function describeApplication(status: ApplicationStatus, nowMs: number): s
   const { application, releases, configuration, rollout, progress, endedUnsaid } = status;
   const values = variablesOf(configuration);
   const parts = [
-    `application    ${application}\nconfiguration  ${configuration.version}${values.length > 0 ? `: ${shownName(values.join(' '))}` : ''}`,
+    `application    ${application}\nconfiguration  ${configuration.version}${values.length > 0 ? `: ${sanitizeLine(values.join(' '))}` : ''}`,
     `${pc.bold('releases')}\n${releaseTable(releases)}`,
     `${pc.bold('nodes')}\n${nodeTable(status)}`,
   ];
@@ -49,7 +49,7 @@ export function describeApplication(status: ApplicationStatus, nowMs: number): s
 }
 
 const problemLines = (applications: readonly ListedApplication[]): string[] =>
-  applications.flatMap(({ problems }) => problems.map((line) => pc.yellow(asTyped(shownName(line)))));
+  applications.flatMap(({ problems }) => problems.map((line) => pc.yellow(withNpxPrefix(sanitizeLine(line)))));
 
 /** Such as `GREETING=hi` and `PASSWORD=(encrypted)`. */
 export function variablesOf({ values, secrets }: Application['configuration']): string[] {
@@ -100,9 +100,9 @@ export function describeRollout(
 ): string {
   const took = formatMs((endedAtMs ?? nowMs) - startedAtMs);
   const lines = [
-    `${workflowId}: ${version}${byUser(shownName(user))}, ${colourOf(state)}${endedAtMs ? ` at ${formatTime(endedAtMs)} after` : ' for'} ${took}`,
+    `${workflowId}: ${version}${byUser(sanitizeLine(user))}, ${colourOf(state)}${endedAtMs ? ` at ${formatTime(endedAtMs)} after` : ' for'} ${took}`,
   ];
-  if (reason) lines.push(shownLines(reason));
+  if (reason) lines.push(sanitizeText(reason));
   return lines.join('\n');
 }
 
@@ -138,7 +138,7 @@ export function rolloutLine(progress: RolloutProgress): string {
     const answers = state === 'healthy' && message && progress.finishedAtMs !== undefined ? ` (${oneLine(message)})` : '';
     return state === 'pending' ? [] : [`${node} ${state}${answers}`];
   });
-  return [`${rolloutPhase(progress)}:`, ...touched, ...(reason ? [`(${shownName(oneLine(reason))})`] : [])].join('  ');
+  return [`${rolloutPhase(progress)}:`, ...touched, ...(reason ? [`(${sanitizeLine(oneLine(reason))})`] : [])].join('  ');
 }
 
 export function historyTable(entries: readonly HistoryEntry[]): string {

@@ -3,9 +3,9 @@ import { createServer } from 'node:net';
 import { Duplex } from 'node:stream';
 import { reasonOf } from '../../../services/base/errors.ts';
 import { listenAt } from '../../../services/base/listen-at.ts';
-import { callStream, type KeeperClient, Keepers, Machines } from '../../../services/ecs/client.ts';
-import { say } from '../../terminal/action.ts';
+import { callStream, Guests, type KeeperClient, Keepers } from '../../../services/ecs/client.ts';
 import type { Membership } from '../../connect/cluster.ts';
+import { say } from '../../terminal/action.ts';
 
 /** Ctrl-], as in telnet. */
 const ESCAPE = 0x1d;
@@ -13,9 +13,9 @@ const ESCAPE = 0x1d;
 const QUIET_MS = 2_000;
 
 async function keeperOf(member: Membership, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
-  const machine = await new Machines(member.nuwa).get(name);
-  if (hasScreen && machine.engine === 'container') throw new Error(`${name} is a container, which has no screen; leave out --vnc`);
-  const keeper = await new Keepers(member).of(machine);
+  const guest = await new Guests(member.nuwa).get(name);
+  if (hasScreen && guest.engine === 'container') throw new Error(`${name} is a container, which has no screen; leave out --vnc`);
+  const keeper = await new Keepers(member).of(guest);
   if (!keeper) throw new Error(`${name} does not run; see: feitian ecs status ${name}`);
   return keeper;
 }
@@ -33,10 +33,10 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
     },
   });
   const leave = (): void => {
-    stdin.off('data', type);
+    stdin.off('data', onInput);
     terminal.push(null);
   };
-  const type = (chunk: Buffer): void => {
+  const onInput = (chunk: Buffer): void => {
     if (stdin.isTTY && chunk.includes(ESCAPE)) leave();
     else if (!terminal.push(chunk)) stdin.pause();
   };
@@ -44,7 +44,7 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
     say(`connected to ${name}; Enter shows a prompt, and Ctrl-] leaves`);
     stdin.setRawMode(true);
   }
-  stdin.on('data', type).once('end', () => (quiet = setTimeout(leave, QUIET_MS)));
+  stdin.on('data', onInput).once('end', () => (quiet = setTimeout(leave, QUIET_MS)));
   try {
     await callStream(terminal, keeper.attach({ machine: name, to: 'console' }, { signal }));
   } catch (error) {

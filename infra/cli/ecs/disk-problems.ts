@@ -1,6 +1,6 @@
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { quantity } from '../../../services/base/units.ts';
-import { diskPath, type Machine } from '../../../services/ecs/contract.ts';
+import { diskPath, type Guest } from '../../../services/ecs/contract.ts';
 import { connectMasters } from '../../../services/pangu/client/masters.ts';
 import type { FsckProblem } from '../../../services/pangu/healing-contract.ts';
 import type { Membership } from '../../connect/cluster.ts';
@@ -9,8 +9,8 @@ const PAGE = 2_000;
 const PAGE_TIMEOUT_MS = 5_000;
 
 /** Checks the replicas of a guest's disk. The guest itself notices a lost chunk only when it reads it, which can be weeks later. */
-export async function diskProblems({ cluster, kuafu }: Membership, machine: Machine): Promise<string[]> {
-  const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(machine)];
+export async function diskProblems({ cluster, kuafu }: Membership, guest: Guest): Promise<string[]> {
+  const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(guest)];
   const found: FsckProblem[] = [];
   try {
     let after: string | undefined;
@@ -21,7 +21,7 @@ export async function diskProblems({ cluster, kuafu }: Membership, machine: Mach
     } while (after !== undefined);
   } catch (error) {
     // A guest that is being created has no disk yet.
-    if (hasCode(error, 'PermissionDenied') || machine.phase) return [];
+    if (hasCode(error, 'PermissionDenied') || guest.phase) return [];
     return [`its disk could not be checked: ${messageOf(error)}`];
   }
   const lost = found.filter(({ kind }) => kind === 'unavailable').length;

@@ -1,20 +1,20 @@
 /** Reports the guests (VMs and containers) of a node for `feitian fuxi drain`. */
 import { unless } from '../../../services/base/errors.ts';
-import { Machines } from '../../../services/ecs/client.ts';
+import { Guests } from '../../../services/ecs/client.ts';
 import { type Kind, kindOf } from '../../../services/ecs/contract.ts';
 import type { Membership } from '../../connect/cluster.ts';
 
-type OnNode = { name: string; kind: Kind }[];
+type GuestsOnNode = { name: string; kind: Kind }[];
 
 /** Lists the guests on a node. Null if the caller may not read them. */
-export async function machinesOn({ nuwa }: Membership, node: string): Promise<OnNode | null> {
-  const all = await new Machines(nuwa).list().catch(unless('PermissionDenied'));
+export async function guestsOn({ nuwa }: Membership, node: string): Promise<GuestsOnNode | null> {
+  const all = await new Guests(nuwa).list().catch(unless('PermissionDenied'));
   return all?.filter((each) => each.node === node).map(({ name, engine }) => ({ name, kind: kindOf(engine) })) ?? null;
 }
 
-export function drainedMachinesText(machines: OnNode | null): string[] {
-  if (!machines) return ['guests may run there, which this key may not see'];
-  return machines.map(({ name, kind }) =>
+export function drainedGuestsText(guests: GuestsOnNode | null): string[] {
+  if (!guests) return ['guests may run there, which this key may not see'];
+  return guests.map(({ name, kind }) =>
     kind === 'vm'
       ? `the VM ${name} moves away while it runs, if another node can take it; to see when it has: feitian ecs ls`
       : `the guest ${name} is a container, and stays; to shut it down and boot it elsewhere: feitian ecs migrate ${name} --restart`,

@@ -1,21 +1,21 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { Machines } from '../../../services/ecs/client.ts';
+import { Guests } from '../../../services/ecs/client.ts';
 import { MIB, type Quota } from '../../../services/ecs/contract.ts';
-import { RESOURCES, type Use, useOf } from '../../../services/ecs/core/quota.ts';
+import { type QuotaUsage, quotaUsageOf, RESOURCES } from '../../../services/ecs/core/quota.ts';
 import { groupNameSchema } from '../../../services/fuxi/groups-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { size, wholeNumber } from '../shared/arguments.ts';
 import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes } from '../../terminal/units.ts';
+import { size, wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 type Limit = number | 'none';
 type QuotaOptions = VerbOptions & { machines?: Limit; cpu?: Limit; memory?: Limit; disk?: Limit };
 
-interface GroupUse {
+interface GroupUsage {
   group: string;
-  used: Use;
+  used: QuotaUsage;
   limits: Quota;
 }
 
@@ -46,30 +46,30 @@ export function registerQuota(ecs: Command): void {
       orNone((text) => Math.floor(size(text) / MIB)),
     )
     .option('--disk <size>', 'their disks and snapshots', orNone(size))
-    .run(onCluster, quota, usesText);
+    .run(onCluster, quota, usageTable);
 }
 
-async function quota({ nuwa }: Membership, group: string | undefined, options: QuotaOptions): Promise<GroupUse[]> {
+async function quota({ nuwa }: Membership, group: string | undefined, options: QuotaOptions): Promise<GroupUsage[]> {
   const problem = groupNameSchema.optional().safeParse(group).error?.issues[0];
   if (problem) throw new UsageError(`the name of a quota group ${problem.message}`);
   const given = { machines: options.machines, cpu: options.cpu, memoryMiB: options.memory, diskBytes: options.disk };
   const changes = Object.entries(given).filter(([, limit]) => limit !== undefined);
-  const machines = new Machines(nuwa);
+  const guests = new Guests(nuwa);
   if (changes.length > 0) {
     if (group === undefined) throw new UsageError('name the quota group, such as: default');
-    await machines.changeQuotas(({ [group]: before, ...others }) => {
+    await guests.changeQuotas(({ [group]: before, ...others }) => {
       const limits = Object.entries<Limit | undefined>({ ...before, ...Object.fromEntries(changes) }).filter(
         ([, limit]) => limit !== 'none',
       );
       return limits.length > 0 ? { ...others, [group]: Object.fromEntries(limits) } : others;
     });
   }
-  const [all, quotas] = [await machines.list(), new Map(Object.entries(await machines.quotas()))];
+  const [all, quotas] = [await guests.list(), new Map(Object.entries(await guests.quotas()))];
   const groups = group === undefined ? [...new Set([...quotas.keys(), ...all.map(({ quotaGroup }) => quotaGroup)])].sort() : [group];
-  return groups.map((each) => ({ group: each, used: useOf(each, all), limits: quotas.get(each) ?? {} }));
+  return groups.map((each) => ({ group: each, used: quotaUsageOf(each, all), limits: quotas.get(each) ?? {} }));
 }
 
-function usesText(uses: readonly GroupUse[]): string {
+function usageTable(uses: readonly GroupUsage[]): string {
   if (uses.length === 0) return 'there are no guests, and no limits';
   const text = { machines: String, cpu: String, memoryMiB: (mib: number) => formatBytes(mib * MIB), diskBytes: formatBytes };
   const rows = uses.map(({ group, used, limits }) => [

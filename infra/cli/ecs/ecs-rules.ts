@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { type Machine, NODES, OUTSIDE } from '../../../services/ecs/contract.ts';
+import { type Guest, NODES, OUTSIDE } from '../../../services/ecs/contract.ts';
 import { hasRule } from '../../../services/ecs/core/rules.ts';
-import { type MachineResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
+import { type GuestResult, ruleSchema } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
-import { forEachCalled, runWork, summariesOf } from './work.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { forEachGuest, runWork, summariesOf } from './work.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };
 
@@ -29,7 +29,7 @@ export function registerRules(ecs: Command): void {
   );
 }
 
-function change(allow: boolean, from: string, target: string, { dir, routerPort }: RuleOptions): Promise<MachineResult[] | undefined> {
+function change(allow: boolean, from: string, target: string, { dir, routerPort }: RuleOptions): Promise<GuestResult[] | undefined> {
   const [, to, digits] = /^(.+):(\d+)$/.exec(target) ?? [];
   if (to === undefined) throw new UsageError(`"${target}" has no port; write it as NAME:PORT, such as db:5432`);
   const rule = { allow, port: Number(digits), routerPort };
@@ -37,10 +37,10 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
   if (own === OUTSIDE || own === NODES)
     throw new UsageError(`"${own}" can only reach guests. Guests reach public addresses without a rule`);
-  const choose = (members: Machine[]): Machine[] => {
+  const choose = (members: Guest[]): Guest[] => {
     if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one guest, and ${own} is a group`);
     const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...other }));
     return affected.length > 0 ? affected : members;
   };
-  return forEachCalled(dir, own, (machine) => runWork(dir, 'ecsRule', ruleSchema, { machine, ...rule, ...other }), choose);
+  return forEachGuest(dir, own, (guest) => runWork(dir, 'ecsRule', ruleSchema, { machine: guest, ...rule, ...other }), choose);
 }

@@ -11,14 +11,14 @@ import {
   snapshotSchema,
   stopSchema,
 } from '../../../services/ecs/work-contract.ts';
-import { say, UsageError } from '../../terminal/action.ts';
-import { collect, cores, positiveSize, wholeNumber } from '../shared/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { readPublicKeys } from './public-keys.ts';
-import { allStatuses, listText, type MachineStatus } from './status.ts';
-import { forEachCalled, parseDisk, runWork, summariesOf, summaryOf } from './work.ts';
+import { say, UsageError } from '../../terminal/action.ts';
 import { formatBytes } from '../../terminal/units.ts';
+import { collect, cores, positiveSize, wholeNumber } from '../shared/arguments.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import { readPublicKeys } from './public-keys.ts';
+import { allStatuses, type GuestStatus, listText } from './status.ts';
+import { forEachGuest, parseDisk, runWork, summariesOf, summaryOf } from './work.ts';
 
 interface SizeOptions extends VerbOptions {
   cpu?: number;
@@ -26,7 +26,7 @@ interface SizeOptions extends VerbOptions {
   disk?: number;
 }
 
-interface NewOptions extends SizeOptions {
+interface CreateOptions extends SizeOptions {
   key?: string[];
   count?: number;
   quotaGroup?: string;
@@ -36,14 +36,14 @@ type ForceOptions = VerbOptions & { force?: boolean };
 
 /** Adds --cpu, --memory and --disk. With `defaults`, the help shows the default sizes of a new guest. */
 function withSize(command: Verb, defaults = false): Verb {
-  const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
+  const defaultNote = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
-    .option('--cpu <cores>', `processors${standard('1')}`, cores)
-    .option('--memory <size>', `memory${standard('1GiB')}`, positiveSize)
-    .option('--disk <size>', `size of the disk; only what is written takes space${standard('10GiB')}`, positiveSize);
+    .option('--cpu <cores>', `processors${defaultNote('1')}`, cores)
+    .option('--memory <size>', `memory${defaultNote('1GiB')}`, positiveSize)
+    .option('--disk <size>', `size of the disk; only what is written takes space${defaultNote('10GiB')}`, positiveSize);
 }
 
-const withNew = (command: Verb): Verb =>
+const withCreateOptions = (command: Verb): Verb =>
   command
     .option('--key <file>', 'a public key that may log in as root, beside "ecs ssh"; can be repeated', collect)
     .option('--count <number>', 'make a group: NAME-1, NAME-2 and so on, in different racks', wholeNumber)
@@ -58,8 +58,8 @@ const sizeOf = ({ cpu, memory, disk }: SizeOptions) => ({
 /** @returns the status of the new guest, or of all guests of the group with --count */
 async function create(
   own: Pick<Create, 'machine' | 'image' | 'from' | 'kind'>,
-  options: NewOptions,
-): Promise<MachineStatus | MachineStatus[] | undefined> {
+  options: CreateOptions,
+): Promise<GuestStatus | GuestStatus[] | undefined> {
   const { dir, key = [], count, quotaGroup } = options;
   const document = { ...own, ...sizeOf(options), keys: await readPublicKeys(key), count, quotaGroup };
   const result = await runWork(dir, 'ecsCreate', createSchema, document);
@@ -69,7 +69,7 @@ async function create(
   return count === undefined ? made[0] : made;
 }
 
-const madeText = (made: MachineStatus | MachineStatus[]): string => listText([made].flat());
+const createdText = (made: GuestStatus | GuestStatus[]): string => listText([made].flat());
 
 export function registerCreate(ecs: Command): void {
   const command = verb(
@@ -82,10 +82,13 @@ export function registerCreate(ecs: Command): void {
     .option('--image <name>', 'see: feitian ecs image ls', 'debian')
     .addOption(new Option('--vm', 'a virtual machine, also if no node has KVM').conflicts('container'))
     .option('--container', 'a system container, also if a node has KVM');
-  withNew(withSize(command, true)).answer((machine: string, options: NewOptions & { image: string; vm?: true; container?: true }) => {
-    const kind = options.vm ? 'vm' : options.container && 'container';
-    return create({ machine, image: options.image, kind }, options);
-  }, madeText);
+  withCreateOptions(withSize(command, true)).answer(
+    (guest: string, options: CreateOptions & { image: string; vm?: true; container?: true }) => {
+      const kind = options.vm ? 'vm' : options.container && 'container';
+      return create({ machine: guest, image: options.image, kind }, options);
+    },
+    createdText,
+  );
 }
 
 export function registerChanges(ecs: Command): void {
@@ -93,10 +96,10 @@ export function registerChanges(ecs: Command): void {
   const power =
     (type: string) =>
     (name: string, { dir, force }: ForceOptions) =>
-      forEachCalled(dir, name, (machine) => runWork(dir, type, stopSchema, { machine, force }));
+      forEachGuest(dir, name, (guest) => runWork(dir, type, stopSchema, { machine: guest, force }));
 
   verb(ecs, 'start <name>', 'boot a stopped guest, or all of a group', 'feitian ecs start dev').answer(
-    (name: string, { dir }: VerbOptions) => forEachCalled(dir, name, (machine) => runWork(dir, 'ecsStart', plainSchema, { machine })),
+    (name: string, { dir }: VerbOptions) => forEachGuest(dir, name, (guest) => runWork(dir, 'ecsStart', plainSchema, { machine: guest })),
     summariesOf,
   );
   verb(ecs, 'stop <name>', 'shut down a guest, or all of a group; its disk stays', 'feitian ecs stop dev')
@@ -118,7 +121,7 @@ export function registerChanges(ecs: Command): void {
     .answer((name: string, options: SizeOptions & { restart?: boolean }) => {
       const [{ dir, restart }, size] = [options, sizeOf(options)];
       if (Object.values(size).every((value) => value === undefined)) throw new UsageError('say what to change: --cpu, --memory or --disk');
-      return forEachCalled(dir, name, (machine) => runWork(dir, 'ecsResize', resizeSchema, { machine, ...size, restart }));
+      return forEachGuest(dir, name, (guest) => runWork(dir, 'ecsResize', resizeSchema, { machine: guest, ...size, restart }));
     }, summariesOf);
 
   verb(
@@ -127,8 +130,8 @@ export function registerChanges(ecs: Command): void {
     'take a snapshot of the disk of a guest, also while it runs. The default name is the time',
     'feitian ecs snapshot dev before-upgrade',
   ).answer(
-    (machine: string, snapshot: string | undefined, { dir }: VerbOptions) =>
-      runWork(dir, 'ecsSnapshot', snapshotSchema, { machine, snapshot }),
+    (guest: string, snapshot: string | undefined, { dir }: VerbOptions) =>
+      runWork(dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot }),
     summaryOf,
   );
 
@@ -139,9 +142,9 @@ export function registerChanges(ecs: Command): void {
     'feitian ecs clone dev test',
     'feitian ecs clone dev@before-upgrade dev-old',
   );
-  withNew(withSize(clone)).answer(
-    (from: string, machine: string, options: NewOptions) => create({ machine, from: parseDisk(from) }, options),
-    madeText,
+  withCreateOptions(withSize(clone)).answer(
+    (from: string, guest: string, options: CreateOptions) => create({ machine: guest, from: parseDisk(from) }, options),
+    createdText,
   );
 
   verb(
@@ -154,8 +157,8 @@ export function registerChanges(ecs: Command): void {
     .option('--to <node>', 'the node (default: the emptiest one)')
     .option('--restart', 'shut it down, and boot it on the other node; this works for containers too')
     .answer(
-      (machine: string, { dir, to, restart }: VerbOptions & { to?: string; restart?: boolean }) =>
-        runWork(dir, 'ecsMigrate', migrateSchema, { machine, to, restart }),
+      (guest: string, { dir, to, restart }: VerbOptions & { to?: string; restart?: boolean }) =>
+        runWork(dir, 'ecsMigrate', migrateSchema, { machine: guest, to, restart }),
       summaryOf,
     );
 
@@ -167,7 +170,7 @@ export function registerChanges(ecs: Command): void {
   ).run(
     onCluster,
     async (member: Membership, disk: string, file: string, { dir }: VerbOptions) =>
-      await (await import('./export.ts')).exportMachine(member, dir, disk, file),
+      await (await import('./export.ts')).exportGuest(member, dir, disk, file),
     ({ file, format, bytes }) => `wrote ${file}: a ${format} disk of ${formatBytes(bytes)}`,
   );
 
@@ -180,9 +183,9 @@ export function registerChanges(ecs: Command): void {
   )
     .option('--force', FORCE)
     .answer(async (name: string, options: ForceOptions) => {
-      const { machine, snapshot } = parseDisk(name);
+      const { machine: guest, snapshot } = parseDisk(name);
       if (snapshot === undefined) return await power('ecsRemove')(name, options);
-      const result = await runWork(options.dir, 'ecsSnapshot', snapshotSchema, { machine, snapshot, remove: true });
+      const result = await runWork(options.dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot, remove: true });
       return result && [result];
     }, summariesOf);
 }

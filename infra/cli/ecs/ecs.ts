@@ -1,24 +1,24 @@
 import type { Command } from 'commander';
-import { Machines } from '../../../services/ecs/client.ts';
+import { Guests } from '../../../services/ecs/client.ts';
 import { applicationOf, lockPath } from '../../../services/ecs/contract.ts';
-import { print, say, UsageError } from '../../terminal/action.ts';
-import { wholeNumber } from '../shared/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { leftLogs } from '../../connect/dayu.ts';
+import { listInstanceLogs } from '../../connect/dayu.ts';
+import { print, say, UsageError } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { printLogs } from '../dayu/instance-logs.ts';
+import { activeWorkflow } from '../shared/active-workflow.ts';
+import { wholeNumber } from '../shared/arguments.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attachConsole, serveScreen } from './console.ts';
 import { diskProblems } from './disk-problems.ts';
-import { loginOf, runSsh } from './ssh.ts';
-import { allStatuses, listText, statusOf, statusText } from './status.ts';
-import { printLogs } from '../dayu/instance-logs.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { shownLines } from '../../terminal/shown.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { workflowAtWork } from '../shared/workflow-at-work.ts';
 import { registerImages } from './ecs-image.ts';
 import { registerKeep } from './ecs-keep.ts';
 import { registerQuota } from './ecs-quota.ts';
 import { registerRules } from './ecs-rules.ts';
 import { registerChanges, registerCreate } from './ecs-work.ts';
+import { loginOf, runSsh } from './ssh.ts';
+import { allStatuses, listText, statusOf, statusText } from './status.ts';
 
 /** `feitian ecs …`: manages guests, that is VMs and system containers. */
 export function register(program: Command): void {
@@ -39,9 +39,9 @@ export function register(program: Command): void {
   ).run(
     onCluster,
     async (member: Membership, name: string, { dir }: VerbOptions) => {
-      const record = await new Machines(member.nuwa).get(name);
+      const record = await new Guests(member.nuwa).get(name);
       const [status, ofDisk] = await Promise.all([statusOf(member, record, dir), diskProblems(member, record)]);
-      return { ...status, problems: [...status.problems, ...ofDisk], work: await workflowAtWork(member, lockPath(name), dir) };
+      return { ...status, problems: [...status.problems, ...ofDisk], work: await activeWorkflow(member, lockPath(name), dir) };
     },
     statusText,
     ({ problems }) => problems.length === 0,
@@ -87,8 +87,8 @@ export function register(program: Command): void {
       const { follow = false, lines, json } = options;
       const application = applicationOf(name);
       // A guest whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
-      if ((await leftLogs(member, application).catch(() => [])).length === 0) await new Machines(member.nuwa).get(name);
-      const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
+      if ((await listInstanceLogs(member, application).catch(() => [])).length === 0) await new Guests(member.nuwa).get(name);
+      const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
       await untilInterrupted((signal) => printLogs(member, { application }, { lines, follow, signal, print: show }));
     });
 

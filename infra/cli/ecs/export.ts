@@ -1,45 +1,45 @@
 import { newId } from '../../../services/base/ids.ts';
-import { layoutOf, Machines } from '../../../services/ecs/client.ts';
-import { diskPath, EcsError, type Machine, snapshotPath } from '../../../services/ecs/contract.ts';
+import { Guests, layoutOf } from '../../../services/ecs/client.ts';
+import { diskPath, EcsError, type Guest, snapshotPath } from '../../../services/ecs/contract.ts';
 import { snapshotSchema } from '../../../services/ecs/work-contract.ts';
+import { type Membership, usePangu } from '../../connect/cluster.ts';
 import { type ExportedDisk, exportDisk, refuseExisting } from '../../images/export-disk.ts';
 import { say } from '../../terminal/action.ts';
-import { type Membership, usePangu } from '../../connect/cluster.ts';
 import { parseDisk, runWork, summaryOf } from './work.ts';
 
 /** Writes the disk `NAME` or `NAME@SNAPSHOT` to a local file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
-export async function exportMachine(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
+export async function exportGuest(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
   const { machine: name, snapshot } = parseDisk(disk);
-  const machine = await new Machines(member.nuwa).get(name);
+  const guest = await new Guests(member.nuwa).get(name);
   if (snapshot !== undefined) {
-    if (!machine.snapshots.some((each) => each.name === snapshot))
+    if (!guest.snapshots.some((each) => each.name === snapshot))
       throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
-    return await save(member, machine, snapshotPath(machine, snapshot), file);
+    return await save(member, guest, snapshotPath(guest, snapshot), file);
   }
-  if (machine.node === undefined && !machine.phase) return await save(member, machine, diskPath(machine), file);
+  if (guest.node === undefined && !guest.phase) return await save(member, guest, diskPath(guest), file);
   await refuseExisting(file);
-  const own = {
+  const temporary = {
     machine: name,
     snapshot: `export-${newId()
       .toLowerCase()
       .replace(/[^a-z0-9]/g, '')
       .slice(-6)}`,
   };
-  const made = await runWork(dir, 'ecsSnapshot', snapshotSchema, own);
-  const stays = `the snapshot stays; remove it with: feitian ecs remove ${name}@${own.snapshot}`;
+  const made = await runWork(dir, 'ecsSnapshot', snapshotSchema, temporary);
+  const stays = `the snapshot stays; remove it with: feitian ecs remove ${name}@${temporary.snapshot}`;
   if (!made) return void say(`no file is written, and ${stays}`);
   say(summaryOf(made));
   try {
-    return await save(member, machine, snapshotPath(machine, own.snapshot), file);
+    return await save(member, guest, snapshotPath(guest, temporary.snapshot), file);
   } finally {
-    await runWork(dir, 'ecsSnapshot', snapshotSchema, { ...own, remove: true }).catch(() => say(stays));
+    await runWork(dir, 'ecsSnapshot', snapshotSchema, { ...temporary, remove: true }).catch(() => say(stays));
   }
 }
 
 /** A container's file system has grown past its partition, so only the file system is exported, without the partition table. */
-function save(member: Membership, machine: Machine, path: string, file: string): Promise<ExportedDisk> {
+function save(member: Membership, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
   return usePangu(member, async (pangu) => {
-    const offset = machine.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
+    const offset = guest.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
     return await exportDisk(pangu, path, file, { offset });
   });
 }

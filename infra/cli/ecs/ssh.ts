@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasErrno } from '../../../services/base/errno.ts';
-import { Machines, readKeys, sshOptions } from '../../../services/ecs/client.ts';
-import type { MachineKeys } from '../../../services/ecs/core/first-boot.ts';
+import { Guests, readKeys, sshOptions } from '../../../services/ecs/client.ts';
+import type { GuestKeys } from '../../../services/ecs/core/first-boot.ts';
 import { sshPortOf } from '../../../services/ecs/core/service.ts';
 import type { Membership } from '../../connect/cluster.ts';
 import { routerAddress } from './status.ts';
@@ -13,18 +13,18 @@ import { routerAddress } from './status.ts';
 export interface SshLogin {
   host: string;
   port: number;
-  keys: MachineKeys;
+  keys: GuestKeys;
 }
 
 export async function loginOf({ nuwa, cluster }: Membership, name: string): Promise<SshLogin> {
-  const machine = await new Machines(nuwa).get(name);
-  if (machine.wanted === 'stopped') throw new Error(`${name} is stopped; start it with: feitian ecs start ${name}`);
-  const port = sshPortOf(machine);
+  const guest = await new Guests(nuwa).get(name);
+  if (guest.wanted === 'stopped') throw new Error(`${name} is stopped; start it with: feitian ecs start ${name}`);
+  const port = sshPortOf(guest);
   if (port === undefined) throw new Error(`no rule opens ssh of ${name}; add one with: feitian ecs allow outside ${name}:22`);
   const address = routerAddress(cluster, port);
   if (!address)
     throw new Error('guests are reached through the router, and cluster.json names none; see "Use the cluster" in docs/operations.md');
-  const keys = await readKeys(nuwa, machine.id);
+  const keys = await readKeys(nuwa, guest.id);
   if (!keys) throw new Error(`${name} has not booted yet; see: feitian ecs status ${name}`);
   return { host: address.replace(/^\[?(.*?)\]?:\d+$/, '$1'), port, keys };
 }

@@ -1,19 +1,19 @@
 /** Status of a guest (VM or container), as `ecs ls` and `ecs status` show it. */
 import { Routes } from '../../../services/dayu/client.ts';
-import { Keepers, Machines } from '../../../services/ecs/client.ts';
-import { applicationOf, type Kind, kindOf, lockPath, type Machine, MIB, OUTSIDE } from '../../../services/ecs/contract.ts';
-import { halfMade, type MachineState, problemsOf, stateOf } from '../../../services/ecs/core/findings.ts';
+import { Guests, Keepers } from '../../../services/ecs/client.ts';
+import { applicationOf, type Guest, type Kind, kindOf, lockPath, MIB, OUTSIDE } from '../../../services/ecs/contract.ts';
+import { type GuestState, problemsOf, stateOf, unfinishedMessage } from '../../../services/ecs/core/findings.ts';
 import { sshPortOf } from '../../../services/ecs/core/service.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import type { Membership } from '../../connect/cluster.ts';
-import { shownLines, shownName } from '../../terminal/shown.ts';
+import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
-import { type WorkflowAtWork, workflowAtWork } from '../shared/workflow-at-work.ts';
+import { type ActiveWorkflow, activeWorkflow } from '../shared/active-workflow.ts';
 
-export interface MachineStatus {
+export interface GuestStatus {
   name: string;
-  state: MachineState;
+  state: GuestState;
   kind: Kind;
   node: string | null;
   /** The router's `host:port` for SSH. Null if no rule opens the port, or the cluster has no router. */
@@ -23,8 +23,8 @@ export interface MachineStatus {
   bootedAtMs?: number | undefined;
   /** Bytes sent so far by a running migration. */
   sentBytes?: number | undefined;
-  work?: WorkflowAtWork | undefined;
-  record: Machine;
+  work?: ActiveWorkflow | undefined;
+  record: Guest;
 }
 
 export function routerAddress({ router }: ClusterInfo, port: number | undefined): string | null {
@@ -32,40 +32,40 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
 }
 
 /** Combines a guest's record with the state of its keeper and routes. @param dir the cluster's directory */
-export async function statusOf(member: Membership, record: Machine, dir: string): Promise<MachineStatus> {
+export async function statusOf(member: Membership, record: Guest, dir: string): Promise<GuestStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([
     new Keepers(member).status(record),
     new Routes(member.nuwa).closedPorts(applicationOf(name)),
   ]);
-  const isAbandoned = record.phase !== undefined && !(await workflowAtWork(member, lockPath(name), dir));
-  const half = isAbandoned && (await new Machines(member.nuwa).find(name))?.phase ? [halfMade(record)] : [];
+  const isAbandoned = record.phase !== undefined && !(await activeWorkflow(member, lockPath(name), dir));
+  const unfinished = isAbandoned && (await new Guests(member.nuwa).find(name))?.phase ? [unfinishedMessage(record)] : [];
   const closed = closedPorts.map(({ host, port, reason }) => `the router on ${host} cannot open port ${port}: ${reason}`);
   return {
     ...{ name, state: stateOf(record, keeper), kind: kindOf(engine), node, ssh: routerAddress(member.cluster, sshPortOf(record)), address },
-    problems: [...half, ...problemsOf(record, keeper, Date.now()), ...closed],
+    problems: [...unfinished, ...problemsOf(record, keeper, Date.now()), ...closed],
     ...{ bootedAtMs: keeper?.boot?.atMs, sentBytes: keeper?.sentBytes, record },
   };
 }
 
-export async function allStatuses(member: Membership, dir: string): Promise<MachineStatus[]> {
-  return await Promise.all((await new Machines(member.nuwa).list()).map((record) => statusOf(member, record, dir)));
+export async function allStatuses(member: Membership, dir: string): Promise<GuestStatus[]> {
+  return await Promise.all((await new Guests(member.nuwa).list()).map((record) => statusOf(member, record, dir)));
 }
 
-const kindText = ({ engine }: Machine): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));
+const kindText = ({ engine }: Guest): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));
 
-export function listText(machines: readonly MachineStatus[]): string {
-  if (machines.length === 0) return 'there are no guests; make one with: feitian ecs create NAME --image debian';
-  const rows = machines.map(({ name, state, node, address, ssh, record }) => [
+export function listText(guests: readonly GuestStatus[]): string {
+  if (guests.length === 0) return 'there are no guests; make one with: feitian ecs create NAME --image debian';
+  const rows = guests.map(({ name, state, node, address, ssh, record }) => [
     ...[name, state, kindText(record), node ?? '-'],
     ...[String(record.cpu), formatBytes(record.memoryMiB * MIB), formatBytes(record.diskBytes), address, ssh ?? '-'],
   ]);
   const table = renderTable(['guest', 'state', 'kind', 'node', right('cpu'), right('memory'), right('disk'), 'address', 'ssh'], rows);
-  const problems = machines.flatMap(({ name, problems }) => problems.map((problem) => shownName(`${name}: ${problem}`)));
+  const problems = guests.flatMap(({ name, problems }) => problems.map((problem) => sanitizeLine(`${name}: ${problem}`)));
   return [table, ...(problems.length > 0 ? ['', ...problems] : [])].join('\n');
 }
 
-export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentBytes, work, record }: MachineStatus): string {
+export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentBytes, work, record }: GuestStatus): string {
   const { cpu, memoryMiB, diskBytes, ports, reaches, snapshots } = record;
   const rules = [
     ...ports.flatMap(({ port, from, routerPort }) => [
@@ -86,7 +86,7 @@ export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentB
     ['rules', rules],
     ['snapshots', snapshots.map((each) => `${each.name} (${formatTime(each.atMs)})`)],
   ];
-  return shownLines(
+  return sanitizeText(
     [
       `${name}: ${state}${work ? ` (${work.workflowId}: ${work.step ?? 'begins'})` : ''}`,
       ...facts.flatMap(([what, lines]) => lines.filter(Boolean).map((line, i) => `  ${(i === 0 ? what : '').padEnd(11)}${line}`)),

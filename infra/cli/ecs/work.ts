@@ -1,12 +1,12 @@
 import type { z } from 'zod';
-import { Machines } from '../../../services/ecs/client.ts';
-import type { Machine } from '../../../services/ecs/contract.ts';
-import { isCalled } from '../../../services/ecs/core/rules.ts';
-import { CARE_WORKFLOW, type MachineResult, machineWorkflowId } from '../../../services/ecs/work-contract.ts';
-import { asTyped, say } from '../../terminal/action.ts';
+import { Guests } from '../../../services/ecs/client.ts';
+import type { Guest } from '../../../services/ecs/contract.ts';
+import { hasNameOrGroup } from '../../../services/ecs/core/rules.ts';
+import { type GuestResult, guestWorkflowId, MAINTENANCE_WORKFLOW } from '../../../services/ecs/work-contract.ts';
 import { inCluster } from '../../connect/cluster.ts';
+import { say, withNpxPrefix } from '../../terminal/action.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { runSteps } from '../shared/run-steps.ts';
-import { shownLines } from '../../terminal/shown.ts';
 
 const FIELDS = {
   ...{ machine: 'the name', snapshot: 'the name of the snapshot', 'from.machine': 'the name', 'from.snapshot': 'the name of the snapshot' },
@@ -20,9 +20,9 @@ export function runWork<Schema extends z.ZodType<{ machine: string }>>(
   type: string,
   schema: Schema,
   given: z.input<Schema> & { machine: string },
-): Promise<MachineResult | undefined> {
+): Promise<GuestResult | undefined> {
   const { machine: name } = given;
-  const [workflowId, status] = [machineWorkflowId(name), `feitian ecs status ${name}`];
+  const [workflowId, status] = [guestWorkflowId(name), `feitian ecs status ${name}`];
   return runSteps(dir, {
     type,
     name,
@@ -31,21 +31,21 @@ export function runWork<Schema extends z.ZodType<{ machine: string }>>(
     given,
     fields: FIELDS,
     status,
-    waitsFor: CARE_WORKFLOW,
+    waitsFor: MAINTENANCE_WORKFLOW,
     cancels: 'force' in given && given.force === true,
   });
 }
 
 /** Runs `work` for the named guest, or for each member of the named group that `choose` keeps. Stops at the first failure or Ctrl-C. */
-export async function forEachCalled(
+export async function forEachGuest(
   dir: string,
   name: string,
-  work: (machine: string) => Promise<MachineResult | undefined>,
-  choose = (members: Machine[]): Machine[] => members,
-): Promise<MachineResult[] | undefined> {
-  const all = await inCluster(dir, ({ nuwa }) => new Machines(nuwa).list());
-  const names = choose(all.filter((each) => isCalled(each, name))).map((each) => each.name);
-  const results: MachineResult[] = [];
+  work: (machine: string) => Promise<GuestResult | undefined>,
+  choose = (members: Guest[]): Guest[] => members,
+): Promise<GuestResult[] | undefined> {
+  const all = await inCluster(dir, ({ nuwa }) => new Guests(nuwa).list());
+  const names = choose(all.filter((each) => hasNameOrGroup(each, name))).map((each) => each.name);
+  const results: GuestResult[] = [];
   let isComplete = false;
   try {
     for (const each of names.length > 0 ? names : [name]) {
@@ -60,8 +60,8 @@ export async function forEachCalled(
   }
 }
 
-export const summaryOf = ({ summary }: MachineResult): string => asTyped(shownLines(summary));
-export const summariesOf = (results: readonly MachineResult[]): string => results.map(summaryOf).join('\n');
+export const summaryOf = ({ summary }: GuestResult): string => withNpxPrefix(sanitizeText(summary));
+export const summariesOf = (results: readonly GuestResult[]): string => results.map(summaryOf).join('\n');
 
 /** Parses `NAME` or `NAME@SNAPSHOT`. */
 export function parseDisk(text: string): { machine: string; snapshot?: string } {

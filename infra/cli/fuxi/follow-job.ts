@@ -1,15 +1,15 @@
 import type { Client } from '@temporalio/client';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { hasEnded } from '../../temporal/running-workflows.ts';
-import { asTyped, print, printJson, SilentFailure } from '../../terminal/action.ts';
-import { existingJob } from './existing-job.ts';
+import { webAddress } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { describeStatus, type JobStatus } from './job-view.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
 import type { Following } from '../../temporal/start-workflow.ts';
-import { webAddress } from '../../connect/temporal.ts';
+import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { existingJob } from './existing-job.ts';
+import { describeStatus, type JobStatus } from './job-view.ts';
 import { QUIET, watchJob } from './watch-job.ts';
 
 /** Poll interval for a job that is awaited without a progress display. The poll only checks whether the job can continue. */
@@ -22,7 +22,9 @@ const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, 
     return signal.aborted;
   });
   if (interrupted) {
-    process.stderr.write(asTyped(`feitian: ${id} goes on; see it with: feitian job watch ${id}, end it with: feitian job cancel ${id}\n`));
+    process.stderr.write(
+      withNpxPrefix(`feitian: ${id} goes on; see it with: feitian job watch ${id}, end it with: feitian job cancel ${id}\n`),
+    );
     return;
   }
   const status = await statusOf(client, cluster, id, lastProgress);
@@ -39,13 +41,13 @@ export async function statusOf(
   client: Client,
   cluster: ClusterInfo,
   id: string,
-  askProgress = queryProgress<JobProgress>,
+  getProgress = queryProgress<JobProgress>,
 ): Promise<JobStatus> {
   const { runId, status, startTime, closeTime } = await existingJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
   const [progress, failure] = await Promise.all([
-    askProgress(handle),
+    getProgress(handle),
     closed && status.name !== 'COMPLETED' ? handle.result().then(() => undefined, explainFailure) : undefined,
   ]);
   return {

@@ -9,16 +9,16 @@ import {
   groupNameSchema,
   groupsDocumentSchema,
 } from '../../../services/fuxi/groups-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { positiveSize } from '../shared/arguments.ts';
 import { clusterIn, inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { drainedMachinesText, machinesOn } from '../ecs/drain.ts';
-import { expectedWait } from './expected-wait.ts';
-import { describeRequests, forecastTable, fuxiMasterOf, groupTable, nodeTable, onFuxi } from './pool-view.ts';
-import { readJobDocument } from './job-document.ts';
-import { readDocument } from '../shared/read-document.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { drainedGuestsText, guestsOn } from '../ecs/drain.ts';
+import { positiveSize } from '../shared/arguments.ts';
+import { readDocument } from '../shared/read-document.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { expectedWait } from './expected-wait.ts';
+import { readJobDocument } from './job-document.ts';
+import { describeRequests, forecastTable, fuxiMasterOf, groupTable, nodeTable, onFuxi } from './pool-view.ts';
 
 /** `feitian fuxi …`: how nodes are shared, and why jobs wait. */
 export function register(program: Command): void {
@@ -44,12 +44,12 @@ export function register(program: Command): void {
         const found = (await master.nodes({})).nodes.find(({ id }) => id === node);
         if (!found) throw new Error(`there is no node ${node}; see: feitian fuxi nodes`);
         await master.drain({ node, reason });
-        return { node, containers: found.containers, machines: await machinesOn(member, node) };
+        return { node, containers: found.containers, machines: await guestsOn(member, node) };
       },
       ({ node, containers, machines }) =>
         [
           `${node} gets no new work; containers that still run there: ${containers} (see: feitian fuxi nodes)`,
-          ...drainedMachinesText(machines),
+          ...drainedGuestsText(machines),
         ].join('\n'),
     );
   verb(fuxi, 'undrain <node>', 'let a drained node get new work again', 'feitian fuxi undrain node-2').run(
@@ -100,7 +100,7 @@ export function register(program: Command): void {
     async (master, name: string) => {
       const { groups } = await master.groups({});
       if (!groups.some((group) => group.name === name)) throw new Error(`there is no quota group ${name}; see: feitian fuxi queues`);
-      refuse(await master.setGroups({ groups: { [name]: null } }));
+      assertNoProblems(await master.setGroups({ groups: { [name]: null } }));
       return { name };
     },
     ({ name }) => `removed ${name}`,
@@ -156,7 +156,7 @@ async function setQueue(name: string, { dir, min, max, weight, nodes, querySize 
     const known = (await master.groups({})).groups.find((group) => group.name === name)?.settings;
     const { queryBytesMax = NO_LIMIT, ...others } = { ...known, ...changed };
     const settings = { ...others, ...(queryBytesMax === NO_LIMIT ? {} : { queryBytesMax }) };
-    refuse(await master.setGroups({ groups: { [name]: settings } }));
+    assertNoProblems(await master.setGroups({ groups: { [name]: settings } }));
     return { name, ...settings };
   });
 }
@@ -164,13 +164,13 @@ async function setQueue(name: string, { dir, min, max, weight, nodes, querySize 
 async function applyQueues({ dir, file }: VerbOptions & { file: string }) {
   const { name, document } = await readDocument(file);
   const parsed = groupsDocumentSchema.safeParse(document);
-  if (!parsed.success) refuse({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
+  if (!parsed.success) assertNoProblems({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
   const { groups } = parsed.data!;
-  await inCluster(dir, async (member) => refuse(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
+  await inCluster(dir, async (member) => assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
   return groups;
 }
 
-function refuse({ problems }: { problems: readonly Problem[] }, document?: string): void {
+function assertNoProblems({ problems }: { problems: readonly Problem[] }, document?: string): void {
   if (problems.length === 0) return;
   const lines = problems.map(describeProblem);
   throw new UsageError(document === undefined ? lines.join('\n') : `${document}\n${lines.map((line) => `  ${line}`).join('\n')}`);
@@ -193,12 +193,12 @@ async function whatIf(file: string, { dir }: VerbOptions) {
   const { name } = await clusterIn(dir);
   const { user, quotaGroup, priority, order, tasks } = (await readJobDocument(file, name)).job;
   const first = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
-  const asked = first.map((task) => {
+  const requests = first.map((task) => {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };
   });
-  const forecast = await inCluster(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: asked }));
-  return forecast.tasks.map((task, i) => ({ task: asked[i]!.name, want: asked[i]!.want, ...task }));
+  const forecast = await inCluster(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }));
+  return forecast.tasks.map((task, i) => ({ task: requests[i]!.name, want: requests[i]!.want, ...task }));
 }
 
 /** How many containers the task asks for. Before planning, that is known only if the document says how many instances there are. */

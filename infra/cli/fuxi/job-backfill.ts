@@ -3,16 +3,16 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
-import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { date, positiveNumber } from '../shared/arguments.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import type { Fields } from './job-values.ts';
-import { LinePicture } from '../../terminal/picture.ts';
-import { runnableSchedule } from './runnable-schedule.ts';
-import { type StartOptions, startAndFollow, startWorkflow, tellEnd, withFollowing } from '../../temporal/start-workflow.ts';
+import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { createEndReporter, type StartOptions, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { LineDisplay } from '../../terminal/progress-display.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
+import { date, positiveNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
+import type { Fields } from './job-values.ts';
+import { runnableSchedule } from './runnable-schedule.ts';
 
 interface BackfillOptions extends StartOptions {
   from: string;
@@ -87,7 +87,7 @@ const progressLine = ({ dates, done, running, failed }: BackfillProgress): strin
     ...(running.length > 0 ? [`now ${running.join(', ')}`] : []),
   ].join(', ');
 
-export const untilBackfillEnds = tellEnd<BackfillProgress, BackfillProgress>({
-  watch: (handle) => showProgress(handle, new LinePicture(process.stderr, progressLine)),
+export const untilBackfillEnds = createEndReporter<BackfillProgress, BackfillProgress>({
+  watch: (handle) => showProgress(handle, new LineDisplay(process.stderr, progressLine)),
   describe: ({ progress }) => progress && progressLine(progress),
 });

@@ -4,20 +4,24 @@ import { describeProblem } from '../../../services/base/problems.ts';
 import { type Job, parseJob } from '../../../services/fuxi/core/document.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { readDocument } from '../shared/read-document.ts';
 import type { Fields } from './job-values.ts';
 import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts';
-import { readDocument } from '../shared/read-document.ts';
 
 /** Transforms a document before it is validated. */
-export type Completing = (document: Fields) => Fields;
+export type DocumentTransform = (document: Fields) => Fields;
 
 /** Reads a job document from a file, or from standard input for `-`, and packs the programs next to it. Errors: UsageError with all mistakes. */
-export async function readJobDocument(file: string, cluster: string, complete?: Completing): Promise<PackedPrograms & { job: Job }> {
+export async function readJobDocument(
+  file: string,
+  cluster: string,
+  transform?: DocumentTransform,
+): Promise<PackedPrograms & { job: Job }> {
   const { name, document } = await readDocument(file);
   const packed = await packPrograms(
-    complete && isObject(document) ? complete(document) : document,
+    transform && isObject(document) ? transform(document) : document,
     file === '-' ? '.' : dirname(file),
     cluster,
   );

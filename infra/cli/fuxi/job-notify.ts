@@ -3,13 +3,13 @@ import type { Command } from 'commander';
 import { messageOf } from '../../../services/base/errors.ts';
 import { jobSchema } from '../../../services/fuxi/core/document.ts';
 import type { Delivery, Team } from '../../../services/shennong/jobs-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { type Membership, onCluster } from '../../connect/cluster.ts';
-import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, withSmtpOptions } from '../shennong/notify.ts';
 import { shennongOf } from '../../connect/shennong.ts';
-import { renderTable } from '../../terminal/table.ts';
 import { workflowsAddress } from '../../connect/temporal.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, withSmtpOptions } from '../shennong/notify.ts';
 
 interface NotifyOptions extends VerbOptions, SmtpOptions {
   group: string;
@@ -45,11 +45,11 @@ async function setTeam(member: Membership, addresses: string[], options: NotifyO
   if (!jobSchema.shape.quotaGroup.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
   const { to, smtp } = parseNotify(addresses, options);
   const team: Team = { to, workflowsUrl: workflowsAddress(member.cluster) };
-  if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await passwordIn(smtp.passwordFile) };
+  if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await readPassword(smtp.passwordFile) };
   return (await shennongOf(member).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
 }
 
-async function passwordIn(file: string | undefined): Promise<string | undefined> {
+async function readPassword(file: string | undefined): Promise<string | undefined> {
   try {
     return file && (await readFile(file, 'utf8')).replace(/\r?\n$/, '');
   } catch (error) {

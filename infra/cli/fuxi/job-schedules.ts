@@ -4,6 +4,9 @@ import { type Command, Option } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
 import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
+import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { shennongOf } from '../../connect/shennong.ts';
+import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
 import {
   applySchedule,
   findSchedule,
@@ -13,26 +16,23 @@ import {
   scheduleHandle,
   timesWithoutRun,
 } from '../../temporal/job-schedules.ts';
-import { planChange } from '../../temporal/left-out-runs.ts';
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
-import { asTyped, say, UsageError } from '../../terminal/action.ts';
+import { planChange } from '../../temporal/skipped-runs.ts';
+import { type StartOptions, startAndFollow, withFollowing } from '../../temporal/start-workflow.ts';
+import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
-import { clusterIn, inCluster } from '../../connect/cluster.ts';
-import { followJob } from './follow-job.ts';
-import type { Completing } from './job-document.ts';
-import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
-import { assertMaySteer, steeredSchedule } from './may-steer.ts';
+import { quantity } from '../../terminal/units.ts';
 import { LEFT_OUT_SINCE_BACKUP } from '../backup/paused-view.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
+import { followJob } from './follow-job.ts';
+import { registerBackfill, startBackfill } from './job-backfill.ts';
+import type { DocumentTransform } from './job-document.ts';
+import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
+import { assertMayControl, controllableSchedule } from './may-control.ts';
 import { assertTakesSchedules, runnableSchedule } from './runnable-schedule.ts';
 import { backfillCommand, describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from './schedule-view.ts';
 import { sendJob } from './send-job.ts';
-import { shennongOf } from '../../connect/shennong.ts';
-import { type StartOptions, startAndFollow, withFollowing } from '../../temporal/start-workflow.ts';
-import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
-import { quantity } from '../../terminal/units.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { registerBackfill, startBackfill } from './job-backfill.ts';
 
 interface ScheduleOptions extends VerbOptions, ValueOptions {
   overlap?: string;
@@ -40,7 +40,7 @@ interface ScheduleOptions extends VerbOptions, ValueOptions {
 }
 
 /** How long to wait for Temporal to start a run, and for Shennong to list the notification recipients. */
-const PATIENCE_MS = 5_000;
+const WAIT_MS_MAX = 5_000;
 
 /** `feitian job schedule`, `apply` and `schedules …`. */
 export function registerSchedules(job: Command): void {
@@ -58,7 +58,7 @@ export function registerSchedules(job: Command): void {
     .answer((file: string, cron: string | undefined, options: ScheduleOptions) => {
       const { overlap, catchUp } = options;
       const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
-      const withTimes: Completing = (document) =>
+      const withTimes: DocumentTransform = (document) =>
         given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as Fields), ...Object.fromEntries(given) } };
       return apply(file, options, withTimes);
     }, describeSchedule);
@@ -69,7 +69,7 @@ export function registerSchedules(job: Command): void {
     async (files: string[], options: ScheduleOptions) => {
       const applied: ShownSchedule[] = [];
       for (const file of files) {
-        const once: Completing = (document) => {
+        const once: DocumentTransform = (document) => {
           if (!applied.some(({ name }) => name === document.name)) return document;
           throw new UsageError(`${file} is not applied, nor are the files after it: an earlier one has the name ${document.name} too`);
         };
@@ -91,24 +91,24 @@ export function registerSchedules(job: Command): void {
     'feitian job schedules pause report',
   ).run(
     onTemporal,
-    async (at, name: string) => {
-      const schedule = await steeredSchedule(at, name);
-      await scheduleHandle(at.client, name).pause();
-      await tellLeftOut(at.client, schedule);
-      return shownSchedule((await findSchedule(at.client, name))!);
+    async (temporal, name: string) => {
+      const schedule = await controllableSchedule(temporal, name);
+      await scheduleHandle(temporal.client, name).pause();
+      await reportSkippedRuns(temporal.client, schedule);
+      return shownSchedule((await findSchedule(temporal.client, name))!);
     },
     describeSchedule,
   );
 
   verb(schedules, 'resume <job>', 'go on after a pause, and say which runs were left out', 'feitian job schedules resume report').run(
     onTemporal,
-    async (at, name: string) => {
-      const schedule = await runnableSchedule(at, name);
+    async (temporal, name: string) => {
+      const schedule = await runnableSchedule(temporal, name);
       if (!schedule.described.state.paused) return shownSchedule(schedule);
       if (isPausedByRestore(schedule.described.state)) say(`feitian: ${LEFT_OUT_SINCE_BACKUP}`);
-      else await tellLeftOut(at.client, schedule);
-      await resumeSchedule(at.client, schedule.described.scheduleId);
-      return shownSchedule((await findSchedule(at.client, name))!);
+      else await reportSkippedRuns(temporal.client, schedule);
+      await resumeSchedule(temporal.client, schedule.described.scheduleId);
+      return shownSchedule((await findSchedule(temporal.client, name))!);
     },
     describeSchedule,
   );
@@ -121,16 +121,16 @@ export function registerSchedules(job: Command): void {
 
   verb(schedules, 'remove <job>', 'remove a schedule; a run under way goes on', 'feitian job schedules remove report').run(
     onTemporal,
-    async (at, name: string) => {
-      await steeredSchedule(at, name);
-      await scheduleHandle(at.client, name).delete();
+    async (temporal, name: string) => {
+      await controllableSchedule(temporal, name);
+      await scheduleHandle(temporal.client, name).delete();
       return { name, removed: true };
     },
     ({ name }) => `the schedule of ${name} is removed`,
   );
 }
 
-async function apply(file: string, options: ScheduleOptions, withTimes: Completing): Promise<ShownSchedule> {
+async function apply(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ShownSchedule> {
   const { dir } = options;
   assertTakesSchedules(await clusterIn(dir));
   const sent = await sendJob(file, dir, (written) => {
@@ -142,44 +142,44 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Completi
   const applied = await withTemporal(dir, async (client, cluster) => {
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
-    if (before) await assertMaySteer(cluster, `the schedule of ${name}`, before.document);
+    if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
     // Report skipped runs before the change, because Temporal cannot list the times of the old schedule afterwards.
-    if (before?.described.state.paused) await tellLeftOut(client, before);
+    if (before?.described.state.paused) await reportSkippedRuns(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
     await applySchedule(client, await withUser(sent.document, cluster, false), memo);
     const values = describeValues(before?.document.parameters as object | undefined);
     if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
     const schedule = (await findSchedule(client, name))!;
     if (repeated) say(`feitian: ${name} has run at its old time already, and the change adds a run at ${repeated}`);
-    if (leftOut.length > 0) await offerLeftOut(client, schedule, leftOut, options);
+    if (leftOut.length > 0) await offerBackfill(client, schedule, leftOut, options);
     return schedule;
   });
-  await warnIfNobodyIsTold(dir, sent.document);
+  await warnIfNoRecipients(dir, sent.document);
   return shownSchedule(applied);
 }
 
-async function offerLeftOut(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
+async function offerBackfill(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
   const { name } = schedule;
   const why = `the change leaves out ${quantity(dates.length, 'run')} of ${name}, because the new time ${dates.at(-1)} has passed`;
-  process.stderr.write(asTyped(`feitian: ${why}; to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}\n`));
+  process.stderr.write(withNpxPrefix(`feitian: ${why}; to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}\n`));
   if (!json && /^y(es)?$/.test((await ask('Do that now? [y/N]')) ?? '')) await startBackfill(client, schedule, dates, 1);
 }
 
-async function warnIfNobodyIsTold(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
-  const answer = await inCluster(dir, (member) => shennongOf(member).teams({}, { timeoutMs: PATIENCE_MS })).catch(() => undefined);
+async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
+  const answer = await inCluster(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(() => undefined);
   if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
-  process.stderr.write(asTyped(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
+  process.stderr.write(withNpxPrefix(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
 }
 
 /** Reports the runs that were skipped during a pause, and the command that backfills them. */
-async function tellLeftOut(client: Client, schedule: JobSchedule): Promise<void> {
+async function reportSkippedRuns(client: Client, schedule: JobSchedule): Promise<void> {
   const { name, document } = schedule;
   const timetable = timetableOf(document);
   const dates = (await timesWithoutRun(client, schedule, lastRunMs(schedule), Date.now())).map((ms) => timetable.dateAt(ms));
   if (dates.length === 0) return;
   const advice = `to make up for that: feitian ${backfillCommand(name, dates[0]!, dates.at(-1)!)}`;
-  process.stderr.write(asTyped(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
+  process.stderr.write(withNpxPrefix(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
 }
 
 async function list(client: Client): Promise<ShownSchedule[]> {
@@ -192,18 +192,18 @@ async function list(client: Client): Promise<ShownSchedule[]> {
 }
 
 /** Triggers a run through the schedule, so that its overlap policy applies. */
-async function runNow(at: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
-  const { info, policies } = (await runnableSchedule(at, name)).described;
+async function runNow(temporal: Temporal, name: string): Promise<WorkflowHandleWithFirstExecutionRunId> {
+  const { info, policies } = (await runnableSchedule(temporal, name)).described;
   const [running] = info.runningActions;
   if (running && (policies.overlap === 'BUFFER_ALL' || policies.overlap === 'SKIP'))
     throw new Error(`a run of ${name} has not ended; see it with: feitian job watch ${running.workflow.workflowId}`);
-  const handle = scheduleHandle(at.client, name);
+  const handle = scheduleHandle(temporal.client, name);
   await handle.trigger(policies.overlap);
-  for (const untilMs = performance.now() + PATIENCE_MS; performance.now() < untilMs; await delay(100)) {
+  for (const untilMs = performance.now() + WAIT_MS_MAX; performance.now() < untilMs; await delay(100)) {
     const now = (await handle.describe()).info;
     if (now.numActionsTaken === info.numActionsTaken) continue;
     const { workflowId, firstExecutionRunId } = now.recentActions.at(-1)!.action.workflow;
-    return Object.assign(at.client.workflow.getHandle(workflowId), { firstExecutionRunId });
+    return Object.assign(temporal.client.workflow.getHandle(workflowId), { firstExecutionRunId });
   }
   throw new Error(`the run of ${name} is asked for, but has not started yet; look for it with: feitian job list`);
 }

@@ -3,17 +3,17 @@ import { type Command, Option } from 'commander';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { hasUnfilledDate } from '../../../services/fuxi/core/start-checks.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import { asTyped } from '../../terminal/action.ts';
+import { type StartOptions, startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
+import { type Verb, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId, signJob } from './job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
-import { type AgainOptions, repeatedJob, retriedJob } from './retry-job.ts';
+import { type RerunOptions, repeatedJob, retriedJob } from './retry-job.ts';
 import { type SentJob, sendJob } from './send-job.ts';
-import { type StartOptions, startAndFollow, startWorkflow } from '../../temporal/start-workflow.ts';
-import { withTemporal } from '../../connect/temporal.ts';
-import { type Verb, verb } from '../shared/verb.ts';
-import { tellNotes } from './watch-job.ts';
+import { printPlanNotes } from './watch-job.ts';
 
 interface SubmitOptions extends StartOptions {
   sign?: boolean;
@@ -23,8 +23,8 @@ const withWaiting = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
 
 /** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
-function withAgainOptions(command: Verb, standard: string): Verb {
-  const about = `the programs that are beside the document now, or those that were sent (default: ${standard})`;
+function withRerunOptions(command: Verb, defaultText: string): Verb {
+  const about = `the programs that are beside the document now, or those that were sent (default: ${defaultText})`;
   return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
 }
 
@@ -51,7 +51,7 @@ export function registerSubmit(job: Command): void {
         'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
       );
     if (sent.document.schedule && !options.date)
-      process.stderr.write(asTyped('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
+      process.stderr.write(withNpxPrefix('feitian: this runs it once; to run it by its schedule: feitian job apply FILE\n'));
     await submit(sent, options);
   });
 
@@ -61,7 +61,7 @@ export function registerSubmit(job: Command): void {
     'run a failed job again from the tasks that had not finished; possible for 24 hours',
     'feitian job retry wordcount-1a2b3c --watch',
   );
-  withAgainOptions(retrying, 'ask if they differ').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+  withRerunOptions(retrying, 'ask if they differ').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
     submit(await withTemporal(options.dir, (client, cluster) => retriedJob({ client, cluster }, id, options)), { ...options, id }),
   );
 
@@ -71,7 +71,7 @@ export function registerSubmit(job: Command): void {
     'start a new job with the document and the date of one that has ended',
     'feitian job run-again wordcount-1a2b3c --watch',
   );
-  withAgainOptions(repeating, 'new').answer(async (id: string, options: SubmitOptions & AgainOptions) =>
+  withRerunOptions(repeating, 'new').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
     submit(await withTemporal(options.dir, (client, cluster) => repeatedJob({ client, cluster }, id, options)), options),
   );
 }
@@ -90,7 +90,7 @@ async function submit({ document, source }: SentJob, options: SubmitOptions): Pr
     });
   };
   const hasEndedEarly = async (handle: WorkflowHandle): Promise<boolean> => {
-    if (hasQuery(document) && !options.json) await tellNotes(handle);
+    if (hasQuery(document) && !options.json) await printPlanNotes(handle);
     return false;
   };
   await startAndFollow(options, start, { ...followJob, hasEndedEarly });

@@ -60,9 +60,9 @@ export async function traceJob(client: Client, id: string, runId: string): Promi
 
 export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
   const batches = new Map<string, TracedBatch>();
-  const of = (scheduledEventId: unknown): TracedBatch | undefined => batches.get(String(scheduledEventId));
+  const batchOf = (scheduledEventId: unknown): TracedBatch | undefined => batches.get(String(scheduledEventId));
   const end = (scheduledEventId: unknown, atMs: number, result?: BatchResult): void => {
-    const batch = of(scheduledEventId);
+    const batch = batchOf(scheduledEventId);
     if (!batch) return;
     batch.endMs = atMs;
     batch.results.push(...(result?.results ?? []));
@@ -75,19 +75,19 @@ export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
     const signaled = event.workflowExecutionSignaledEventAttributes;
     if (scheduled?.activityType?.name === 'runBatch')
       batches.set(String(event.eventId), {
-        request: firstOf<BatchRequest>(scheduled.input)!,
+        request: firstPayload<BatchRequest>(scheduled.input)!,
         startMs: undefined,
         endMs: undefined,
         results: [],
         released: new Set(),
       });
-    const batch = started && of(started.scheduledEventId);
+    const batch = started && batchOf(started.scheduledEventId);
     if (batch) batch.startMs = atMs;
-    if (completed) end(completed.scheduledEventId, atMs, firstOf(completed.result));
-    if (failed) end(failed.scheduledEventId, atMs, firstOf(failed.failure?.applicationFailureInfo?.details));
-    if (cancelled) end(cancelled.scheduledEventId, atMs, firstOf(cancelled.details));
+    if (completed) end(completed.scheduledEventId, atMs, firstPayload(completed.result));
+    if (failed) end(failed.scheduledEventId, atMs, firstPayload(failed.failure?.applicationFailureInfo?.details));
+    if (cancelled) end(cancelled.scheduledEventId, atMs, firstPayload(cancelled.details));
     if (event.activityTaskTimedOutEventAttributes) end(event.activityTaskTimedOutEventAttributes.scheduledEventId, atMs);
-    if (signaled?.signalName === 'partial') takePartial(batches, firstOf<PartialSignal>(signaled.input)!);
+    if (signaled?.signalName === 'partial') takePartial(batches, firstPayload<PartialSignal>(signaled.input)!);
   }
   return [...batches.values()].flatMap(attemptsOf);
 }
@@ -124,7 +124,7 @@ function attemptsOf({ request, startMs, endMs, results, released }: TracedBatch)
 }
 
 /** Our payloads are JSON. The result of an activity that returns nothing has no bytes. */
-function firstOf<T>(payloads: Payloads | undefined): T | undefined {
+function firstPayload<T>(payloads: Payloads | undefined): T | undefined {
   const data = payloads?.payloads?.[0]?.data;
   return data?.length ? (JSON.parse(Buffer.from(data).toString('utf8')) as T) : undefined;
 }

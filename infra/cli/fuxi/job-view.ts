@@ -1,8 +1,8 @@
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
-import { hasEnded } from '../../temporal/running-workflows.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
-import { shownLines } from '../../terminal/shown.ts';
+import { hasEnded } from '../../temporal/running-workflows.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
 
@@ -48,7 +48,7 @@ export function describeStatus(job: JobStatus, nowMs: number): string {
   if (!progress && hasEnded(job.status))
     lines.push('', 'no worker answered in time, so the outputs and the state of the tasks are missing here; ask again');
   if (job.failure) lines.push('', describeFailure(job.failure));
-  return shownLines(lines.join('\n'));
+  return sanitizeText(lines.join('\n'));
 }
 
 function timeOfPhases(progress: JobProgress | undefined): string {

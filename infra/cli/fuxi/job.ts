@@ -3,36 +3,36 @@ import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
 import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { warnUnreachable } from '../../connect/dayu.ts';
+import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { tryQuery } from '../../temporal/follow-workflow.ts';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
 import { pausedWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { action, asTyped, printJson } from '../../terminal/action.ts';
+import { action, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attemptLogs } from './attempt-logs.ts';
-import { inCluster } from '../../connect/cluster.ts';
-import { tellSilent } from '../../connect/dayu.ts';
 import { documentOf, existingJob } from './existing-job.ts';
 import { followJob, statusOf } from './follow-job.ts';
-import { ask } from '../../temporal/follow-workflow.ts';
+import { untilBackfillEnds } from './job-backfill.ts';
+import { registerControlVerbs } from './job-control.ts';
 import { type JobFilter, jobTable, listJobs } from './job-list.ts';
+import { registerNotify } from './job-notify.ts';
+import { registerSchedules } from './job-schedules.ts';
+import { registerSubmit } from './job-submit.ts';
 import { traceJob } from './job-trace.ts';
 import type { Fields } from './job-values.ts';
 import { describeStatus } from './job-view.ts';
-import { assertMaySteer } from './may-steer.ts';
-import { onTemporal, withTemporal } from '../../connect/temporal.ts';
+import { assertMayControl } from './may-control.ts';
 import { type Trace, tracePage } from './trace-page.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
-import { untilBackfillEnds } from './job-backfill.ts';
-import { registerNotify } from './job-notify.ts';
-import { registerSchedules } from './job-schedules.ts';
-import { registerSteering } from './job-steering.ts';
-import { registerSubmit } from './job-submit.ts';
 
 /** Exit codes of `status --check`. Code 1 is taken: it means that the command itself failed. */
 const EXIT_FAILED = 3;
 const EXIT_RUNNING = 4;
 /** Timeout of the `why` query for a trace. Longer than for a status, because a trace without reasons is of little use. */
-const PATIENCE_MS = 15_000;
+const WHY_QUERY_TIMEOUT_MS = 15_000;
 
 /** `feitian job …`: a plain Temporal client; whatever it does, any Temporal client can do. */
 export function register(program: Command): void {
@@ -85,7 +85,7 @@ export function register(program: Command): void {
         const run = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
         const { runId, status } = run;
         const document = await documentOf(client, run);
-        await assertMaySteer(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
+        await assertMayControl(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
         const paused = status.name === 'PAUSED' && (await pausedWorkflow(client, id));
@@ -114,7 +114,7 @@ export function register(program: Command): void {
       ({ file }) => file,
     );
 
-  registerSteering(job);
+  registerControlVerbs(job);
   registerSchedules(job);
   registerNotify(job);
 
@@ -125,10 +125,12 @@ export function register(program: Command): void {
       async (id: string, { dir, json, task, instance }: VerbOptions & { task?: string; instance?: number }) => {
         const { runId } = await withTemporal(dir, (client) => existingJob(client, id));
         const { logs, silent } = await inCluster(dir, (member) => attemptLogs(member, { runId, task, instance }));
-        if (silent.length > 0) tellSilent(silent);
+        if (silent.length > 0) warnUnreachable(silent);
         if (logs.length === 0 && !json)
           process.stderr.write(
-            asTyped(`feitian: no node has a log of such an attempt; see what ran, or why nothing did, with: feitian job status ${id}\n`),
+            withNpxPrefix(
+              `feitian: no node has a log of such an attempt; see what ran, or why nothing did, with: feitian job status ${id}\n`,
+            ),
           );
         return logs;
       },
@@ -147,7 +149,7 @@ async function traceOf(client: Client, id: string): Promise<Trace> {
   const { runId, status, startTime, closeTime } = await existingJob(client, id);
   const [attempts, decisions] = await Promise.all([
     traceJob(client, id, runId),
-    ask<Decision[]>(client.workflow.getHandle(id, runId), 'why', PATIENCE_MS),
+    tryQuery<Decision[]>(client.workflow.getHandle(id, runId), 'why', WHY_QUERY_TIMEOUT_MS),
   ]);
   const startedAtMs = startTime.getTime();
   return { id, status: status.name.toLowerCase(), startedAtMs, endedAtMs: closeTime?.getTime() ?? Date.now(), attempts, decisions };

@@ -20,8 +20,8 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { namedFiles, type ProgramTexts } from './named-files.ts';
 import { panguStat } from '../pangu/pangu-paths.ts';
+import { namedFiles, type ProgramTexts } from './named-files.ts';
 
 export interface SentArchive {
   /** Content-addressed path in Pangu. */
@@ -56,7 +56,7 @@ const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R
 /** A larger file is taken for data and not packed, because every node would have to download it. */
 const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
 /** An archive is uploaded again after this time, so that the cleanup (clean-sent-programs.ts) does not take it for abandoned. */
-const SENT_AGAIN_MS = 86_400_000;
+const REUPLOAD_AFTER_MS = 86_400_000;
 
 type Fields = Record<string, unknown>;
 export const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -120,29 +120,30 @@ function withoutSchema(document: unknown): unknown {
 /** Qualifies absolute paths, such as `filePattern: /logs/*.log`, with this cluster's name, as `feitian fs` does. */
 export function withCluster(document: unknown, cluster: string): unknown {
   if (!isObject(document)) return document;
-  const whole = (path: unknown): unknown => (typeof path === 'string' && path.startsWith('/') ? `pangu://${cluster}${path}` : path);
-  const endOf = (end: unknown): unknown => (isObject(end) && 'filePattern' in end ? { ...end, filePattern: whole(end.filePattern) } : end);
+  const qualify = (path: unknown): unknown => (typeof path === 'string' && path.startsWith('/') ? `pangu://${cluster}${path}` : path);
+  const endOf = (end: unknown): unknown =>
+    isObject(end) && 'filePattern' in end ? { ...end, filePattern: qualify(end.filePattern) } : end;
   const pipeOf = (pipe: unknown): unknown =>
     isObject(pipe) ? { ...pipe, source: endOf(pipe.source), destination: endOf(pipe.destination) } : pipe;
   const { pipes, after } = document;
   return {
     ...document,
     ...(Array.isArray(pipes) ? { pipes: pipes.map(pipeOf) } : {}),
-    ...(isObject(after) && Array.isArray(after.files) ? { after: { ...after, files: after.files.map(whole) } } : {}),
+    ...(isObject(after) && Array.isArray(after.files) ? { after: { ...after, files: after.files.map(qualify) } } : {}),
   };
 }
 
 /** Writes the archives and images that Pangu doesn't have yet. */
 export async function sendArchives(pangu: PanguClient, archives: readonly SentArchive[], images: readonly SentImage[] = []): Promise<void> {
-  const isThere = async (path: string): Promise<boolean> =>
-    Date.now() - ((await panguStat(pangu, path))?.modifiedAtMs ?? 0) < SENT_AGAIN_MS;
+  const isFresh = async (path: string): Promise<boolean> =>
+    Date.now() - ((await panguStat(pangu, path))?.modifiedAtMs ?? 0) < REUPLOAD_AFTER_MS;
   try {
-    for (const { path, archive } of archives) if (!(await isThere(path))) await pangu.writeFile(path, archive, { parents: true });
+    for (const { path, archive } of archives) if (!(await isFresh(path))) await pangu.writeFile(path, archive, { parents: true });
     for (const { path, file } of images) {
-      if (await isThere(path)) continue;
-      const aside = `${path}.${newId()}`;
-      await pipeline(createReadStream(file), pangu.createWriteStream(aside, { parents: true }));
-      await pangu.rename(aside, path);
+      if (await isFresh(path)) continue;
+      const temporary = `${path}.${newId()}`;
+      await pipeline(createReadStream(file), pangu.createWriteStream(temporary, { parents: true }));
+      await pangu.rename(temporary, path);
     }
   } catch (error) {
     if (!hasCode(error, 'PermissionDenied')) throw error;

@@ -44,8 +44,8 @@ export async function namedFiles(
     found.set(path, { path, kind: 'file', bytes: size, executable: (mode & 0o100) !== 0 });
     if (isSource && size <= SCRIPT_BYTES_MAX) sources.add(path);
   };
-  const addNamed = (word: string, from: string, end: string): void => {
-    for (const name of [...fileNames(word), ...importedNames(word, end)]) {
+  const addNamed = (word: string, from: string, extension: string): void => {
+    for (const name of [...fileNames(word), ...importedNames(word, extension)]) {
       const path = insidePath(join(from, name));
       const file = path === undefined || sources.has(path) ? undefined : fileAt(join(directory, path));
       if (file && !isOnPath(name)) add(path!, file, true);
@@ -59,8 +59,11 @@ export async function namedFiles(
     if (!files) warnings.push(`not sent, because it has more than ${MATCHED_FILES_MAX} files or ${MATCHED_MIB_MAX} MiB: ${pattern}`);
     for (const { path, stats } of files ?? []) add(path, stats, SOURCE_FILE.test(path));
   };
-  const scan = (text: string, { name, from, end, isShell }: { name: string; from: string[]; end: string; isShell: boolean }): void => {
-    for (const word of wordsOf(text)) for (const each of from) addNamed(word, each, end);
+  const scan = (
+    text: string,
+    { name, from, end: extension, isShell }: { name: string; from: string[]; end: string; isShell: boolean },
+  ): void => {
+    for (const word of wordsOf(text)) for (const each of from) addNamed(word, each, extension);
     for (const mention of mentionedPatterns(text, isShell)) for (const each of from) addMatching(mention, each);
     for (const pattern of computedNames(text)) computed.set(join(from[0]!, pattern), name);
     if (listsOwnDirectory(text)) warnings.push(`${name} lists its own directory, but only the files that it names are sent`);
@@ -103,11 +106,11 @@ function fileNames(word: string): string[] {
 }
 
 /** Candidate files for `import lib.text` (Python), `use Lines` (Perl) and `require_relative 'lines'` (Ruby), by the importer's extension. */
-function importedNames(word: string, end: string): string[] {
+function importedNames(word: string, extension: string): string[] {
   if (!/^[\w.]+$/.test(word)) return [];
-  if (end === '.pl' || end === '.pm') return [`${word}.pm`];
-  if (end === '.rb') return [`${word}.rb`];
-  if (end !== '.py') return [];
+  if (extension === '.pl' || extension === '.pm') return [`${word}.pm`];
+  if (extension === '.rb') return [`${word}.rb`];
+  if (extension !== '.py') return [];
   const path = word.replaceAll('.', '/');
   return [`${path}.py`, `${path}/__init__.py`, `${path.replace(/\/.*/, '')}/__init__.py`];
 }

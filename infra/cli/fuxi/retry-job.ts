@@ -4,48 +4,48 @@ import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';
 import { withDate } from '../../../services/fuxi/core/job-dates.ts';
 import { withScheduleFields } from '../../../services/fuxi/core/run-identity.ts';
+import type { Temporal } from '../../connect/temporal.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { asTyped, UsageError } from '../../terminal/action.ts';
+import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
+import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
 import { documentOf, existingJob } from './existing-job.ts';
 import type { Fields } from './job-values.ts';
 import type { PackedPrograms } from './local-programs.ts';
-import { assertMaySteer } from './may-steer.ts';
-import { type PresentPrograms, presentPrograms } from './present-programs.ts';
+import { assertMayControl } from './may-control.ts';
 import { type JobSource, type SentJob, sendPrograms, warnOfOldSchedule } from './send-job.ts';
-import type { Temporal } from '../../connect/temporal.ts';
 
 const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
 
-export interface AgainOptions {
+export interface RerunOptions {
   dir: string;
   program?: 'new' | 'old';
 }
 
-const say = (text: string): void => void process.stderr.write(asTyped(`feitian: ${text}\n`));
+const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
 /** Continues a failed job. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
-export async function retriedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
-  const run = await existingJob(at.client, id);
+export async function retriedJob(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<SentJob> {
+  const run = await existingJob(temporal.client, id);
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
   if (refusal) throw new Error(refusal);
-  const { job, present } = await sentJobOf(at, run);
+  const { job, present } = await sentJobOf(temporal, run);
   const chosen = program ?? (present.state === 'changed' ? await askWhich(id) : 'old');
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
   if (present.state !== 'changed' || chosen === 'old') return { ...job, document: { ...job.document, retryOf: run.runId } };
   say('all tasks run again, since those that had finished had the old programs');
-  return { ...job, document: await sendNew(at, present.packed, dir) };
+  return { ...job, document: await sendNew(temporal, present.packed, dir) };
 }
 
 /** Reruns a job from the start, with the same document and date but by default with the current programs. */
-export async function repeatedJob(at: Temporal, id: string, { dir, program }: AgainOptions): Promise<SentJob> {
-  const run = await existingJob(at.client, id);
+export async function repeatedJob(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<SentJob> {
+  const run = await existingJob(temporal.client, id);
   if (!hasEnded(run.status.name)) throw new Error(notEnded(id));
-  const { job, present } = await sentJobOf(at, run);
+  const { job, present } = await sentJobOf(temporal, run);
   if (present.state === 'same' || program === 'old') return job;
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { ...job, document: await sendNew(at, present.packed, dir) };
+  return { ...job, document: await sendNew(temporal, present.packed, dir) };
 }
 
 async function sendNew({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
@@ -60,20 +60,20 @@ const noPrograms = (why: string): Error =>
 async function sentJobOf(
   { client, cluster }: Temporal,
   run: WorkflowExecutionDescription,
-): Promise<{ job: SentJob; present: PresentPrograms }> {
+): Promise<{ job: SentJob; present: ProgramComparison }> {
   const { workflowId: id, searchAttributes, startTime, memo } = run;
   const { retryOf: _, submitter: __, ...given } = await documentOf(client, run);
   if (!parseJob(given).ok)
     throw new Error(
       `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
     );
-  await assertMaySteer(cluster, id, given);
+  await assertMayControl(cluster, id, given);
   const [planned = startTime] = (searchAttributes.TemporalScheduledStartTime ?? []) as Date[];
   const job = {
     document: withDate(withScheduleFields(given, memo), planned.getTime()) as Fields,
     source: memo?.source as JobSource | undefined,
   };
-  const present = await presentPrograms(job, cluster.name);
+  const present = await comparePrograms(job, cluster.name);
   const { date } = job.document;
   if (present.isEdited)
     say(

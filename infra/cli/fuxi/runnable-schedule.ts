@@ -1,10 +1,10 @@
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { asTyped, UsageError } from '../../terminal/action.ts';
-import { steeredSchedule } from './may-steer.ts';
-import { presentPrograms } from './present-programs.ts';
-import { APPLY_AGAIN, type JobSource } from './send-job.ts';
 import type { Temporal } from '../../connect/temporal.ts';
+import type { JobSchedule } from '../../temporal/job-schedules.ts';
+import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import { comparePrograms } from './compare-programs.ts';
+import { controllableSchedule } from './may-control.ts';
+import { APPLY_AGAIN, type JobSource } from './send-job.ts';
 
 export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
   if (requireSubmitter)
@@ -14,13 +14,15 @@ export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
 }
 
 /** Finds a schedule that is about to start jobs. Warns if its document or programs have changed since they were sent. */
-export async function runnableSchedule(at: Temporal, name: string): Promise<JobSchedule> {
-  assertTakesSchedules(at.cluster);
-  const schedule = await steeredSchedule(at, name);
+export async function runnableSchedule(temporal: Temporal, name: string): Promise<JobSchedule> {
+  assertTakesSchedules(temporal.cluster);
+  const schedule = await controllableSchedule(temporal, name);
   const source = schedule.described.action.memo?.source as JobSource | undefined;
-  const { state, isEdited } = await presentPrograms({ document: schedule.document, source }, at.cluster.name);
+  const { state, isEdited } = await comparePrograms({ document: schedule.document, source }, temporal.cluster.name);
   if (state === 'changed' || isEdited) {
-    process.stderr.write(asTyped(`feitian: the files of ${name} have changed, but its schedule has them as they were; ${APPLY_AGAIN}\n`));
+    process.stderr.write(
+      withNpxPrefix(`feitian: the files of ${name} have changed, but its schedule has them as they were; ${APPLY_AGAIN}\n`),
+    );
   }
   return schedule;
 }

@@ -1,17 +1,17 @@
 import type { Client } from '@temporalio/client';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { clientSchedules, type JobSchedule, jobSchedules } from '../../temporal/job-schedules.ts';
-import { BUFFER_MAX, isBufferFull, leftOutRuns } from '../../temporal/left-out-runs.ts';
+import { BUFFER_MAX, isBufferFull, skippedRuns } from '../../temporal/skipped-runs.ts';
+import { formatCount } from '../../terminal/units.ts';
 import type { HealthProblem } from '../shennong/health-checks.ts';
 import { backfillCommand } from './schedule-view.ts';
-import { formatCount } from '../../terminal/units.ts';
 
 /** Finds scheduled runs that were skipped or are blocked by the previous run, also in schedules created with a plain Temporal client. */
 export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {
   const problems: HealthProblem[] = [];
   for (const schedule of await jobSchedules(client)) {
-    const makeUp = (date: string): string => `feitian ${backfillCommand(schedule.name, date, date)}`;
-    problems.push(...(await problemsOf(client, schedule, 'feitian job schedules', makeUp)));
+    const backfillAdvice = (date: string): string => `feitian ${backfillCommand(schedule.name, date, date)}`;
+    problems.push(...(await problemsOf(client, schedule, 'feitian job schedules', backfillAdvice)));
   }
   for (const schedule of await clientSchedules(client)) {
     // A schedule with a limited number of runs skips times on purpose.
@@ -22,7 +22,12 @@ export async function scheduleProblems(client: Client): Promise<HealthProblem[]>
   return problems;
 }
 
-async function problemsOf(client: Client, schedule: JobSchedule, show: string, makeUp: (date: string) => string): Promise<HealthProblem[]> {
+async function problemsOf(
+  client: Client,
+  schedule: JobSchedule,
+  show: string,
+  backfillAdvice: (date: string) => string,
+): Promise<HealthProblem[]> {
   const { name, described } = schedule;
   if (described.state.paused) return [];
   if (isBufferFull(schedule))
@@ -32,10 +37,10 @@ async function problemsOf(client: Client, schedule: JobSchedule, show: string, m
         advice: `see: ${show}`,
       },
     ];
-  const [run] = await leftOutRuns(client, schedule);
+  const [run] = await skippedRuns(client, schedule);
   if (!run) return [];
   const problem = `the schedule of ${name} has not started its run of ${run.date}`;
   return run.waits
     ? [{ problem: `${problem}, which waits for the one before`, advice: `see: ${show}` }]
-    : [{ problem, advice: `to make up for it: ${makeUp(run.date)}` }];
+    : [{ problem, advice: `to make up for it: ${backfillAdvice(run.date)}` }];
 }

@@ -1,6 +1,6 @@
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { BUFFER_MAX } from '../../temporal/left-out-runs.ts';
+import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 
@@ -39,17 +39,17 @@ export function shownSchedule({ name, document, described: { info, state, raw } 
 export const backfillCommand = (name: string, from: string, to: string): string =>
   `job schedules backfill ${name} --from ${from} --to ${to}`;
 
-const spoken = (date: string): string => date.replace('T', ' ');
+const readableDate = (date: string): string => date.replace('T', ' ');
 
 export const describeSchedule = ({ name, paused, next, timezone }: ShownSchedule): string =>
   paused
     ? `${name} is paused; go on with: feitian job schedules resume ${name}`
-    : `${name} runs next at ${next.map(spoken).join(', ')} (${timezone})`;
+    : `${name} runs next at ${next.map(readableDate).join(', ')} (${timezone})`;
 
 export function scheduleTable(schedules: readonly ShownSchedule[]): string {
   if (schedules.length === 0) return 'there are no schedules; make one with: feitian job schedule FILE "15 2 * * *"';
   const rows = schedules.map(({ name, cron, timezone, paused, next: [next = ''], last }) => [
-    ...[name, cron, timezone, paused ? 'paused' : spoken(next)],
+    ...[name, cron, timezone, paused ? 'paused' : readableDate(next)],
     ...[last?.id ?? '', last?.status ?? ''],
   ]);
   const leftOut = schedules.flatMap(({ name, missed, skipped, dropped }) => [

@@ -1,10 +1,10 @@
 /** Prepares a job for submission: reads its document from a file and uploads its programs to Pangu. */
 import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
-import { findSchedule } from '../../temporal/job-schedules.ts';
-import { asTyped } from '../../terminal/action.ts';
 import { clusterIn, withPangu } from '../../connect/cluster.ts';
-import { type Completing, readJobDocument } from './job-document.ts';
+import { findSchedule } from '../../temporal/job-schedules.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
+import { type DocumentTransform, readJobDocument } from './job-document.ts';
 import type { Fields } from './job-values.ts';
 import { type PackedPrograms, sendArchives } from './local-programs.ts';
 
@@ -20,9 +20,9 @@ export interface SentJob {
   source?: JobSource | undefined;
 }
 
-export async function sendJob(file: string, dir: string, complete: Completing): Promise<SentJob> {
+export async function sendJob(file: string, dir: string, transform: DocumentTransform): Promise<SentJob> {
   const { name } = await clusterIn(dir);
-  const packed = await readJobDocument(file, name, complete);
+  const packed = await readJobDocument(file, name, transform);
   const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
   return { document: await sendPrograms(packed, dir), source };
 }
@@ -34,7 +34,7 @@ export async function warnOfOldSchedule(client: Client, document: Fields): Promi
   const workOf = ({ tasks, pipes, programs }: Fields): string => JSON.stringify([tasks, pipes, programs]);
   const schedule = await findSchedule(client, document.name as string);
   if (!schedule || workOf(schedule.document) === workOf(document)) return;
-  process.stderr.write(asTyped(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
+  process.stderr.write(withNpxPrefix(`feitian: the schedule of ${schedule.name} still has other programs or tasks; ${APPLY_AGAIN}\n`));
 }
 
 const NAMES_SHOWN_MAX = 20;

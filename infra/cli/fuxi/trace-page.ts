@@ -1,7 +1,7 @@
 /** The page that `feitian job trace` writes: one line for each container, one bar for each attempt. It needs no network and runs no scripts. */
 import type { Decision } from '../../../services/fuxi/contract.ts';
-import type { TracedAttempt } from './job-trace.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
+import type { TracedAttempt } from './job-trace.ts';
 
 export interface Trace {
   id: string;
@@ -32,11 +32,11 @@ export function tracePage(trace: Trace): string {
   const colorOf = (task: string): string => `hsl(${(tasks.indexOf(task) * 137 + 210) % 360} 55% 60%)`;
   const shown = attempts.slice(0, BARS_MAX);
   const more = attempts.length - shown.length;
-  const keys = tasks.map((task) => `<span class="key" style="background:${colorOf(task)}"></span>${asText(task)}`).join('');
+  const keys = tasks.map((task) => `<span class="key" style="background:${colorOf(task)}"></span>${escapeHtml(task)}`).join('');
   return `<!doctype html>
-<html lang="en"><meta charset="utf-8"><title>${asText(id)}</title><style>${STYLE}</style>
-<h1>${asText(id)}</h1>
-<p>${asText(status)}, ${formatMs(endedAtMs - startedAtMs)}, ${quantity(attempts.length, 'attempt')}${more > 0 ? `; the first ${formatCount(shown.length)} are shown` : ''}</p>
+<html lang="en"><meta charset="utf-8"><title>${escapeHtml(id)}</title><style>${STYLE}</style>
+<h1>${escapeHtml(id)}</h1>
+<p>${escapeHtml(status)}, ${formatMs(endedAtMs - startedAtMs)}, ${quantity(attempts.length, 'attempt')}${more > 0 ? `; the first ${formatCount(shown.length)} are shown` : ''}</p>
 <p>${keys}<span class="key" style="border:2px solid #c22"></span>failed<span class="key" style="border:1px dashed #222"></span>backup<span class="key" style="background:#ccc"></span>pale: killed</p>
 ${timeline(shown, startedAtMs, Math.max(1, endedAtMs - startedAtMs), colorOf)}
 ${reasons(decisions, startedAtMs)}
@@ -52,7 +52,7 @@ function timeline(attempts: readonly TracedAttempt[], startedAtMs: number, tookM
   const x = (atMs: number): number => Math.round(LEFT + ((atMs - startedAtMs) / tookMs) * (WIDTH - LEFT));
   const height = (lanes.length + 1) * LANE + 8;
   const names = lanes.map(([, node], lane) =>
-    lanes[lane - 1]?.[1] === node ? '' : `<text x="0" y="${lane * LANE + 13}">${asText(node)}</text>`,
+    lanes[lane - 1]?.[1] === node ? '' : `<text x="0" y="${lane * LANE + 13}">${escapeHtml(node)}</text>`,
   );
   const ticks = [0, 0.25, 0.5, 0.75, 1].map((share) => {
     const at = LEFT + share * (WIDTH - LEFT);
@@ -64,8 +64,8 @@ function timeline(attempts: readonly TracedAttempt[], startedAtMs: number, tookM
     const message = read ? `read ${formatBytes(read.bytes)}, ${quantity(read.records, 'record')}` : each.message;
     const marks = [outcome, ...(backup ? ['backup'] : [])].join(' ');
     const title = `${task} ${instance}, attempt ${attempt}${backup ? ' (backup)' : ''} on ${each.node}: ${outcome}, ${formatMs(endMs - startMs)}`;
-    const place = `x="${x(startMs)}" y="${laneOf.get(each.container)! * LANE + 2}" width="${Math.max(1, x(endMs) - x(startMs))}" height="${LANE - 4}"`;
-    return `<rect class="${marks}" ${place} fill="${colorOf(task)}"><title>${asText(message ? `${title}\n${message}` : title)}</title></rect>`;
+    const geometry = `x="${x(startMs)}" y="${laneOf.get(each.container)! * LANE + 2}" width="${Math.max(1, x(endMs) - x(startMs))}" height="${LANE - 4}"`;
+    return `<rect class="${marks}" ${geometry} fill="${colorOf(task)}"><title>${escapeHtml(message ? `${title}\n${message}` : title)}</title></rect>`;
   });
   return `<svg viewBox="0 0 ${WIDTH} ${height}" role="img" aria-label="attempts by node">\n${[...ticks, ...names, ...bars].join('\n')}\n</svg>`;
 }
@@ -74,14 +74,14 @@ function reasons(decisions: readonly Decision[] | undefined, startedAtMs: number
   if (!decisions) return '<p>No worker answered, so the reasons of retries and backups are missing.</p>';
   if (decisions.length === 0) return '<p>No attempt was repeated.</p>';
   const rows = decisions.map(({ atMs, task = '', rule, because }) => {
-    const cells = [formatMs(atMs - startedAtMs), task, rule].map((text) => `<td>${asText(text)}</td>`);
-    return `<tr>${cells.join('')}<td class="because">${asText(because)}</td></tr>`;
+    const cells = [formatMs(atMs - startedAtMs), task, rule].map((text) => `<td>${escapeHtml(text)}</td>`);
+    return `<tr>${cells.join('')}<td class="because">${escapeHtml(because)}</td></tr>`;
   });
   return `<table><tr><th>after<th>task<th>what<th>why</tr>\n${rows.join('\n')}\n</table>`;
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };
 
-function asText(text: string): string {
+function escapeHtml(text: string): string {
   return text.replaceAll(/[&<>"']/g, (character) => ENTITIES[character]!);
 }

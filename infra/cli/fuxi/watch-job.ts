@@ -2,17 +2,17 @@ import type { WorkflowHandle } from '@temporalio/client';
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
-import { progressLine } from './job-view.ts';
-import { type Bar, createPicture, type Picture } from '../../terminal/picture.ts';
+import { type Bar, createDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { formatBytes, formatMs, quantity } from '../../terminal/units.ts';
+import { progressLine } from './job-view.ts';
 
-export type JobPicture = Picture<JobProgress>;
+export type JobDisplay = ProgressDisplay<JobProgress>;
 
 export interface WatchOptions {
   /** Time between two queries. @default 300 */
   intervalMs?: number;
   /** Where to draw the progress. @default standard error */
-  picture?: JobPicture;
+  picture?: JobDisplay;
   /** Called with the result of every progress query. */
   onProgress?: (progress: JobProgress) => void;
   signal?: AbortSignal;
@@ -20,17 +20,17 @@ export interface WatchOptions {
 
 /** Shows the progress of a job until it has ended. Get its result from `handle.result()`. */
 export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {}): Promise<void> {
-  const { picture = createJobPicture(process.stderr), onProgress, ...following } = options;
-  const told = new Set<string>();
-  const seen = (progress: JobProgress): undefined => {
+  const { picture = createJobDisplay(process.stderr), onProgress, ...following } = options;
+  const printed = new Set<string>();
+  const handleProgress = (progress: JobProgress): undefined => {
     picture.show(progress);
-    for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !told.has(each))) {
-      told.add(line);
+    for (const line of [...notesOf(progress), ...waitLines(progress.tasks)].filter((each) => !printed.has(each))) {
+      printed.add(line);
       picture.say(line);
     }
     onProgress?.(progress);
   };
-  await followProgress(handle, seen, following).finally(() => picture.stop());
+  await followProgress(handle, handleProgress, following).finally(() => picture.stop());
 }
 
 const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
@@ -39,20 +39,20 @@ const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ?
 const PLANNING_MS_MAX = 10_000;
 
 /** Prints the notes from a job's planning phase as soon as that phase ends. */
-export async function tellNotes(handle: WorkflowHandle, picture: JobPicture = QUIET): Promise<void> {
-  const seen = (progress: JobProgress): boolean => {
+export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay = QUIET): Promise<void> {
+  const handleProgress = (progress: JobProgress): boolean => {
     if (progress.phase === 'planning') return false;
     for (const note of notesOf(progress)) picture.say(note);
     return true;
   };
-  await followProgress(handle, seen, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });
+  await followProgress(handle, handleProgress, { signal: AbortSignal.timeout(PLANNING_MS_MAX) });
 }
 
 /** Shows no progress, only messages about what keeps the job waiting. */
-export const QUIET: JobPicture = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
+export const QUIET: JobDisplay = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
 
 /** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */
-export const createJobPicture = (stream: NodeJS.WriteStream): JobPicture => createPicture(stream, progressLine, taskBars);
+export const createJobDisplay = (stream: NodeJS.WriteStream): JobDisplay => createDisplay(stream, progressLine, taskBars);
 
 function taskBars({ tasks }: JobProgress): Record<string, Bar> {
   const width = Math.max(...Object.keys(tasks).map((name) => name.length));

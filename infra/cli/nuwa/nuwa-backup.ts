@@ -4,24 +4,24 @@ import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { nuwaService } from '../../../services/nuwa/contract.ts';
-import { INSTEAD } from '../../../services/nuwa/log/damage.ts';
+import { RECOVERY_ADVICE } from '../../../services/nuwa/log/damage.ts';
 import { restoreFiles } from '../../../services/nuwa/log/restore.ts';
 import { snapshotMark } from '../../../services/nuwa/log/snapshot-file.ts';
+import { restoreServer } from '../../backup/restore-nuwa-server.ts';
+import { saveSnapshot } from '../../backup/save-nuwa-snapshot.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { roleConfigs } from '../../config.ts';
+import { askGroup, assertAnswered, type ServerView, snapshotSource, viewOf } from '../../connect/nuwa-group.ts';
 import { print, printJson, SilentFailure } from '../../terminal/action.ts';
 import { createBytesBar } from '../../terminal/bars.ts';
 import { colors as pc } from '../../terminal/colors.ts';
-import { type NuwaOptions, nuwaVerb, withServers } from './nuwa-verb.ts';
-import { saveSnapshot } from '../../backup/save-nuwa-snapshot.ts';
-import { type CheckedFiles, checkFiles } from './nuwa-check.ts';
-import { type Comparison, compareServers, type Seen } from './nuwa-compare.ts';
-import { askGroup, assertAnswered, fullestServer, type ServerView, viewOf } from '../../connect/nuwa-group.ts';
-import { caughtUp, problemsOf } from './nuwa-health.ts';
-import { restoreServer } from '../../backup/restore-nuwa-server.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { type CheckedFiles, checkFiles } from './nuwa-check.ts';
+import { type Comparison, compareServers, type NodeState } from './nuwa-compare.ts';
+import { caughtUp, problemsOf } from './nuwa-health.ts';
+import { type NuwaOptions, nuwaVerb, withServers } from './nuwa-verb.ts';
 
 /** `feitian nuwa snapshot`, `restore` and `check`: backups of the tree, and consistency checks of the servers' data. */
 export function registerBackup(nuwa: Command): void {
@@ -70,7 +70,7 @@ async function snapshot(file: string, options: NuwaOptions & { force?: boolean }
   if (!existsSync(dirname(resolve(file)))) throw new Error(`there is no directory ${dirname(resolve(file))}`);
   if (existsSync(file) && !options.force) throw new Error(`${file} already exists; choose another name, or add --force`);
   const saved = await withServers(options, async (kuafu, addresses) => {
-    const { id, address } = fullestServer(viewOf(await askGroup(kuafu, addresses)));
+    const { id, address } = snapshotSource(viewOf(await askGroup(kuafu, addresses)));
     return { server: id, ...(await saveSnapshot(kuafu, address, file, (bytes) => createBytesBar('snapshot', bytes))) };
   });
   return { file: resolve(file), ...saved };
@@ -111,7 +111,7 @@ const differenceAsJson =
 const PATHS_SHOWN = 20;
 
 function report({ nodes, differences, moving }: Comparison, servers: readonly string[], problems: readonly string[]): string {
-  const what = (seen: Seen): string => (seen ? `revision ${seen.modifyRevision}` : 'nothing');
+  const what = (seen: NodeState): string => (seen ? `revision ${seen.modifyRevision}` : 'nothing');
   const lines = problems.map((problem) => pc.red(problem));
   for (const { path, seen } of differences.slice(0, PATHS_SHOWN))
     lines.push(`${pc.red(path)} differs: ${servers.map((id, i) => `${id} has ${what(seen[i])}`).join(', ')}`);
@@ -168,6 +168,6 @@ function filesReport({ dir, files, problems, sound, lastIndex, term }: CheckedFi
     `${dir}: ${verdict}, up to entry ${formatCount(lastIndex)}, in term ${formatCount(term)}`,
     renderTable(FILE_COLUMNS, rows),
     ...problems.map((problem) => pc.red(problem)),
-    ...(sound ? [] : [INSTEAD]),
+    ...(sound ? [] : [RECOVERY_ADVICE]),
   ].join('\n');
 }

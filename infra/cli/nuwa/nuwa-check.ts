@@ -6,7 +6,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../../services/base/errors.ts';
-import { decodeBirth, lostBeside, lostOf } from '../../../services/nuwa/log/birth.ts';
+import { decodeBirth, missingFiles, missingWithoutBirth } from '../../../services/nuwa/log/birth.ts';
 import { LogDamage } from '../../../services/nuwa/log/damage.ts';
 import { BIRTH, listFiles, missingSegment, segmentFile, snapshotFile } from '../../../services/nuwa/log/files.ts';
 import { LogReader } from '../../../services/nuwa/log/read-log.ts';
@@ -59,7 +59,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     const file = snapshotFile(name);
     const checked: CheckedFile = { file, kind: 'snapshot', bytes: await bytesOf(file), holds: `everything up to log entry ${name.index}` };
     files.push(checked);
-    await sound(checked, async () => {
+    await recordProblem(checked, async () => {
       const { mark, nodes, sessions, revision } = await checkSnapshot(join(dir, file));
       if (mark.index !== name.index) throw new Error(`it contains entry ${mark.index}, not ${name.index}`);
       // Do not count the root node.
@@ -72,10 +72,10 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     throw error;
   });
   const record = birth && decodeBirth(birth);
-  const lost = record && lostOf(record, { holds: true, reached });
+  const lost = record && missingFiles(record, { holds: true, reached });
   if (birth && !record) problems.push(`${BIRTH} is damaged`);
   if (lost !== undefined) problems.push(lost);
-  const lostToo = birth ? undefined : lostBeside({ segments, snapshots, reached });
+  const lostToo = birth ? undefined : missingWithoutBirth({ segments, snapshots, reached });
   if (lostToo !== undefined) problems.push(`${BIRTH}: ${lostToo}`);
   if (restoring) problems.push('a restore into this directory was interrupted: no server starts from it; restore again');
   const newest = snapshots.at(-1);
@@ -92,7 +92,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
       continue;
     }
     const before = log.lastIndex;
-    await sound(checked, async () => {
+    await recordProblem(checked, async () => {
       const { frames, torn, endOffset } = await log.read(dir, segment, { last: segment === inUse.at(-1) });
       checked.holds = `${frames} records, ${log.lastIndex > before ? `entries ${before + 1} to ${log.lastIndex}` : 'no further entries'}`;
       if (torn)
@@ -107,7 +107,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
 }
 
 /** Records a problem of this file. Rethrows ENOENT, because a file that was deleted meanwhile is not damaged. */
-async function sound(checked: CheckedFile, check: () => Promise<void>): Promise<void> {
+async function recordProblem(checked: CheckedFile, check: () => Promise<void>): Promise<void> {
   try {
     await check();
   } catch (error) {

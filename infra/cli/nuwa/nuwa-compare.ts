@@ -8,20 +8,22 @@ import type { NuwaNode } from '../../../services/nuwa/contract.ts';
 import type { NuwaServerClient } from '../../connect/nuwa-group.ts';
 
 /** The state of a path on one server; undefined when the node does not exist there. */
-export type Seen = Pick<NuwaNode, 'value' | 'version' | 'createRevision' | 'modifyRevision' | 'ephemeralOwner' | 'creator'> | undefined;
+export type NodeState =
+  | Pick<NuwaNode, 'value' | 'version' | 'createRevision' | 'modifyRevision' | 'ephemeralOwner' | 'creator'>
+  | undefined;
 
 export interface Comparison {
   /** Number of nodes, without the root. */
   nodes: number;
   /** Paths whose state differs between servers, with the state on each. */
-  differences: { path: string; seen: Seen[] }[];
+  differences: { path: string; seen: NodeState[] }[];
   /** Paths that kept changing during the checks, and so could not be compared. */
   moving: string[];
 }
 
 /** Number of rechecks of a difference. By the last one, a healthy server has caught up with what another had at the first check. */
-const LOOKS = 4;
-const LOOK_AGAIN_MS = 300;
+const RECHECKS = 4;
+const RECHECK_DELAY_MS = 300;
 const CALL_MS_MAX = 30_000;
 
 export async function compareServers(
@@ -30,7 +32,7 @@ export async function compareServers(
 ): Promise<Comparison> {
   const suspects = new Set<string>();
   let nodes = 0;
-  if (!sameAll(await Promise.all(servers.map((server) => lookAt(server, '/'))))) suspects.add('/');
+  if (!sameAll(await Promise.all(servers.map((server) => readNode(server, '/'))))) suspects.add('/');
   for (const queue = ['/']; queue.length > 0; ) {
     const directory = queue.pop()!;
     const listings = await Promise.all(servers.map((server) => listingOf(server, directory)));
@@ -44,8 +46,8 @@ export async function compareServers(
     onDirectory(nodes);
   }
   const found: Comparison = { nodes, differences: [], moving: [] };
-  const looks = await lookAgain(servers, [...suspects].sort());
-  for (const [path, history] of looks) {
+  const samples = await recheck(servers, [...suspects].sort());
+  for (const [path, history] of samples) {
     const verdict = judge(history);
     if (verdict === 'different') found.differences.push({ path, seen: history.at(-1)! });
     if (verdict === 'moving') found.moving.push(path);
@@ -69,7 +71,7 @@ async function listingOf(server: NuwaServerClient, path: string): Promise<Map<st
   }
 }
 
-async function lookAt(server: NuwaServerClient, path: string): Promise<Seen> {
+async function readNode(server: NuwaServerClient, path: string): Promise<NodeState> {
   try {
     return (await server.get({ path, stale: true }, { timeoutMs: CALL_MS_MAX })).node;
   } catch (error) {
@@ -79,36 +81,36 @@ async function lookAt(server: NuwaServerClient, path: string): Promise<Seen> {
 }
 
 /** Samples each path on all servers repeatedly, until the servers agree on it. @returns the samples of each path, in order */
-async function lookAgain(servers: readonly NuwaServerClient[], paths: readonly string[]): Promise<Map<string, Seen[][]>> {
-  const looks = new Map(paths.map((path): [string, Seen[][]] => [path, []]));
-  for (let look = 0; look < LOOKS; look++) {
-    const open = [...looks].filter(([, history]) => history.length === 0 || !sameAll(history.at(-1)!));
+async function recheck(servers: readonly NuwaServerClient[], paths: readonly string[]): Promise<Map<string, NodeState[][]>> {
+  const samples = new Map(paths.map((path): [string, NodeState[][]] => [path, []]));
+  for (let sample = 0; sample < RECHECKS; sample++) {
+    const open = [...samples].filter(([, history]) => history.length === 0 || !sameAll(history.at(-1)!));
     if (open.length === 0) break;
-    await delay(LOOK_AGAIN_MS);
-    for (const [path, history] of open) history.push(await Promise.all(servers.map((server) => lookAt(server, path))));
+    await delay(RECHECK_DELAY_MS);
+    for (const [path, history] of open) history.push(await Promise.all(servers.map((server) => readNode(server, path))));
   }
-  return looks;
+  return samples;
 }
 
 /**
  * Reports `different` only with proof: two servers have different states for the same revision, or the states differ and none of them changed
  * during all checks. A server that only lags behind would have changed.
  */
-export function judge(history: readonly Seen[][]): 'same' | 'different' | 'moving' {
+export function judge(history: readonly NodeState[][]): 'same' | 'different' | 'moving' {
   const last = history.at(-1);
   if (!last || sameAll(last)) return 'same';
   if (history.some(contradict)) return 'different';
-  const still = history.every((look) => look.every((seen, server) => same(seen, last[server])));
-  return still ? 'different' : 'moving';
+  const isStable = history.every((sample) => sample.every((seen, server) => same(seen, last[server])));
+  return isStable ? 'different' : 'moving';
 }
 
-function contradict(look: readonly Seen[]): boolean {
-  return look.some((a, i) => look.slice(i + 1).some((b) => a && b && a.modifyRevision === b.modifyRevision && !same(a, b)));
+function contradict(sample: readonly NodeState[]): boolean {
+  return sample.some((a, i) => sample.slice(i + 1).some((b) => a && b && a.modifyRevision === b.modifyRevision && !same(a, b)));
 }
 
-const sameAll = (look: readonly Seen[]): boolean => look.every((seen) => same(seen, look[0]));
+const sameAll = (sample: readonly NodeState[]): boolean => sample.every((seen) => same(seen, sample[0]));
 
-function same(a: Seen, b: Seen): boolean {
+function same(a: NodeState, b: NodeState): boolean {
   if (!a || !b) return a === b;
   return (
     a.modifyRevision === b.modifyRevision &&

@@ -7,10 +7,10 @@ import { quantity } from '../../terminal/units.ts';
 export function problemsOf({ leader, servers }: GroupView): string[] {
   const problems = servers.flatMap(({ id, state, status, problem }) => {
     if (state === 'silent') return [`${id} does not answer${problem ? `: ${problem}` : ''}`];
-    const told = (status?.problems ?? []).map((each) => `${id}: ${each}`);
-    if (status?.writable === false && told.length === 0) told.push(`${id} cannot write its log`);
-    if (state === 'outsider' && told.length === 0) told.push(`${id} answers and is not in the group`);
-    return told;
+    const reported = (status?.problems ?? []).map((each) => `${id}: ${each}`);
+    if (status?.writable === false && reported.length === 0) reported.push(`${id} cannot write its log`);
+    if (state === 'outsider' && reported.length === 0) reported.push(`${id} answers and is not in the group`);
+    return reported;
   });
   if (leader === undefined) problems.push('no leader: nothing can be changed until more than half of the servers can reach each other');
   const leading = servers.filter(({ status }) => status?.role === 'leader').map(({ id, status }) => `${id} ${status!.term}`);
@@ -30,7 +30,7 @@ export function strictProblemsOf(view: GroupView): string[] {
 
 /** A healthy server applies everything that is already committed well within this time. */
 const CATCH_UP_MS_MAX = 5_000;
-const ASK_AGAIN_MS = 100;
+const POLL_MS = 100;
 
 /** Waits until all servers have what the leader has committed now. `late` lists the servers that do not get there in time. */
 export async function caughtUp(
@@ -39,7 +39,7 @@ export async function caughtUp(
   { waitMs = CATCH_UP_MS_MAX }: { waitMs?: number } = {},
 ): Promise<{ view: GroupView; late: { id: string; appliedIndex: number; wanted: number }[] }> {
   let wanted: number | undefined;
-  for (const untilMs = performance.now() + waitMs; ; await delay(ASK_AGAIN_MS)) {
+  for (const untilMs = performance.now() + waitMs; ; await delay(POLL_MS)) {
     const view = viewOf(await askGroup(kuafu, addresses));
     wanted ??= view.servers.find(({ id }) => id === view.leader)?.status?.commitIndex;
     if (wanted === undefined) return { view, late: [] };

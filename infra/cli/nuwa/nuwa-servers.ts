@@ -1,7 +1,16 @@
 import type { Command } from 'commander';
 import type { ServerStatus } from '../../../services/nuwa/contract.ts';
 import { clusterIn } from '../../connect/cluster.ts';
-import { askGroup, assertAnswered, atLeader, type GroupView, groupTable, silenceOf, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
+import {
+  askGroup,
+  assertAnswered,
+  atLeader,
+  type GroupView,
+  groupTable,
+  unavailableReason,
+  viewAsJson,
+  viewOf,
+} from '../../connect/nuwa-group.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
@@ -25,7 +34,7 @@ export function registerServers(nuwa: Command): void {
       const view = await withServers(options, async (kuafu, addresses) => viewOf(await askGroup(kuafu, addresses)));
       const problems = strictProblemsOf(view);
       if (options.json) printJson({ ...viewAsJson(view), well: problems.length === 0, problems });
-      else print([groupTable(view), ...told(view, problems)].join('\n'));
+      else print([groupTable(view), ...problemLines(view, problems)].join('\n'));
       if (view.leader === undefined || (options.strict && problems.length > 0)) process.exitCode = 1;
     });
 
@@ -113,8 +122,8 @@ async function change(
 }
 
 /** The problems to print. When no server answers, the common reason once instead of one line per server. */
-function told(view: GroupView, problems: readonly string[]): string[] {
-  const silence = silenceOf(view);
+function problemLines(view: GroupView, problems: readonly string[]): string[] {
+  const silence = unavailableReason(view);
   if (silence !== undefined) return ['', silence];
   return problems.length > 0 ? ['', ...problems] : [];
 }

@@ -8,8 +8,8 @@ import type { Identity } from '../../../services/kuafu/guard-contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { clusterIn } from '../../connect/cluster.ts';
+import { commandCertificate } from '../../connect/command-tls.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { commandCertificate } from '../../connect/machine-tls.ts';
 import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { answerOn } from '../../terminal/answer.ts';
@@ -66,7 +66,7 @@ export const schemeOf = (cluster: Pick<ClusterInfo, 'tls'> | undefined): 'tcp' |
 /** A group with a leader answers at once. An election takes seconds. */
 const CONNECT_MS_MAX = 10_000;
 /** After this delay, tell the user what the command waits for. */
-const PATIENCE_MS = 2_000;
+const WAIT_NOTICE_MS = 2_000;
 
 /** Connects to the group, runs `use`, and ends the session. */
 export async function withNuwa<T>(
@@ -76,7 +76,7 @@ export async function withNuwa<T>(
 ): Promise<T> {
   const { cluster, addresses, identity } = await groupOf(options);
   const { connectNuwa } = await import('../../../services/nuwa/client.ts');
-  const tell = setTimeout(() => process.stderr.write(`feitian: waiting for Nuwa at ${addresses.join(', ')} …\n`), PATIENCE_MS);
+  const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting for Nuwa at ${addresses.join(', ')} …\n`), WAIT_NOTICE_MS);
   const connecting = connectNuwa({
     addresses,
     cluster,
@@ -87,7 +87,7 @@ export async function withNuwa<T>(
     ...(session.ttlMs === undefined ? {} : { ttlMs: session.ttlMs }),
   });
   try {
-    const nuwa = await connecting.finally(() => clearTimeout(tell));
+    const nuwa = await connecting.finally(() => clearTimeout(noticeTimer));
     try {
       return await use(nuwa);
     } finally {

@@ -1,12 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { type NuwaEvent, SESSION_TTL_MS_MAX, SESSION_TTL_MS_MIN } from '../../../services/nuwa/contract.ts';
 import { print, printJson, SilentFailure } from '../../terminal/action.ts';
-import { durationOption, positiveDuration, wholeNumber } from '../shared/arguments.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { formatMs } from '../../terminal/units.ts';
+import { durationOption, positiveDuration, wholeNumber } from '../shared/arguments.ts';
 import { asText, type NuwaOptions, nodePath, nuwaVerb, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { runUnderLock } from './run-under-lock.ts';
-import { formatMs } from '../../terminal/units.ts';
 
 /** `feitian nuwa watch`, and `lock`, which runs a command under a lock. */
 export function registerWatching(nuwa: Command): void {
@@ -107,16 +107,16 @@ async function lock(path: string, command: string[], flags: LockFlags): Promise<
     withNuwa(
       flags,
       async (client) => {
-        const givingUp = waitMs === undefined ? [] : [AbortSignal.timeout(waitMs)];
+        const timeoutSignals = waitMs === undefined ? [] : [AbortSignal.timeout(waitMs)];
         const held = await client
           .lock(nodePath(path), {
             mode: flags.shared ? 'shared' : 'exclusive',
             holder: `${command[0]} (pid ${process.pid})`,
-            signal: AbortSignal.any([interrupted, ...givingUp]),
+            signal: AbortSignal.any([interrupted, ...timeoutSignals]),
           })
           .catch((error: unknown) => {
             if (interrupted.aborted) return undefined;
-            if (givingUp[0]?.aborted) throw new Error(`${nodePath(path)} is still held by others after ${formatMs(waitMs!)}`);
+            if (timeoutSignals[0]?.aborted) throw new Error(`${nodePath(path)} is still held by others after ${formatMs(waitMs!)}`);
             throw error;
           });
         if (!held) return undefined;

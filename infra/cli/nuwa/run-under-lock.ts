@@ -7,7 +7,7 @@ import { hasTerminal, TerminalCommand } from './terminal-command.ts';
 
 const STOPS = ['SIGTERM', 'SIGHUP'] as const;
 
-export interface RanUnderLock {
+export interface LockedCommandResult {
   /** Exit code of the command; if a signal ended it, 128 plus the number of the signal, as in a shell. */
   exitCode: number;
   how: string;
@@ -15,7 +15,7 @@ export interface RanUnderLock {
   lost: boolean;
 }
 
-export interface UnderLock {
+export interface LockedCommand {
   command: readonly string[];
   held: HeldLock;
   /** Aborts when the command should be stopped. */
@@ -29,7 +29,7 @@ export interface UnderLock {
  * the lock then expires one TTL later. In a terminal, the command stays in the foreground process group; otherwise it gets its own group. Errors: the
  * command cannot be started.
  */
-export async function runUnderLock({ command, held, interrupted, graceMs }: UnderLock): Promise<RanUnderLock> {
+export async function runUnderLock({ command, held, interrupted, graceMs }: LockedCommand): Promise<LockedCommandResult> {
   const [program, ...args] = command;
   const terminal = hasTerminal() ? new TerminalCommand() : undefined;
   const child = spawn(program!, args, {
@@ -43,7 +43,7 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Unde
     );
     child.once('exit', (code, signal) => resolve({ code, signal }));
   });
-  const toAll = async (signal: 'SIGTERM' | 'SIGKILL'): Promise<void> => {
+  const signalAll = async (signal: 'SIGTERM' | 'SIGKILL'): Promise<void> => {
     const hasEnded = child.exitCode !== null || child.signalCode !== null;
     if (terminal) await terminal.signal(hasEnded ? undefined : child.pid, signal);
     else if (child.pid !== undefined) sendSignal(-child.pid, signal);
@@ -54,10 +54,10 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Unde
   let lost = held.lost.aborted;
   const over = new AbortController();
   const end = async (): Promise<void> => {
-    await toAll('SIGTERM');
+    await signalAll('SIGTERM');
     await delay(graceMs, undefined, { signal: over.signal }).catch(() => {});
     // Also when the command itself has ended, because its child processes may still run.
-    await toAll('SIGKILL');
+    await signalAll('SIGKILL');
   };
   let ending: Promise<void> | undefined;
   const onLost = (): void => {

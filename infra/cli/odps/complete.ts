@@ -3,14 +3,14 @@ import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
 
 /** The word being completed. `text` is the part of it before the cursor. */
-export interface Typed {
+export interface PartialWord {
   /** `column`: a column of `table`. `command`: a shell command, such as `\d`. */
   kind: 'path' | 'name' | 'column' | 'command';
   text: string;
   table?: string;
 }
 
-export function typedIn(before: string): Typed {
+export function partialWordOf(before: string): PartialWord {
   const last = sqlTokens(before).at(-1);
   if (last?.kind === 'open' && /['"]/.test(before[last.start]!)) return { kind: 'path', text: before.slice(last.start + 1) };
   if (/^\s*\\\w*$/.test(before)) return { kind: 'command', text: before.trim() };
@@ -18,7 +18,7 @@ export function typedIn(before: string): Typed {
   return table === undefined ? { kind: 'name', text } : { kind: 'column', text, table };
 }
 
-const WORDS =
+const KEYWORDS =
   `all and any as asc avg between by case cast copy count create cross delete desc describe distinct drop else end except exists explain false filter from
 full function functions group having in inner insert interval into intersect is join left like limit max min not null offset on or order outer over
 overwrite partition pivot qualify replace right sample select set show sum summarize table tables then true union update using values view when where
@@ -30,7 +30,7 @@ export interface KnownTable {
 }
 
 /** The SQL keywords, schemas, tables and columns that begin with the typed text. */
-export function namesFor({ kind, text, table }: Typed, tables: readonly KnownTable[]): string[] {
+export function completeNames({ kind, text, table }: PartialWord, tables: readonly KnownTable[]): string[] {
   const parts = tables.map(({ name }) => partsOf(name));
   const before = table?.toLowerCase();
   const own = tables.filter((_, i) => parts[i]!.table === before);
@@ -38,8 +38,8 @@ export function namesFor({ kind, text, table }: Typed, tables: readonly KnownTab
   const columns = (own.length > 0 ? own : tables).flatMap((each) => each.columns);
   const first = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
   const names = (kind !== 'column' ? [...first, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(inSql);
-  const isLoud = text !== '' && text === text.toUpperCase();
-  const words = kind === 'column' ? [] : WORDS.map((word) => (isLoud ? word.toUpperCase() : word));
+  const isUpperCase = text !== '' && text === text.toUpperCase();
+  const words = kind === 'column' ? [] : KEYWORDS.map((word) => (isUpperCase ? word.toUpperCase() : word));
   const found = [...names, ...words].filter((name) => name.toLowerCase().startsWith(text.toLowerCase()));
   return [...new Set(found)].sort();
 }

@@ -1,6 +1,6 @@
 import { widthOf } from '../../../services/base/columns.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type Column, columnOf } from '../../terminal/table.ts';
 
 /** Number of leading rows that are buffered to decide whether the table fits. */
@@ -40,7 +40,7 @@ export class FittingTable {
     const rows = this.#first ?? [];
     this.#first = undefined;
     const widths = this.#columns.map(({ title }, i) =>
-      rows.reduce((width, row) => Math.max(width, widthOf(shownName(row[i]!))), widthOf(title)),
+      rows.reduce((width, row) => Math.max(width, widthOf(sanitizeLine(row[i]!))), widthOf(title)),
     );
     const width = widths.reduce((sum, each) => sum + each + BETWEEN_COLUMNS, -BETWEEN_COLUMNS);
     if (rows.length > 0) this.#isTable = width <= this.#widthMax;
@@ -51,7 +51,7 @@ export class FittingTable {
   #record(row: readonly string[]): Promise<boolean> {
     const titles = this.#columns.map(({ title }) => title);
     const width = Math.max(...titles.map(widthOf));
-    const lines = titles.map((title, i) => `${title}${' '.repeat(width - widthOf(title))}  ${shownName(row[i]!)}`.trimEnd());
+    const lines = titles.map((title, i) => `${title}${' '.repeat(width - widthOf(title))}  ${sanitizeLine(row[i]!)}`.trimEnd());
     return this.#write(`${`-- row ${++this.#records} `.padEnd(Math.min(this.#widthMax, 40), '-')}\n${lines.join('\n')}\n`);
   }
 }

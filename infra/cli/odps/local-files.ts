@@ -27,9 +27,9 @@ interface Loan {
   end(): void;
 }
 
-const WILD = /[*?[{]/;
+const WILDCARD = /[*?[{]/;
 /** A name with one of these extensions means a file, even if that file does not exist. */
-const DATA = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
+const DATA_EXTENSION = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
 
 export interface NamedFile {
   start: number;
@@ -44,9 +44,9 @@ export class LocalFiles {
   readonly #loans: Loan[] = [];
 
   /** @param notify receives a message for each upload */
-  constructor(odps: Odps, tell: (text: string) => void) {
+  constructor(odps: Odps, notify: (text: string) => void) {
     this.#odps = odps;
-    this.#tell = tell;
+    this.#tell = notify;
   }
 
   /** Uploads the local files that a statement names. @returns the edits that replace their names */
@@ -54,7 +54,7 @@ export class LocalFiles {
     const edits: NamedFile[] = [];
     for (const { value, start, end } of fileNames(sql)) {
       const files = await filesAt(value);
-      if (files.length === 0 && DATA.test(value))
+      if (files.length === 0 && DATA_EXTENSION.test(value))
         throw new FeitianError('UnknownTable', `there is no file ${value} here, in ${process.cwd()}`);
       if (files.length === 0) continue;
       const { directory } = await this.#loan(value, files);
@@ -65,7 +65,7 @@ export class LocalFiles {
   }
 
   /** Replaces the cluster paths in a message by the local paths that the user wrote. */
-  named(message: string): string {
+  withLocalPaths(message: string): string {
     return this.#loans.reduce((text, { directory, from }) => {
       const [, path] = /^pangu:\/\/[^/]+(\/.*)$/.exec(directory)!;
       return text.replaceAll(`${directory}/`, from).replaceAll(`${path}/`, from);
@@ -124,7 +124,7 @@ const sentName = ({ path }: LocalFile): string =>
 async function filesAt(name: string): Promise<LocalFile[]> {
   const path = name.startsWith('~/') ? join(homedir(), name.slice(2)) : name;
   const named = await fileAt(path);
-  if (named.length > 0 || !WILD.test(name)) return named;
+  if (named.length > 0 || !WILDCARD.test(name)) return named;
   const matches = matcherOf(basename(path));
   const names = await readdir(dirname(path)).catch(() => []);
   const found = names.filter((each) => !each.startsWith('.') && matches(each)).sort();

@@ -2,14 +2,14 @@ import { silentLogger } from '../../../services/base/log.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { Membership } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
-import { type KnownTable, namesFor, typedIn } from './complete.ts';
+import { completeNames, type KnownTable, partialWordOf } from './complete.ts';
 import { History, historyPath } from './history.ts';
-import { pathsFor } from './paths.ts';
-import { type Asking, type Odps, printAnswer } from './print-answer.ts';
+import { completePaths } from './paths.ts';
+import { type Odps, printAnswer, type SqlSession } from './print-answer.ts';
 import { sqlShell } from './shell.ts';
 
 /** Runs the SQL shell on this terminal until the user quits. */
-export async function openShell(member: Membership, asking: Asking): Promise<void> {
+export async function openShell(member: Membership, session: SqlSession): Promise<void> {
   const { cluster, kuafu, nuwa } = member;
   let pangu: PanguClient | undefined;
   const services = {
@@ -30,13 +30,15 @@ export async function openShell(member: Membership, asking: Asking): Promise<voi
       run(sql, signal) {
         // Drop the cached table names, because the statement may create tables.
         tables = undefined;
-        return printAnswer(asking, sql, signal);
+        return printAnswer(session, sql, signal);
       },
       async complete(before) {
-        const typed = typedIn(before);
+        const typed = partialWordOf(before);
         if (typed.kind === 'command') return [['\\d', '\\q', '\\?'].filter((name) => name.startsWith(typed.text)), typed.text];
         return [
-          typed.kind === 'path' ? await pathsFor(typed.text, services) : namesFor(typed, await (tables ??= readTables(asking.odps))),
+          typed.kind === 'path'
+            ? await completePaths(typed.text, services)
+            : completeNames(typed, await (tables ??= readTables(session.odps))),
           typed.text,
         ];
       },

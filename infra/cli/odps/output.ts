@@ -1,10 +1,10 @@
 /** Streams a query's result to stdout: as a table for people, or as CSV or JSON for programs. */
 
 import type { QueryColumn, QueryValue } from '../../../services/odps/contract.ts';
-import { writeOut } from '../pangu/copy/standard.ts';
 import { csvCell } from '../../terminal/csv.ts';
 import { JsonList } from '../../terminal/list-output.ts';
 import { right } from '../../terminal/table.ts';
+import { writeOut } from '../pangu/copy/stdio.ts';
 import { FittingTable } from './fitting-table.ts';
 
 export type SqlFormat = 'table' | 'csv' | 'json';

@@ -12,7 +12,7 @@ export interface PathServices {
 const PATHS_MAX = 200;
 
 /** Completes a local or cluster path. Directories end with a slash. */
-export async function pathsFor(text: string, { cluster, pangu, buckets }: PathServices): Promise<string[]> {
+export async function completePaths(text: string, { cluster, pangu, buckets }: PathServices): Promise<string[]> {
   const directory = text.slice(0, text.lastIndexOf('/') + 1);
   const names: string[] = [];
   if (/^pangu:\/\/[^/]+\//.test(text)) {
@@ -24,9 +24,9 @@ export async function pathsFor(text: string, { cluster, pangu, buckets }: PathSe
     return names.map((name) => directory + name);
   }
   if (/^oss:\/\//.test(text)) return (await buckets()).map((name) => `oss://${name}/`).filter((path) => path.startsWith(text));
-  const places = [`pangu://${cluster}/`, 'oss://'].filter((place) => text !== '' && place.startsWith(text));
+  const roots = [`pangu://${cluster}/`, 'oss://'].filter((root) => text !== '' && root.startsWith(text));
   const entries = await readdir(directory === '' ? '.' : join(dirname(`${directory}x`)), { withFileTypes: true });
   for (const entry of entries) if (!entry.name.startsWith('.')) names.push(entry.isDirectory() ? `${entry.name}/` : entry.name);
   const local = names.map((name) => directory + name).filter((path) => path.startsWith(text));
-  return [...places, ...local.sort()].slice(0, PATHS_MAX);
+  return [...roots, ...local.sort()].slice(0, PATHS_MAX);
 }

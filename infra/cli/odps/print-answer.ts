@@ -3,15 +3,15 @@ import { FeitianError } from '../../../services/base/errors.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { type odpsService, SqlError } from '../../../services/odps/contract.ts';
 import { EditedSql } from '../../../services/odps/core/edited-sql.ts';
-import { writeOut } from '../pangu/copy/standard.ts';
 import { formatCount } from '../../terminal/units.ts';
+import { writeOut } from '../pangu/copy/stdio.ts';
 import type { LocalFiles } from './local-files.ts';
 import { type SqlFormat, type SqlOutput, sqlOutput } from './output.ts';
-import { type StagesPicture, stagesPicture } from './stages-picture.ts';
+import { createStagesDisplay, type StagesDisplay } from './stages-display.ts';
 
 export type Odps = ServiceClient<typeof odpsService>;
 
-export interface Asking {
+export interface SqlSession {
   odps: Odps;
   files: LocalFiles;
   format: SqlFormat;
@@ -25,42 +25,42 @@ const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
 
 /** Runs one statement and prints its result. @returns the number of rows, or undefined if the reader has closed the pipe */
 export async function printAnswer(
-  { odps, files, format, isExplained, quotaGroup }: Asking,
+  { odps, files, format, isExplained, quotaGroup }: SqlSession,
   sql: string,
   signal: AbortSignal,
 ): Promise<number | undefined> {
   const edited = new EditedSql(sql, 0, sql.length, [...(isExplained ? [EXPLAIN] : []), ...(await files.lend(sql))]);
   let output: SqlOutput | undefined;
-  let picture: StagesPicture | undefined;
+  let display: StagesDisplay | undefined;
   try {
     const call = odps.query({ sql: edited.sql, ...(quotaGroup === undefined ? {} : { quotaGroup }) }, { signal });
     for await (const { body } of call) {
       if (body.stages) {
-        picture ??= stagesPicture();
-        picture.show(body.stages);
+        display ??= createStagesDisplay();
+        display.show(body.stages);
         continue;
       }
-      picture?.stop();
-      picture = undefined;
+      display?.stop();
+      display = undefined;
       if (body.columns && body.columns.length > 0) output = sqlOutput(format, body.columns);
       for (const row of body.rows) if (output && !(await output.add(row))) return undefined;
     }
     const { command, rows, notes } = await call.reply;
-    for (const note of notes) process.stderr.write(`feitian: ${files.named(note)}\n`);
+    for (const note of notes) process.stderr.write(`feitian: ${files.withLocalPaths(note)}\n`);
     const isRead = output
       ? await output.end()
       : format !== 'table' || (await writeOut(`${command}${rows > 0 ? `: ${formatCount(rows)} rows` : ''}\n`));
     return isRead ? rows : undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
-    throw new FeitianError(error.code, files.named(withPlace(sql, edited.relocated(error))), { cause: error });
+    throw new FeitianError(error.code, files.withLocalPaths(describeSqlError(sql, edited.relocated(error))), { cause: error });
   } finally {
-    picture?.stop();
+    display?.stop();
   }
 }
 
 /** Formats an SQL error with the offending line and a caret under the error's position. */
-export function withPlace(sql: string, { reason, details }: SqlError): string {
+export function describeSqlError(sql: string, { reason, details }: SqlError): string {
   const { position, hint } = details as { position?: number; hint?: string };
   const lines = [reason];
   if (position !== undefined) {
@@ -70,8 +70,8 @@ export function withPlace(sql: string, { reason, details }: SqlError): string {
       .split('\n');
     const column = before.at(-1)!;
     // Pad to the display width of the text above, which can contain tabs and wide characters.
-    const blanks = column.replace(/[^\t]/gu, (letter) => ' '.repeat(widthOf(letter)));
-    lines.push(`  ${sql.split('\n')[before.length - 1]}`, `  ${blanks}^`);
+    const padding = column.replace(/[^\t]/gu, (character) => ' '.repeat(widthOf(character)));
+    lines.push(`  ${sql.split('\n')[before.length - 1]}`, `  ${padding}^`);
   }
   return [...lines, ...(hint === undefined ? [] : [hint])].join('\n');
 }

@@ -1,13 +1,13 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { describeError } from '../../terminal/action.ts';
-import { shownLines } from '../../terminal/shown.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatMs, quantity } from '../../terminal/units.ts';
 import { type History, oneLine } from './history.ts';
 import { splitSql } from './split-sql.ts';
 
-const FIRST = 'sql> ';
-const NEXT = '...> ';
+const PROMPT = 'sql> ';
+const CONTINUATION_PROMPT = '...> ';
 const WELCOME = 'End each query with a semicolon. Ctrl-C ends a query, Ctrl-D leaves, \\? shows more.';
 const HELP = `\\d              tables
 \\d NAME         columns of a table, or of a file: \\d 'pangu://local/sales.csv'
@@ -35,7 +35,7 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
     input,
     output,
     terminal: true,
-    prompt: FIRST,
+    prompt: PROMPT,
     history: [...past],
     historySize: 1_000,
     completer: (before: string, done: (error: null, found: [string[], string]) => void) =>
@@ -53,11 +53,11 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
     void remembered.splice(0, remembered.length, ...unfinished.toReversed(), ...past);
 
   const print = (text: string): unknown => output.write(`${text}\n`);
-  const ask = (): void => {
-    lines.setPrompt(typed === '' ? FIRST : NEXT);
+  const showPrompt = (): void => {
+    lines.setPrompt(typed === '' ? PROMPT : CONTINUATION_PROMPT);
     lines.prompt();
   };
-  const answer = async (sql: string): Promise<void> => {
+  const execute = async (sql: string): Promise<void> => {
     const { signal } = (running = new AbortController());
     const startedMs = performance.now();
     try {
@@ -65,7 +65,7 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
       const time = formatMs(performance.now() - startedMs);
       if (rows !== undefined) print(rows > 0 ? `${quantity(rows, 'row')}, ${time}` : time);
     } catch (error) {
-      print(signal.aborted ? 'the query was cancelled' : shownLines(describeError(error)));
+      print(signal.aborted ? 'the query was cancelled' : sanitizeText(describeError(error)));
     }
     running = undefined;
   };
@@ -76,16 +76,16 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
     // Clear readline's buffer directly: it has no API to drop the input without also erasing it from the screen.
     Object.assign(lines, { line: '', cursor: 0 });
     output.write('\n');
-    ask();
+    showPrompt();
   });
   print(WELCOME);
-  ask();
+  showPrompt();
   for await (const line of lines) {
     const command = typed === '' ? /^\s*(\\\S+|help|quit|exit)\s*(.*?)[\s;]*$/i.exec(line) : null;
     if (command) {
       const [, name, about] = command;
       if (/^(\\q|quit|exit)$/i.test(name!)) break;
-      if (name === '\\d') await answer(about ? `describe ${about}` : 'show tables');
+      if (name === '\\d') await execute(about ? `describe ${about}` : 'show tables');
       else print(HELP);
       past.unshift(line);
     } else {
@@ -97,11 +97,11 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
           past.unshift(`${whole};`);
           await history.add(`${whole};`);
         }
-        await answer(sql);
+        await execute(sql);
       }
     }
     remember(typed.split('\n').filter((part) => part !== ''));
-    ask();
+    showPrompt();
   }
   lines.close();
   output.write('\n');

@@ -1,14 +1,14 @@
 import { type Command, Option } from 'commander';
 import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
-import { action, UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
+import { action, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
 import { LocalFiles } from './local-files.ts';
 import type { SqlFormat } from './output.ts';
-import { type Asking, printAnswer } from './print-answer.ts';
+import { printAnswer, type SqlSession } from './print-answer.ts';
 import { splitSql } from './split-sql.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
 
 interface SqlOptions extends VerbOptions {
   execute?: string;
@@ -47,11 +47,11 @@ async function run({ dir, execute, file, csv, json, explain, quotaGroup }: SqlOp
   await inCluster(dir, async (member) => {
     const odps = member.kuafu.service(odpsService, `nuwa://${member.cluster.name}/${ODPS_SERVICE}/`);
     const files = new LocalFiles(odps, (text) => process.stderr.write(`feitian: ${text}\n`));
-    const asking: Asking = { odps, files, format, isExplained: explain === true, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
+    const session: SqlSession = { odps, files, format, isExplained: explain === true, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
     try {
-      if (text === undefined) return await (await import('./open-shell.ts')).openShell(member, asking);
+      if (text === undefined) return await (await import('./open-shell.ts')).openShell(member, session);
       await untilInterrupted(async (signal) => {
-        for (const sql of all) if ((await printAnswer(asking, sql, signal)) === undefined) return;
+        for (const sql of all) if ((await printAnswer(session, sql, signal)) === undefined) return;
       });
     } finally {
       files.end();

@@ -1,12 +1,12 @@
 import { OSS_WORKFLOWS, type OssWorkDocument, type OssWorkKind, type OssWorkProgress } from '../../../services/oss/work-contract.ts';
-import { printJson } from '../../terminal/action.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import { ossWorkLine } from './oss-work-view.ts';
-import { LinePicture } from '../../terminal/picture.ts';
-import { shortId, startedOf, startWorkflow, tellStarted } from '../../temporal/start-workflow.ts';
-import { withTemporal } from '../../connect/temporal.ts';
+import { printStarted, shortId, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { printJson } from '../../terminal/action.ts';
+import { LineDisplay } from '../../terminal/progress-display.ts';
 import type { VerbOptions } from '../shared/verb.ts';
+import { ossWorkLine } from './oss-work-view.ts';
 
 /** Starts long work on a bucket as a workflow. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running. */
 export async function runOssWork(
@@ -16,8 +16,8 @@ export async function runOssWork(
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await startWorkflow(client, OSS_WORKFLOWS[kind], shortId('oss', kind, document.bucket), document);
-    if (!options.wait) return tellStarted(startedOf(cluster, handle), options);
-    await showProgress(handle, new LinePicture<OssWorkProgress>(process.stderr, ossWorkLine));
+    if (!options.wait) return printStarted(startedOf(cluster, handle), options);
+    await showProgress(handle, new LineDisplay<OssWorkProgress>(process.stderr, ossWorkLine));
     const progress: OssWorkProgress = await handle.result().catch((error) => {
       throw new Error(describeFailure(explainFailure(error)));
     });

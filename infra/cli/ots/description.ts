@@ -1,7 +1,7 @@
 /** DynamoDB's table descriptions, and their display as text. */
 import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
-import { UsageError } from '../../terminal/action.ts';
 import type { Ots } from '../../connect/ots.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime } from '../../terminal/units.ts';
 
@@ -17,7 +17,7 @@ interface DescribedIndex {
 }
 
 /** The fields of DynamoDB's TableDescription that the commands use. */
-export interface Description {
+export interface TableDescription {
   TableName: string;
   TableStatus: string;
   CreationDateTime: number;
@@ -35,16 +35,16 @@ export interface TimeToLive {
   TimeToLiveDescription: { TimeToLiveStatus: string; AttributeName?: string };
 }
 
-export const describeTable = async (ots: Ots, TableName: string): Promise<Description> =>
-  (await ots.call<{ Table: Description }>('DescribeTable', { TableName })).Table;
+export const describeTable = async (ots: Ots, TableName: string): Promise<TableDescription> =>
+  (await ots.call<{ Table: TableDescription }>('DescribeTable', { TableName })).Table;
 
-const indexesOf = (table: Description): DescribedIndex[] => [
+const indexesOf = (table: TableDescription): DescribedIndex[] => [
   ...(table.GlobalSecondaryIndexes ?? []),
   ...(table.LocalSecondaryIndexes ?? []),
 ];
 
 /** The key schema of the table, or of one of its indexes. */
-export function keysOf(table: Description, indexName?: string): KeySchema {
+export function keysOf(table: TableDescription, indexName?: string): KeySchema {
   const keyed = indexName === undefined ? table : indexesOf(table).find(({ IndexName }) => IndexName === indexName);
   if (!keyed) throw new UsageError(`${table.TableName} has no index ${indexName}; see: feitian ots describe ${table.TableName}`);
   const ofType = (keyType: string): KeyAttribute[] =>
@@ -57,14 +57,14 @@ export function keysOf(table: Description, indexName?: string): KeySchema {
 
 export const formatKeys = (keys: readonly KeyAttribute[]): string => keys.map(({ name, type }) => `${name}:${type}`).join(' ');
 
-function keyCells(table: Description, indexName?: string): string[] {
+function keyCells(table: TableDescription, indexName?: string): string[] {
   const { partition, sort } = keysOf(table, indexName);
   return [formatKeys(partition), formatKeys(sort)];
 }
 
 const COLUMNS = ['key', 'sort key', right('items'), right('bytes'), 'state'];
 
-export const tableOfTables = (tables: readonly Description[]): string =>
+export const tableOfTables = (tables: readonly TableDescription[]): string =>
   renderTable(
     ['table', ...COLUMNS, 'made'],
     tables.map((table) => [
@@ -77,7 +77,7 @@ export const tableOfTables = (tables: readonly Description[]): string =>
     ]),
   );
 
-export function showTable(table: Description & TimeToLive): string {
+export function showTable(table: TableDescription & TimeToLive): string {
   const { TimeToLiveStatus, AttributeName } = table.TimeToLiveDescription;
   const settings = renderTable(
     ['time to live', 'stream', 'protected from deletion'],

@@ -5,13 +5,13 @@ import type { describeExport } from '../../../services/ots/core/copies/export.ts
 import type { describeImport } from '../../../services/ots/core/copies/import.ts';
 import type { CopyKind } from '../../../services/ots/core/copies/task.ts';
 import { tableArn } from '../../../services/ots/core/describe.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
 import { withOts } from '../../connect/ots.ts';
-import { followOtsWork } from './ots-work.ts';
-import { shownLines } from '../../terminal/shown.ts';
-import { tellStarted } from '../../temporal/start-workflow.ts';
+import { printStarted } from '../../temporal/start-workflow.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
+import { followOtsWork } from './ots-work.ts';
 
 interface CopyOptions extends VerbOptions {
   wait: boolean;
@@ -40,7 +40,7 @@ export function registerCopies(ots: Command): void {
   )
     .option(...NO_WAIT)
     .answer(async (table: string, destination: string, options: CopyOptions) => {
-      const { bucket, key } = placeOf(destination);
+      const { bucket, key } = parseObjectLocation(destination);
       await copy('export', { TableArn: tableArn(table), S3Bucket: bucket, S3Prefix: key }, options);
     });
   verb(
@@ -64,19 +64,19 @@ export function registerCopies(ots: Command): void {
     .answer((source: string, table: string, options: ImportOptions) => copy('import', importRequest(source, table, options), options));
 }
 
-function placeOf(path: string): { bucket: string; key: string } {
+function parseObjectLocation(path: string): { bucket: string; key: string } {
   if (!isObject(path)) throw new UsageError(`${path} is not a location in object storage, such as oss://bucket/prefix`);
   return parseObjectPath(path);
 }
 
 function importRequest(source: string, table: string, { format, delimiter, columns, key, sort }: ImportOptions): object {
   if (sort && !key) throw new UsageError('--sort needs --key');
-  const place = placeOf(source);
+  const location = parseObjectLocation(source);
   const hasCsvOptions = delimiter !== undefined || columns !== undefined;
   const isCsv = format ? format === 'csv' : hasCsvOptions || /\.[ct]sv(\.(gz|zst|bz2))?$/i.test(source);
   const Csv = { Delimiter: delimiter === '\\t' ? '\t' : delimiter, HeaderList: columns?.split(',').map((name) => name.trim()) };
   return {
-    S3BucketSource: { S3Bucket: place.bucket, S3KeyPrefix: place.key, WholeNames: true },
+    S3BucketSource: { S3Bucket: location.bucket, S3KeyPrefix: location.key, WholeNames: true },
     InputFormat: isCsv ? 'CSV' : 'DYNAMODB_JSON',
     InputFormatOptions: hasCsvOptions ? { Csv } : undefined,
     TableCreationParameters: key ? newTable(table, { key, sort }) : { TableName: table, LikeExport: true },
@@ -88,15 +88,16 @@ async function copy(kind: CopyKind, request: object, options: CopyOptions): Prom
   const { start, describe, answer, arn } = CALLS[kind];
   const call = (action: string, fields: object): Promise<Description> =>
     withOts(options.dir, async (ots) => (await ots.call<Record<string, Description>>(action, fields))[answer]!);
-  const begun = await call(start, request).catch((error) => {
+  const initial = await call(start, request).catch((error) => {
     throw hasCode(error, 'ValidationException') ? new UsageError(error.reason) : error;
   });
-  const printDescription = async (more: object): Promise<void> => printJson({ ...more, ...(await call(describe, { [arn]: begun[arn] })) });
-  const { progress, ...started } = await followOtsWork(kind, begun[arn]!.split('/').at(-1)!, options).catch(async (error) => {
+  const printDescription = async (more: object): Promise<void> =>
+    printJson({ ...more, ...(await call(describe, { [arn]: initial[arn] })) });
+  const { progress, ...started } = await followOtsWork(kind, initial[arn]!.split('/').at(-1)!, options).catch(async (error) => {
     if (options.json) await printDescription({});
     throw error;
   });
   if (options.json) await printDescription(started);
-  else if (progress) print(shownLines(progress.message));
-  else tellStarted(started, options);
+  else if (progress) print(sanitizeText(progress.message));
+  else printStarted(started, options);
 }

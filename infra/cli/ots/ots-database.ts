@@ -1,14 +1,19 @@
 import { type Command, Option } from 'commander';
 import { quantity } from '../../../services/base/units.ts';
 import { OTS_SERVICE } from '../../../services/ots/contract.ts';
-import { otsPlaceService, type PlaceStatus, placeSchema, placeText } from '../../../services/ots/place-contract.ts';
-import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
-import { UsageError } from '../../terminal/action.ts';
+import {
+  describeTablesLocation,
+  type LocationStatus,
+  otsLocationService,
+  tablesLocationSchema,
+} from '../../../services/ots/location-contract.ts';
+import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { type Membership, onCluster } from '../../connect/cluster.ts';
 import { withOts } from '../../connect/ots.ts';
-import { followOtsWork } from './ots-work.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { routerHost } from '../rds/address.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { followOtsWork } from './ots-work.ts';
 
 /** Timeout for switching OTS to another database, which waits for both databases and for any concurrent switch. */
 const SWITCH_MS_MAX = 120_000;
@@ -21,7 +26,7 @@ export function registerDatabase(ots: Command): void {
     'make a new table as this one was at a point in time, from the archive of its database; also if it was deleted since',
     'feitian ots restore carts carts-before --to "10 minutes ago"',
   )
-    .requiredOption('--to <time>', `the point in time, such as ${MOMENT_EXAMPLES}`)
+    .requiredOption('--to <time>', `the point in time, such as ${TARGET_TIME_EXAMPLES}`)
     .option('--no-wait', 'end when the workflow has started')
     .answer(restore, ({ id, progress }) => progress?.message ?? `workflow ${id}`);
 
@@ -42,27 +47,28 @@ export function registerDatabase(ots: Command): void {
 
 type UseOptions = VerbOptions & { database?: string; own?: boolean; router?: string; force?: boolean };
 
-function use({ cluster, kuafu }: Membership, { database, own, router, force = false }: UseOptions): Promise<PlaceStatus> {
-  const service = kuafu.service(otsPlaceService, `nuwa://${cluster.name}/${OTS_SERVICE}/`);
+function use({ cluster, kuafu }: Membership, { database, own, router, force = false }: UseOptions): Promise<LocationStatus> {
+  const service = kuafu.service(otsLocationService, `nuwa://${cluster.name}/${OTS_SERVICE}/`);
   if (database === undefined && router !== undefined) throw new UsageError('--router needs --database');
   if (database === undefined && !own) {
     if (force) throw new UsageError('--force needs --database or --own');
     return service.status({}, { timeoutMs: SWITCH_MS_MAX });
   }
-  const place = placeSchema.safeParse(own ? null : { database, router: router ?? routerHost(cluster) });
-  if (!place.success) throw new UsageError(place.error.issues.map(({ path, message }) => `--${path.join('.')} ${message}`).join('; '));
-  return service.use({ place: place.data, force }, { timeoutMs: SWITCH_MS_MAX });
+  const location = tablesLocationSchema.safeParse(own ? null : { database, router: router ?? routerHost(cluster) });
+  if (!location.success)
+    throw new UsageError(location.error.issues.map(({ path, message }) => `--${path.join('.')} ${message}`).join('; '));
+  return service.use({ place: location.data, force }, { timeoutMs: SWITCH_MS_MAX });
 }
 
-function statusText({ place, tables, problems }: PlaceStatus): string {
+function statusText({ place: location, tables, problems }: LocationStatus): string {
   const count = tables === undefined ? '' : `, which has ${quantity(tables, 'table')}`;
-  return [`the tables are kept in ${placeText(place)}${count}`, ...problems].join('\n');
+  return [`the tables are kept in ${describeTablesLocation(location)}${count}`, ...problems].join('\n');
 }
 
 async function restore(source: string, table: string, { dir, to, wait }: VerbOptions & { to: string; wait: boolean }) {
-  const moment = parseMoment(to, Date.now());
-  if (moment === undefined) throw new UsageError(`--to "${to}" is not a time such as ${MOMENT_EXAMPLES}`);
-  const when = moment === 'latest' ? { UseLatestRestorableTime: true } : { RestoreDateTime: moment / 1_000 };
+  const restoreTime = parseTargetTime(to, Date.now());
+  if (restoreTime === undefined) throw new UsageError(`--to "${to}" is not a time such as ${TARGET_TIME_EXAMPLES}`);
+  const when = restoreTime === 'latest' ? { UseLatestRestorableTime: true } : { RestoreDateTime: restoreTime / 1_000 };
   const { TableDescription } = await withOts(dir, ({ call }) =>
     call<{ TableDescription: { TableId: string } }>('RestoreTableToPointInTime', {
       SourceTableName: source,

@@ -1,22 +1,22 @@
 import type { Command } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { Item } from '../../../services/ots/contract.ts';
-import { print, say } from '../../terminal/action.ts';
-import { positiveNumber } from '../shared/arguments.ts';
-import { STANDARD, writeOut } from '../pangu/copy/standard.ts';
-import { type Description, describeTable, keysOf } from './description.ts';
-import { keyCondition, keyOf, keyValue, type Range } from './key-values.ts';
-import { formatItem, losesTypes, parseItem } from './plain-json.ts';
 import { type Ots, onOts, withOts } from '../../connect/ots.ts';
+import { print, say } from '../../terminal/action.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { quantity } from '../../terminal/units.ts';
+import { STDIO_NAME, writeOut } from '../pangu/copy/stdio.ts';
+import { positiveNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeTable, keysOf, type TableDescription } from './description.ts';
+import { keyCondition, keyOf, keyValue, type Range } from './key-values.ts';
+import { formatItem, losesTypes, parseItem } from './plain-json.ts';
 
 type ItemOptions = VerbOptions & { typed?: true };
 type QueryOptions = ItemOptions & Range & { index?: string; reverse?: true; limit?: number };
 
 const TYPED = 'DynamoDB\'s own JSON, such as {"id": {"S": "ann"}}, which also has sets and bytes';
-const ON_KEYS =
+const KEY_VALUES_HELP =
   '\nKey values are plain: text, a number, or bytes in base64, as the table has it. Put -- before one that begins with a dash.';
 const TYPES_LOST = 'feitian: sets are shown as lists and bytes as base64, so a put of this would change their types; --typed keeps them';
 
@@ -30,7 +30,7 @@ export function registerItems(ots: Command): void {
     'feitian ots get readings dev-1 1700000000 --typed',
   )
     .option('--typed', `print ${TYPED}`)
-    .addHelpText('after', ON_KEYS)
+    .addHelpText('after', KEY_VALUES_HELP)
     .run(onOts, get);
 
   verb(
@@ -58,7 +58,7 @@ export function registerItems(ots: Command): void {
     .option('--reverse', 'the greatest sort key first')
     .option('--limit <n>', 'print at most so many items, and say if there are more', positiveNumber)
     .option('--typed', `print ${TYPED}`)
-    .addHelpText('after', ON_KEYS)
+    .addHelpText('after', KEY_VALUES_HELP)
     .run(onOts, query);
 }
 
@@ -71,7 +71,7 @@ async function get(ots: Ots, TableName: string, texts: string[], { typed }: Item
 }
 
 async function put(TableName: string, given: string, { dir, typed, new: isNew }: ItemOptions & { new?: true }) {
-  const item = await parseItem(given === STANDARD ? await readTextInput(given) : given, typed === true);
+  const item = await parseItem(given === STDIO_NAME ? await readTextInput(given) : given, typed === true);
   return await withOts(dir, async (ots) => {
     const table = await describeTable(ots, TableName);
     const ifNew = {
@@ -87,7 +87,7 @@ async function put(TableName: string, given: string, { dir, typed, new: isNew }:
 }
 
 /** Plain JSON has no binary type, so a string is decoded as base64 if a table or index key declares that attribute as binary. */
-function withBinaryKeys(item: Item, { AttributeDefinitions }: Description): Item {
+function withBinaryKeys(item: Item, { AttributeDefinitions }: TableDescription): Item {
   const isBinary = (name: string): boolean =>
     AttributeDefinitions.some((each) => each.AttributeName === name && each.AttributeType === 'B');
   return Object.fromEntries(

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { type Limit, limitSchema } from '../../../services/ots/contract.ts';
-import { say, UsageError } from '../../terminal/action.ts';
 import { withOss } from '../../connect/oss.ts';
 import { withOts } from '../../connect/ots.ts';
+import { say, UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatCount } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -35,17 +35,17 @@ export function registerLimit(ots: Command): void {
 async function limit(table: string | undefined, { dir, key, reads, writes }: LimitOptions): Promise<Limit[]> {
   if (table !== undefined && key !== undefined) throw new UsageError('give a table or --key, but not both');
   const [kind, name] = key === undefined ? (['table', table] as const) : (['key', key] as const);
-  const sets = (reads ?? writes) !== undefined;
-  if (sets && name === undefined) throw new UsageError('say what is to be limited: a table, or --key');
+  const isSetting = (reads ?? writes) !== undefined;
+  if (isSetting && name === undefined) throw new UsageError('say what is to be limited: a table, or --key');
   const limits = await withOts(dir, async (ots) => {
     const present = (await ots.limits({})).limits.filter((each) => name === undefined || (each.kind === kind && each.name === name));
-    if (!sets) return present;
+    if (!isSetting) return present;
     const changed = (which: 'reads' | 'writes', given = present[0]?.[which] ?? ('any' as PerSecond)) => (given === 'any' ? null : given);
     const wanted = { kind, name: name!, reads: changed('reads', reads), writes: changed('writes', writes) };
     await ots.setLimit(wanted);
     return [wanted];
   });
-  if (sets && key !== undefined && (limits[0]!.reads ?? limits[0]!.writes) !== null) await warnIfUnknown(dir, key);
+  if (isSetting && key !== undefined && (limits[0]!.reads ?? limits[0]!.writes) !== null) await warnIfUnknown(dir, key);
   return limits;
 }
 
@@ -69,7 +69,7 @@ function perSecond(text: string): PerSecond {
 }
 
 function tableOfLimits(limits: readonly Limit[]): string {
-  const shown = (most: number | null): string => (most === null ? 'any' : formatCount(most));
+  const shown = (max: number | null): string => (max === null ? 'any' : formatCount(max));
   return renderTable(
     ['for', 'name', right('reads a second'), right('writes a second')],
     limits.map(({ kind, name, reads, writes }) => [kind, name, shown(reads), shown(writes)]),

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { unless } from '../../../services/base/errors.ts';
-import { type Description, describeTable, showTable, type TimeToLive, tableOfTables } from './description.ts';
-import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
 import { type Ots, onOts } from '../../connect/ots.ts';
 import { quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeTable, showTable, type TableDescription, type TimeToLive, tableOfTables } from './description.ts';
+import { KEY_OPTION, type KeyOptions, newTable, SORT_OPTION } from './new-table.ts';
 
 /** `feitian ots ls`, `describe`, `create` and `remove`. `--json` prints tables in the format of DynamoDB's DescribeTable. */
 export function registerTables(ots: Command): void {
@@ -52,8 +52,8 @@ export function registerTables(ots: Command): void {
     });
 }
 
-async function list(ots: Ots): Promise<Description[]> {
-  const tables: (Description | undefined)[] = [];
+async function list(ots: Ots): Promise<TableDescription[]> {
+  const tables: (TableDescription | undefined)[] = [];
   let ExclusiveStartTableName: string | undefined;
   do {
     const page = await ots.call<{ TableNames: string[]; LastEvaluatedTableName?: string }>('ListTables', { ExclusiveStartTableName });

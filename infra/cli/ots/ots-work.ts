@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type WorkflowHandle, WorkflowNotFoundError } from '@temporalio/client';
 import { type OtsWorkKind, type OtsWorkProgress, otsWorkflowId } from '../../../services/ots/work-contract.ts';
-import { say } from '../../terminal/action.ts';
+import { webAddress, withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import { otsWorkLine } from './ots-work-view.ts';
-import { LinePicture } from '../../terminal/picture.ts';
 import type { Started } from '../../temporal/start-workflow.ts';
-import { webAddress, withTemporal } from '../../connect/temporal.ts';
+import { say } from '../../terminal/action.ts';
+import { LineDisplay } from '../../terminal/progress-display.ts';
+import { otsWorkLine } from './ots-work-view.ts';
 
 /** An OTS frontend starts the workflow at once. If that frontend has died, another one starts it within a minute. */
 const [QUIET_MS, START_MS_MAX] = [5_000, 90_000];
@@ -27,7 +27,7 @@ export function followOtsWork(
     const started = { id: handle.workflowId, runId, ui: webAddress(cluster, handle.workflowId, runId) };
     if (!wait) return started;
     say(`workflow ${started.id}`);
-    await showProgress(handle, new LinePicture<OtsWorkProgress>(process.stderr, otsWorkLine));
+    await showProgress(handle, new LineDisplay<OtsWorkProgress>(process.stderr, otsWorkLine));
     const progress: OtsWorkProgress = await handle.result().catch((error) => {
       throw new Error(describeFailure(explainFailure(error)));
     });
@@ -38,7 +38,7 @@ export function followOtsWork(
 /** Waits until the workflow exists. @returns its run id */
 async function untilStarted(handle: WorkflowHandle): Promise<string> {
   const beganAtMs = performance.now();
-  for (let isSaid = false; ; await delay(100)) {
+  for (let hasNotified = false; ; await delay(100)) {
     try {
       return (await handle.describe()).runId;
     } catch (error) {
@@ -49,7 +49,7 @@ async function untilStarted(handle: WorkflowHandle): Promise<string> {
       throw new Error(
         `the request is stored, but no frontend has started the workflow ${handle.workflowId} yet; it starts when one runs (see: feitian status)`,
       );
-    if (waitedMs > QUIET_MS && !isSaid) say('waiting for a frontend to start the workflow');
-    isSaid = waitedMs > QUIET_MS;
+    if (waitedMs > QUIET_MS && !hasNotified) say('waiting for a frontend to start the workflow');
+    hasNotified = waitedMs > QUIET_MS;
   }
 }

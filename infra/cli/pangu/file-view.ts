@@ -1,5 +1,5 @@
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
 
@@ -27,14 +27,17 @@ type Described = FileStat & { attributes: Record<string, string>; chunks: Awaite
 
 export function describeFile(file: Described): string {
   const kind = file.type === 'file' && file.kind !== 'append' ? ` of kind ${file.kind}` : '';
-  const lines = [`path      ${shownName(file.path)}`, `type      ${file.type}${kind}${file.state === 'open' ? ', open for writing' : ''}`];
-  if (file.owner !== '') lines.push(`owner     ${shownName(file.owner)}`);
+  const lines = [
+    `path      ${sanitizeLine(file.path)}`,
+    `type      ${file.type}${kind}${file.state === 'open' ? ', open for writing' : ''}`,
+  ];
+  if (file.owner !== '') lines.push(`owner     ${sanitizeLine(file.owner)}`);
   if (file.type === 'file') {
     lines.push(`size      ${formatBytes(file.size)} (${formatCount(file.size)} bytes)`);
     lines.push(`chunks    ${file.chunks.length} of up to ${formatBytes(file.chunkBytes)}, ${quantity(file.replicas, 'replica')} each`);
   }
   lines.push(`created   ${formatTime(file.createdAtMs)}`, `modified  ${formatTime(file.modifiedAtMs)}`);
-  for (const [name, value] of Object.entries(file.attributes)) lines.push(`attribute ${shownName(name)} = ${shownName(value)}`);
+  for (const [name, value] of Object.entries(file.attributes)) lines.push(`attribute ${sanitizeLine(name)} = ${sanitizeLine(value)}`);
   if (file.chunks.length > 0) {
     lines.push('', describeChunks(file.chunks));
   }

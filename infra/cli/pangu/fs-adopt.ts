@@ -2,15 +2,15 @@ import type { Command } from 'commander';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Skipped } from '../../../services/pangu/client.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
-import { describeError, SilentFailure, UsageError } from '../../terminal/action.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
-import { writeOut } from './copy/standard.ts';
+import { describeError, SilentFailure, UsageError } from '../../terminal/action.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
 import { JsonList } from '../../terminal/list-output.ts';
-import { shownLines, shownName } from '../../terminal/shown.ts';
+import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { writeOut } from './copy/stdio.ts';
 
 interface AdoptOptions extends VerbOptions {
   into?: string;
@@ -18,7 +18,7 @@ interface AdoptOptions extends VerbOptions {
 }
 
 /** Print at most this many skipped chunk files one by one, then only their count. */
-const SKIPPED_TOLD_MAX = 20;
+const SKIPPED_SHOWN_MAX = 20;
 
 /** `feitian fs adopt`: finds files whose chunks are on the disks of chunk servers but not in the database, and restores them. */
 export function registerAdopt(fs: Command): void {
@@ -44,23 +44,22 @@ Files are not copied. When interrupted, run the same command again: files that a
     .answer(async (patterns: string[], options: AdoptOptions) => {
       if (options.partial && options.into === undefined) throw new UsageError('--partial needs --into');
       await inCluster(options.dir, async (member) => {
-        const skipped = new SkippedNotes();
-        const wanted = { ...(await wantedFiles(patterns, member)), onSkipped: skipped.add, onProgress: tellProgress };
-        const failed =
-          options.into === undefined ? await list(member, wanted, options) : await adopt(member, wanted, options.into, options);
-        skipped.tell();
+        const skipped = new SkippedReporter();
+        const scan = { ...(await wantedFiles(patterns, member)), onSkipped: skipped.add, onProgress: printProgress };
+        const failed = options.into === undefined ? await list(member, scan, options) : await adopt(member, scan, options.into, options);
+        skipped.printSummary();
         if (failed || skipped.nodes > 0) throw new SilentFailure();
       });
     });
 }
 
-interface Wanted {
+interface ScanOptions {
   isWanted: (file: StrayFile) => boolean;
   onSkipped: (skipped: Skipped) => void;
   onProgress: (chunkFiles: number) => void;
 }
 
-async function wantedFiles(patterns: readonly string[], { cluster }: Membership): Promise<Pick<Wanted, 'isWanted'>> {
+async function wantedFiles(patterns: readonly string[], { cluster }: Membership): Promise<Pick<ScanOptions, 'isWanted'>> {
   if (patterns.length === 0) return { isWanted: () => true };
   const { pathMatcher } = await import('../../../services/pangu/core/glob-path.ts');
   const matches = pathMatcher(patterns, cluster.name);
@@ -72,17 +71,17 @@ const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 
 /** Lists the lost files. @returns whether any file failed, which is always false for a listing */
-async function list({ kuafu, cluster }: Membership, wanted: Wanted, { json }: VerbOptions): Promise<boolean> {
+async function list({ kuafu, cluster }: Membership, scan: ScanOptions, { json }: VerbOptions): Promise<boolean> {
   const { findLostFiles } = await import('../../../services/pangu/client.ts');
   const columns = [right('size'), right('there'), 'made', 'quarantine', 'nodes', 'file'];
   const table = new GrowingTable(columns, writeOut);
   const entries = new JsonList();
   const total = { files: 0, bytes: 0 };
-  for await (const file of findLostFiles(kuafu, cluster.name, wanted)) {
+  for await (const file of findLostFiles(kuafu, cluster.name, scan)) {
     const { size, foundBytes, madeAtMs, nodes, quarantinedOn = '' } = file;
     total.files++;
     total.bytes += foundBytes;
-    const row = [formatBytes(size), share(foundBytes, size), formatTime(madeAtMs), quarantinedOn, nodes.join(' '), pathOf(file)];
+    const row = [formatBytes(size), percentFound(foundBytes, size), formatTime(madeAtMs), quarantinedOn, nodes.join(' '), pathOf(file)];
     if (!(await (json ? entries.add(entryOf(file)) : table.add(row)))) return false;
   }
   if (json) await entries.end();
@@ -97,7 +96,7 @@ async function list({ kuafu, cluster }: Membership, wanted: Wanted, { json }: Ve
 }
 
 /** Rounds down, so that an incomplete file never shows 100 %. */
-function share(foundBytes: number, size: number): string {
+function percentFound(foundBytes: number, size: number): string {
   return `${Math.floor((foundBytes / size) * 100)} %`;
 }
 
@@ -106,55 +105,56 @@ function entryOf({ chunks, file: id, ...file }: StrayFile) {
 }
 
 /** @returns true when at least one file could not be brought back. */
-async function adopt({ kuafu, cluster }: Membership, wanted: Wanted, into: string, { json, partial }: AdoptOptions): Promise<boolean> {
+async function adopt({ kuafu, cluster }: Membership, scan: ScanOptions, into: string, { json, partial }: AdoptOptions): Promise<boolean> {
   const { adoptLostFiles } = await import('../../../services/pangu/client.ts');
   const entries = new JsonList();
   let failed = false;
-  let back = 0;
-  await adoptLostFiles(kuafu, cluster.name, { into, partial, ...wanted }, async (file, { path: to, missing, error }) => {
+  let restoredCount = 0;
+  await adoptLostFiles(kuafu, cluster.name, { into, partial, ...scan }, async (file, { path: to, missing, error }) => {
     const path = pathOf(file);
     if (to === undefined) failed = true;
-    else back++;
+    else restoredCount++;
     const missingBytes = missing.reduce((sum, { length }) => sum + length, 0);
     if (json) {
       await entries.add({ path, to, missing, error: error === undefined ? undefined : messageOf(error) });
       return;
     }
     if (to !== undefined)
-      await writeOut(`${shownName(to)}${missingBytes > 0 ? `  incomplete: ${formatBytes(missingBytes)} missing` : ''}\n`);
-    else if (error !== undefined) complain(`${path}: ${describeError(error)}`);
-    else complain(`${path}: ${formatBytes(missingBytes)} of ${formatBytes(file.size)} are missing (add --partial to bring back the rest)`);
+      await writeOut(`${sanitizeLine(to)}${missingBytes > 0 ? `  incomplete: ${formatBytes(missingBytes)} missing` : ''}\n`);
+    else if (error !== undefined) printWarning(`${path}: ${describeError(error)}`);
+    else
+      printWarning(`${path}: ${formatBytes(missingBytes)} of ${formatBytes(file.size)} are missing (add --partial to bring back the rest)`);
   });
   if (json) await entries.end();
-  else if (back === 0 && !failed) await writeOut('nothing to bring back\n');
+  else if (restoredCount === 0 && !failed) await writeOut('nothing to bring back\n');
   return failed;
 }
 
 /** Reports chunk files and nodes that were skipped. */
-class SkippedNotes {
+class SkippedReporter {
   nodes = 0;
   #shown = 0;
   #omitted = 0;
 
   readonly add = ({ node, chunk, reason }: Skipped): void => {
     if (chunk === undefined) this.nodes++;
-    if (chunk !== undefined && this.#shown >= SKIPPED_TOLD_MAX) {
+    if (chunk !== undefined && this.#shown >= SKIPPED_SHOWN_MAX) {
       this.#omitted++;
       return;
     }
     this.#shown++;
-    complain(chunk === undefined ? `skipped ${node}: ${reason}` : `skipped chunk ${chunk} on ${node}: ${reason}`);
+    printWarning(chunk === undefined ? `skipped ${node}: ${reason}` : `skipped chunk ${chunk} on ${node}: ${reason}`);
   };
 
-  tell(): void {
-    if (this.#omitted > 0) complain(`${quantity(this.#omitted, 'more chunk file was', 'more chunk files were')} skipped`);
+  printSummary(): void {
+    if (this.#omitted > 0) printWarning(`${quantity(this.#omitted, 'more chunk file was', 'more chunk files were')} skipped`);
   }
 }
 
-function complain(text: string): void {
-  process.stderr.write(`${process.stderr.isTTY ? '\r\x1b[K' : ''}feitian: ${shownLines(text)}\n`);
+function printWarning(text: string): void {
+  process.stderr.write(`${process.stderr.isTTY ? '\r\x1b[K' : ''}feitian: ${sanitizeText(text)}\n`);
 }
 
-function tellProgress(chunkFiles: number): void {
+function printProgress(chunkFiles: number): void {
   if (process.stderr.isTTY) process.stderr.write(`\r${quantity(chunkFiles, 'chunk file')} \x1b[K`);
 }

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { PanguError } from '../../../services/pangu/contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
-import { writeOut } from './copy/standard.ts';
-import { shownValue } from './file-view.ts';
-import { expand, walkEntries } from './pangu-paths.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { formatCount } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { writeOut } from './copy/stdio.ts';
+import { shownValue } from './file-view.ts';
+import { expand, walkEntries } from './pangu-paths.ts';
 
 const OWNER_BYTES_MAX = 255;
 
@@ -24,7 +24,7 @@ export function registerAttributes(fs: Command): void {
     async (pangu, path: string) => Object.fromEntries([...(await pangu.attributes(path))].map(shownValue)),
     (found) =>
       Object.entries(found)
-        .map(([name, value]) => `${shownName(name)} = ${shownName(value)}`)
+        .map(([name, value]) => `${sanitizeLine(name)} = ${sanitizeLine(value)}`)
         .join('\n'),
   );
 

@@ -2,34 +2,34 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { BLOCK_BYTES, type PanguClient, type WriteOptions } from '../../../services/pangu/contract.ts';
 import { CHUNK_BYTES_MAX } from '../../../services/pangu/contract-fields.ts';
-import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
-import { copies } from '../shared/arguments.ts';
 import { withPangu } from '../../connect/cluster.ts';
-import type { Copied, CopyOptions } from './copy/copy-all.ts';
+import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
+import { copies } from '../shared/arguments.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
+import type { CopyOptions, CopyResult } from './copy/copy-all.ts';
 import { get } from './copy/get.ts';
 import { CopyJournal } from './copy/journal.ts';
 import { put } from './copy/put.ts';
-import { STANDARD } from './copy/standard.ts';
+import { STDIO_NAME } from './copy/stdio.ts';
 import { copyWithin } from './copy/within.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { shownName } from '../../terminal/shown.ts';
-import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
 /** Print at most this many failed files; --json lists all. */
 const FAILED_SHOWN = 20;
 
-interface SameOptions {
+interface SkipSameOptions {
   skipSame?: boolean;
 }
 
-const RESUMES = `
+const RESUME_HELP = `
 An interrupted copy continues when you run the same command again: finished files (same length, same CRC32C, unchanged in Pangu
 since then) are not copied again. A file appears under its name only when it is complete.`;
 
 /** `feitian fs put|get|cp`. */
 export function registerCopy(fs: Command): void {
-  skipping(
+  withSkipSame(
     verb(
       fs,
       'put <paths...>',
@@ -40,8 +40,8 @@ export function registerCopy(fs: Command): void {
   )
     .option('--replicas <n>', 'replicas of each chunk (default: 3)', copies)
     .option('--chunk <size>', 'size of a chunk, such as 8MiB (default: the setting of the directory, or 64MiB)')
-    .addHelpText('after', `${RESUMES} Symbolic links are followed.`)
-    .answer((paths: string[], options: VerbOptions & SameOptions & { replicas?: number; chunk?: string }) => {
+    .addHelpText('after', `${RESUME_HELP} Symbolic links are followed.`)
+    .answer((paths: string[], options: VerbOptions & SkipSameOptions & { replicas?: number; chunk?: string }) => {
       const { sources, destination } = splitPaths(paths);
       const written = writeOptions(options);
       const command = [
@@ -51,10 +51,10 @@ export function registerCopy(fs: Command): void {
         String(options.replicas ?? ''),
         options.chunk ?? '',
       ];
-      return copy(command, options, (pangu, how) => put(pangu, sources, destination, written, how));
+      return copy(command, options, (pangu, copyOptions) => put(pangu, sources, destination, written, copyOptions));
     });
 
-  skipping(
+  withSkipSame(
     verb(
       fs,
       'get <paths...>',
@@ -63,33 +63,35 @@ export function registerCopy(fs: Command): void {
       'feitian fs get /out/part-00000 - | less',
     ),
   )
-    .addHelpText('after', RESUMES)
-    .answer((paths: string[], options: VerbOptions & SameOptions) => {
+    .addHelpText('after', RESUME_HELP)
+    .answer((paths: string[], options: VerbOptions & SkipSameOptions) => {
       const { sources, destination } = splitPaths(paths);
-      if (destination === STANDARD && options.json)
+      if (destination === STDIO_NAME && options.json)
         throw new UsageError('--json writes to standard output, so the destination must be a file');
-      const command = ['get', ...sources, destination === STANDARD ? STANDARD : resolve(destination)];
-      return copy(command, options, (pangu, how) => get(pangu, sources, destination, how), destination === STANDARD);
+      const command = ['get', ...sources, destination === STDIO_NAME ? STDIO_NAME : resolve(destination)];
+      return copy(command, options, (pangu, copyOptions) => get(pangu, sources, destination, copyOptions), destination === STDIO_NAME);
     });
 
-  skipping(verb(fs, 'cp <paths...>', 'copy within Pangu: <source…> <destination>', 'feitian fs cp -r /out /results/monday'))
+  withSkipSame(verb(fs, 'cp <paths...>', 'copy within Pangu: <source…> <destination>', 'feitian fs cp -r /out /results/monday'))
     .option('-r, --recursive', 'also directories, with everything below them')
-    .addHelpText('after', RESUMES)
-    .answer((paths: string[], options: VerbOptions & SameOptions & { recursive?: boolean }) => {
+    .addHelpText('after', RESUME_HELP)
+    .answer((paths: string[], options: VerbOptions & SkipSameOptions & { recursive?: boolean }) => {
       const { sources, destination } = splitPaths(paths);
       const command = ['cp', ...sources, destination];
-      return copy(command, options, (pangu, how) => copyWithin(pangu, sources, destination, { ...how, recursive: options.recursive }));
+      return copy(command, options, (pangu, copyOptions) =>
+        copyWithin(pangu, sources, destination, { ...copyOptions, recursive: options.recursive }),
+      );
     });
 }
 
-function skipping(command: Verb): Verb {
+function withSkipSame(command: Verb): Verb {
   return command.option('--skip-same', 'skip files that already exist with the same contents; reads both sides to compare');
 }
 
 async function copy(
   command: readonly string[],
-  { dir, json, skipSame }: VerbOptions & SameOptions,
-  run: (pangu: PanguClient, how: CopyOptions) => Promise<Copied>,
+  { dir, json, skipSame }: VerbOptions & SkipSameOptions,
+  run: (pangu: PanguClient, copyOptions: CopyOptions) => Promise<CopyResult>,
   quiet = false,
 ): Promise<void> {
   await untilInterrupted(async (signal) => {
@@ -97,7 +99,7 @@ async function copy(
       run(pangu, { signal, skipSame, journal: await CopyJournal.open(dir, [pangu.cluster, ...command]) }),
     );
     if (signal.aborted) return;
-    if (!quiet) tellCopied(copied, json);
+    if (!quiet) printCopySummary(copied, json);
     if (copied.failed.length > 0) throw new SilentFailure();
   });
 }
@@ -121,7 +123,7 @@ function writeOptions({ replicas, chunk }: { replicas?: number; chunk?: string }
   return options;
 }
 
-function tellCopied(copied: Copied, json: boolean | undefined): void {
+function printCopySummary(copied: CopyResult, json: boolean | undefined): void {
   const { files, bytes, skipped, failed } = copied;
   if (json) printJson(copied);
   else {
@@ -130,7 +132,7 @@ function tellCopied(copied: Copied, json: boolean | undefined): void {
     if (failed.length > 0) parts.push(`${formatCount(failed.length)} not copied`);
     print(parts.join('; '));
   }
-  for (const { path, why } of failed.slice(0, FAILED_SHOWN)) process.stderr.write(`feitian: ${shownName(`${path}: ${why}`)}\n`);
+  for (const { path, why } of failed.slice(0, FAILED_SHOWN)) process.stderr.write(`feitian: ${sanitizeLine(`${path}: ${why}`)}\n`);
   if (failed.length > FAILED_SHOWN)
     process.stderr.write(`feitian: … and ${formatCount(failed.length - FAILED_SHOWN)} more; --json lists all\n`);
 }

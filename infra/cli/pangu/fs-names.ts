@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { hasCode } from '../../../services/base/errors.ts';
 import { type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
-import { childPath, expand, panguStat } from './pangu-paths.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { splitPaths } from './fs-copy.ts';
+import { childPath, expand, panguStat } from './pangu-paths.ts';
 
 interface RemoveOptions {
   recursive?: boolean;
@@ -93,13 +93,13 @@ async function remove(
 
 async function move(pangu: PanguClient, sources: string[], destination: string): Promise<{ from: string; to: string }[]> {
   const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
-  const there = await panguStat(pangu, destination);
-  const into = there?.type === 'directory';
+  const existing = await panguStat(pangu, destination);
+  const into = existing?.type === 'directory';
   if (!into && (found.length > 1 || destination.endsWith('/')))
-    throw new PanguError(there ? 'ENOTDIR' : 'ENOENT', `${destination} is ${there ? 'not a' : 'no'} directory`);
+    throw new PanguError(existing ? 'ENOTDIR' : 'ENOENT', `${destination} is ${existing ? 'not a' : 'no'} directory`);
   const moves = found.map(({ path }) => ({ from: path, to: into ? childPath(destination, posix.basename(path)) : destination }));
-  const twice = moves.find(({ to }, i) => moves.findIndex((other) => other.to === to) !== i);
-  if (twice) throw new PanguError('EEXIST', `two sources would both become ${twice.to}`);
+  const duplicate = moves.find(({ to }, i) => moves.findIndex((other) => other.to === to) !== i);
+  if (duplicate) throw new PanguError('EEXIST', `two sources would both become ${duplicate.to}`);
   for (const { from, to } of moves) await pangu.rename(from, to);
   return moves;
 }

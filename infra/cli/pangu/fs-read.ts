@@ -1,18 +1,18 @@
 import { posix } from 'node:path';
 import type { Command } from 'commander';
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { size, wholeNumber } from '../shared/arguments.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
-import { toStandardOutput, writeOut } from './copy/standard.ts';
-import { contentOf, describeFile, shownValue } from './file-view.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { JsonList } from '../../terminal/list-output.ts';
-import { Listing } from './listing.ts';
-import { expand } from './pangu-paths.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { size, wholeNumber } from '../shared/arguments.ts';
 import { endOf, startOfLines } from '../shared/tail.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { toStandardOutput, writeOut } from './copy/stdio.ts';
+import { contentOf, describeFile, shownValue } from './file-view.ts';
+import { Listing } from './listing.ts';
+import { expand } from './pangu-paths.ts';
 
 const TAIL_LINES = 10;
 
@@ -97,7 +97,7 @@ async function list(pangu: PanguClient, paths: readonly string[], { json, long }
   const several = found.length > 1;
   if (!(await listAll(files, several, long))) return;
   for (const [i, { path }] of directories.entries()) {
-    if (several) await writeOut(`${i > 0 || files.length > 0 ? '\n' : ''}${shownName(path)}:\n`);
+    if (several) await writeOut(`${i > 0 || files.length > 0 ? '\n' : ''}${sanitizeLine(path)}:\n`);
     if (!(await listAll(pangu.readdir(path), false, long))) return;
   }
 }

@@ -2,19 +2,19 @@ import type { Command } from 'commander';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { PanguClient, Usage } from '../../../services/pangu/contract.ts';
 import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { copies, size, wholeNumber } from '../shared/arguments.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
-import { expand, walkFiles } from './pangu-paths.ts';
-import { quotaTable } from './quota-view.ts';
-import { shownName } from '../../terminal/shown.ts';
-import { describeSpace, devicesHere, sumSpace } from './space-view.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount } from '../../terminal/units.ts';
+import { copies, size, wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { expand, walkFiles } from './pangu-paths.ts';
+import { quotaTable } from './quota-view.ts';
+import { describeSpace, localDevices, sumSpace } from './space-view.ts';
 
 /** Each request walks database tables, so more at once would only slow Postgres down for others. */
-const USAGES_AT_ONCE = 8;
+const USAGE_CONCURRENCY = 8;
 
 /** `feitian fs du`, `df`, `quota` and `setrep`: used space, free space, limits and the number of replicas. */
 export function registerSpace(fs: Command): void {
@@ -34,7 +34,7 @@ export function registerSpace(fs: Command): void {
 
   verb(fs, 'df', 'show used and free disk space per node, and why a disk takes no new data', 'feitian fs df').run(
     onPangu,
-    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), isWrittenByHand(dir) ? undefined : devicesHere),
+    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), isWrittenByHand(dir) ? undefined : localDevices),
     describeSpace,
   );
 
@@ -79,7 +79,7 @@ async function usages(
   const found: PathUsage[] = new Array(wanted.length);
   await inParallel(
     wanted.entries(),
-    USAGES_AT_ONCE,
+    USAGE_CONCURRENCY,
     () => true,
     async ([i, path]) => {
       found[i] = { path, ...(await pangu.usage(path)) };
@@ -147,7 +147,7 @@ function registerQuota(quota: Command): void {
       ({ checked, drifted }, { repair }) =>
         [
           `${checked} counted, ${drifted.length} wrong${drifted.length > 0 && repair ? ', corrected' : ''}`,
-          ...drifted.map(({ path }) => shownName(path)),
+          ...drifted.map(({ path }) => sanitizeLine(path)),
         ].join('\n'),
       ({ drifted }, { repair }) => drifted.length === 0 || repair === true,
     );

@@ -5,14 +5,14 @@ import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { patternBelow } from '../../../services/pangu/core/glob-pattern.ts';
 import { formatPath, parsePath } from '../../../services/pangu/core/path.ts';
 import { bucketTimes, isInTrash, originOf, TRASH_NAME, trashUser } from '../../../services/pangu/core/trash.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { duration } from '../shared/arguments.ts';
 import { onPangu } from '../../connect/cluster.ts';
-import { expand, panguStat } from './pangu-paths.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
+import { duration } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { expand, panguStat } from './pangu-paths.ts';
 
 /** `feitian fs trash …`: removed files, which can be restored until their retention ends. */
 export function registerTrash(fs: Command): void {
@@ -39,7 +39,7 @@ export function registerTrash(fs: Command): void {
     .run(
       onPangu,
       async (pangu, paths: string[], { to }: VerbOptions & { to?: string }) => ({ restored: await restore(pangu, paths, to) }),
-      ({ restored }) => restored.map(({ to }) => shownName(to)).join('\n'),
+      ({ restored }) => restored.map(({ to }) => sanitizeLine(to)).join('\n'),
     );
 
   verb(trash, 'empty', 'permanently delete the contents of the trash', 'feitian fs trash empty --older 1h')
@@ -71,7 +71,7 @@ export function registerTrash(fs: Command): void {
     );
 }
 
-interface Removed {
+interface TrashEntry {
   user: string;
   /** Everything in this directory was removed between these two times. */
   sinceMs: number;
@@ -81,7 +81,7 @@ interface Removed {
   path: string;
 }
 
-function trashTable(found: readonly Removed[]): string {
+function trashTable(found: readonly TrashEntry[]): string {
   const rows = found.map(({ user, sinceMs, files, bytes, path }) => [
     user,
     formatTime(sinceMs),
@@ -92,12 +92,12 @@ function trashTable(found: readonly Removed[]): string {
   return renderTable(['removed by', 'since', right('files'), right('bytes'), 'path'], rows);
 }
 
-async function list(pangu: PanguClient, user: string | undefined): Promise<Removed[]> {
-  const found: Removed[] = [];
-  for await (const of of entries(pangu, `/${TRASH_NAME}`)) {
-    const name = posix.basename(of);
+async function list(pangu: PanguClient, user: string | undefined): Promise<TrashEntry[]> {
+  const found: TrashEntry[] = [];
+  for await (const userDirectory of subdirectories(pangu, `/${TRASH_NAME}`)) {
+    const name = posix.basename(userDirectory);
     if (user !== undefined && name !== trashUser(user)) continue;
-    for await (const path of entries(pangu, of)) {
+    for await (const path of subdirectories(pangu, userDirectory)) {
       const times = bucketTimes(posix.basename(path));
       if (!times) continue;
       const { files, logicalBytes } = await pangu.usage(path);
@@ -109,7 +109,7 @@ async function list(pangu: PanguClient, user: string | undefined): Promise<Remov
 }
 
 /** Yields the subdirectories. Yields nothing if the directory does not exist or has been replaced by a file. */
-async function* entries(pangu: PanguClient, directory: string): AsyncGenerator<string> {
+async function* subdirectories(pangu: PanguClient, directory: string): AsyncGenerator<string> {
   try {
     for await (const { path, type } of pangu.readdir(directory)) if (type === 'directory') yield path;
   } catch (error) {
@@ -118,19 +118,20 @@ async function* entries(pangu: PanguClient, directory: string): AsyncGenerator<s
 }
 
 /** Whether the path is a `<user>/<time>` directory of the trash, as `trash ls` prints it. */
-function isTimeInTrash(path: string): boolean {
+function isTrashTimeDirectory(path: string): boolean {
   const { names } = parsePath(path);
   return isInTrash(names) && names.length === 3 && bucketTimes(names[2]!) !== undefined;
 }
 
 async function restore(pangu: PanguClient, paths: string[], to: string | undefined): Promise<{ from: string; to: string }[]> {
   const refuse = (path: string): never => {
-    const place = `/${TRASH_NAME}/<user>/<time>/<path>`;
-    throw new UsageError(`${path} is not in the trash: removed files are at ${place} (feitian fs trash ls lists them)`);
+    const layout = `/${TRASH_NAME}/<user>/<time>/<path>`;
+    throw new UsageError(`${path} is not in the trash: removed files are at ${layout} (feitian fs trash ls lists them)`);
   };
   for (const path of paths) if (!isInTrash(parsePath(path).names)) refuse(path);
   const named = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
-  const filesOf = async (entry: (typeof named)[number]) => (isTimeInTrash(entry.path) ? pangu.glob(patternBelow(entry.path)) : [entry]);
+  const filesOf = async (entry: (typeof named)[number]) =>
+    isTrashTimeDirectory(entry.path) ? pangu.glob(patternBelow(entry.path)) : [entry];
   const found = (await Promise.all(named.map(filesOf))).flat();
   if (to !== undefined && found.length !== 1) throw new UsageError('--to takes one file or directory');
   const moves = found.map(({ path }) => {

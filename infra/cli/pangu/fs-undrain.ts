@@ -2,18 +2,18 @@ import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { Command } from 'commander';
 import { NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
-import { OPEN } from '../../temporal/running-workflows.ts';
 import { onCluster } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { OPEN } from '../../temporal/running-workflows.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 /** Limits how long a stopped worker delays the command. */
 const QUERY_TIMEOUT_MS = 3_000;
 /** Cancelling a drain waits for the copies in progress. After this delay, tell the user what the command waits for. */
-const PATIENCE_MS = 2_000;
+const WAIT_NOTICE_MS = 2_000;
 
-const WHEN = `
+const UNDRAIN_HELP = `
 A drained node takes no new data, even after a restart, because it may be about to be switched off. Use this command for a node
 that stays. Data that was copied elsewhere stays there; feitian fs balance fills the node again.`;
 
@@ -25,16 +25,16 @@ export function registerUndrain(fs: Command): void {
     'let drained nodes take new data again; drains of them that still run are ended',
     'feitian fs undrain node-4',
   )
-    .addHelpText('after', WHEN)
+    .addHelpText('after', UNDRAIN_HELP)
     .run(
       onCluster,
       async (member, nodes: string[], { dir }: VerbOptions) => {
         const master = panguMasterOf(member);
         const { servers } = await master.space({});
-        const away = nodes.find((node) => !servers.some((server) => server.node === node && server.up));
-        if (away !== undefined)
-          throw new Error(`chunk server ${away} is not running; start it first, because it stores whether it is drained`);
-        const ended = await withTemporal(dir, (client) => endDrains(client, nodes));
+        const downNode = nodes.find((node) => !servers.some((server) => server.node === node && server.up));
+        if (downNode !== undefined)
+          throw new Error(`chunk server ${downNode} is not running; start it first, because it stores whether it is drained`);
+        const ended = await withTemporal(dir, (client) => cancelDrains(client, nodes));
         // Also needed after cancelling a drain, because the drain gives up resetting this flag when a node is slow to answer.
         for (const node of nodes) await master.setDraining({ node, draining: false });
         return { nodes, ended };
@@ -45,36 +45,36 @@ export function registerUndrain(fs: Command): void {
 }
 
 /** Cancels running drains of these nodes. Checks all of them first, and cancels none when one cannot be cancelled. */
-async function endDrains(client: Client, nodes: readonly string[]): Promise<string[]> {
+async function cancelDrains(client: Client, nodes: readonly string[]): Promise<string[]> {
   const query = `${OPEN} AND WorkflowType IN ('${PANGU_WORKFLOWS.drain}', '${NODES_WORKFLOWS.shrink}')`;
-  const toEnd: WorkflowHandle[] = [];
+  const toCancel: WorkflowHandle[] = [];
   for await (const { workflowId: id, runId, type } of client.workflow.list({ query })) {
     const handle = client.workflow.getHandle(id, runId);
-    const emptied = await nodesOf(handle);
+    const drainedNodes = await nodesOf(handle);
     const cancel = `feitian fs cancel ${id}`;
-    if (!emptied) throw new Error(`${id} is running but does not answer which nodes it drains; try again, or end it with: ${cancel}`);
-    const [node] = emptied.filter((each) => nodes.includes(each));
+    if (!drainedNodes) throw new Error(`${id} is running but does not answer which nodes it drains; try again, or end it with: ${cancel}`);
+    const [node] = drainedNodes.filter((each) => nodes.includes(each));
     if (node === undefined) continue;
     if (type === NODES_WORKFLOWS.shrink)
       throw new Error(`${node} is leaving the cluster; as long as this can be undone, keep the node with: ${cancel}`);
-    const others = emptied.filter((each) => !nodes.includes(each));
+    const others = drainedNodes.filter((each) => !nodes.includes(each));
     if (others.length > 0) throw new Error(`${id} also drains ${others.join(', ')}; name all of its nodes, or wait until it has ended`);
-    toEnd.push(handle);
+    toCancel.push(handle);
   }
-  for (const handle of toEnd) {
+  for (const handle of toCancel) {
     await handle.cancel();
-    const tell = setTimeout(() => process.stderr.write(`feitian: waiting until ${handle.workflowId} has ended …\n`), PATIENCE_MS);
+    const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting until ${handle.workflowId} has ended …\n`), WAIT_NOTICE_MS);
     // The result does not matter, only that it has ended.
     await handle
       .result()
       .catch(() => {})
-      .finally(() => clearTimeout(tell));
+      .finally(() => clearTimeout(noticeTimer));
   }
-  return toEnd.map(({ workflowId }) => workflowId);
+  return toCancel.map(({ workflowId }) => workflowId);
 }
 
 async function nodesOf(handle: WorkflowHandle): Promise<string[] | undefined> {
-  const asking = handle.client.withDeadline(Date.now() + QUERY_TIMEOUT_MS, () => handle.query<{ nodes: { id: string }[] } | null>('plan'));
-  const plan = await asking.catch(() => null);
+  const query = handle.client.withDeadline(Date.now() + QUERY_TIMEOUT_MS, () => handle.query<{ nodes: { id: string }[] } | null>('plan'));
+  const plan = await query.catch(() => null);
   return plan?.nodes.map(({ id }) => id);
 }

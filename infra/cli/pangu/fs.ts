@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import { registerAdopt } from './fs-adopt.ts';
 import { registerAttributes } from './fs-attributes.ts';
+import { registerControlVerbs } from './fs-control.ts';
 import { registerCopy } from './fs-copy.ts';
 import { registerFsck } from './fs-fsck.ts';
 import { registerNames } from './fs-names.ts';
 import { registerRead } from './fs-read.ts';
 import { registerSpace } from './fs-space.ts';
-import { registerSteering } from './fs-steering.ts';
 import { registerTrash } from './fs-trash.ts';
 import { registerUndrain } from './fs-undrain.ts';
 import { registerWork } from './fs-work.ts';
@@ -23,6 +23,6 @@ export function register(program: Command): void {
   registerFsck(fs);
   registerAdopt(fs);
   registerWork(fs);
-  registerSteering(fs);
+  registerControlVerbs(fs);
   registerUndrain(fs);
 }

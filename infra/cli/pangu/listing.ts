@@ -1,6 +1,6 @@
 import type { FileStat } from '../../../services/pangu/contract.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
 
@@ -24,7 +24,7 @@ export class Listing {
 
   /** @returns false when the reader has closed the pipe */
   async add(entry: FileStat): Promise<boolean> {
-    const name = `${shownName(this.#nameOf(entry))}${entry.type === 'directory' ? '/' : ''}`;
+    const name = `${sanitizeLine(this.#nameOf(entry))}${entry.type === 'directory' ? '/' : ''}`;
     if (this.#table) return this.#table.add(longRow(entry, name));
     this.#names.push(name);
     return this.#names.length < NAMES || this.#flush();
@@ -44,7 +44,7 @@ export class Listing {
 
 function longRow(entry: FileStat, name: string): string[] {
   const modified = formatTime(entry.modifiedAtMs);
-  const owner = shownName(entry.owner);
+  const owner = sanitizeLine(entry.owner);
   if (entry.type === 'directory') return ['directory', owner, '', '', modified, name];
   const type = entry.state === 'open' ? 'open file' : 'file';
   return [type, owner, String(entry.replicas), formatBytes(entry.size), modified, name];

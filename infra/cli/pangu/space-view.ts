@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import type { NodeSpace } from '../../../services/pangu/contract.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes } from '../../terminal/units.ts';
 
@@ -15,7 +15,7 @@ export interface Space {
 }
 
 /** Identifies the block devices of a node on this host. Nodes with the same devices share their space. */
-export function devicesHere({ node, disks }: NodeSpace): string {
+export function localDevices({ node, disks }: NodeSpace): string {
   const devices = disks
     .filter(({ state }) => state === 'healthy')
     .map(({ path }) => statSync(path, { throwIfNoEntry: false })?.dev ?? node);
@@ -23,13 +23,13 @@ export function devicesHere({ node, disks }: NodeSpace): string {
 }
 
 export function sumSpace(nodes: NodeSpace[], devicesOf = ({ node }: NodeSpace): string => node): Space {
-  const once = (list: NodeSpace[]): NodeSpace[] => [...new Map(list.map((node) => [devicesOf(node), node])).values()];
+  const distinct = (list: NodeSpace[]): NodeSpace[] => [...new Map(list.map((node) => [devicesOf(node), node])).values()];
   const sum = (list: NodeSpace[], of: (node: NodeSpace) => number): number => list.reduce((total, node) => total + of(node), 0);
   const up = nodes.filter((node) => node.up);
   return {
-    totalBytes: sum(once(up), ({ totalBytes }) => totalBytes),
+    totalBytes: sum(distinct(up), ({ totalBytes }) => totalBytes),
     panguBytes: sum(nodes, ({ bytes }) => bytes),
-    freeBytes: sum(once(up.filter(({ draining }) => !draining)), ({ freeBytes }) => freeBytes),
+    freeBytes: sum(distinct(up.filter(({ draining }) => !draining)), ({ freeBytes }) => freeBytes),
     nodes,
   };
 }
@@ -53,11 +53,11 @@ export function describeSpace({ totalBytes, panguBytes, freeBytes, nodes }: Spac
   const disks = nodes.flatMap(({ node, disks }) =>
     disks
       .filter(({ state }) => state !== 'healthy')
-      .map(({ path, state, reason }) => shownName(`${node}: disk ${path} is ${state}${reason ? `: ${reason}` : ''}`)),
+      .map(({ path, state, reason }) => sanitizeLine(`${node}: disk ${path} is ${state}${reason ? `: ${reason}` : ''}`)),
   );
   const draining = nodes.filter((node) => node.up && node.draining).map(({ node }) => node);
-  const back =
+  const undrainHint =
     draining.length === 0 ? [] : [`draining nodes take no new data; to use them again: feitian fs undrain ${draining.join(' ')}`];
   const isShared = nodes.reduce((sum, node) => sum + (node.up ? node.totalBytes : 0), 0) > totalBytes;
-  return [table, ...(isShared ? ['nodes share a disk, which counts once'] : []), ...disks, ...back].join('\n');
+  return [table, ...(isShared ? ['nodes share a disk, which counts once'] : []), ...disks, ...undrainHint].join('\n');
 }

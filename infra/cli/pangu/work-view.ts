@@ -1,6 +1,6 @@
 import type { WorkPlan, WorkProgress } from '../../../services/pangu/work-contract.ts';
-import type { Bar } from '../../terminal/picture.ts';
-import { shownName } from '../../terminal/shown.ts';
+import type { Bar } from '../../terminal/progress-display.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, quantity, rateLines } from '../../terminal/units.ts';
 
@@ -9,20 +9,20 @@ export function describeWork(progress: WorkProgress, plan: WorkPlan | undefined,
   const { kind, phase, message, startedAtMs, finishedAtMs, bytesPerSecond } = progress;
   const lines = plan && plan.nodes.length > 0 && finishedAtMs === undefined ? [planTable(plan), ''] : [];
   lines.push(
-    `${kind} ${phase}${message ? `: ${shownName(message)}` : ''}, ${formatMs((finishedAtMs ?? nowMs) - startedAtMs)}`,
+    `${kind} ${phase}${message ? `: ${sanitizeLine(message)}` : ''}, ${formatMs((finishedAtMs ?? nowMs) - startedAtMs)}`,
     amounts(progress),
     ...rateLines(bytesPerSecond),
   );
-  if (kind === 'drain' && phase === 'done' && plan) lines.push(mayGo(plan.nodes.map(({ id }) => id).join(' ')));
+  if (kind === 'drain' && phase === 'done' && plan) lines.push(drainedHint(plan.nodes.map(({ id }) => id).join(' ')));
   return lines.join('\n');
 }
 
-const mayGo = (nodes: string): string => `can be switched off: ${nodes}; to use them again: feitian fs undrain ${nodes}`;
+const drainedHint = (nodes: string): string => `can be switched off: ${nodes}; to use them again: feitian fs undrain ${nodes}`;
 
 /** Progress in one line. */
 export function workLine(progress: WorkProgress): string {
   const { phase, message } = progress;
-  return `${phase}: ${amounts(progress)}${message ? ` (${shownName(message)})` : ''}`;
+  return `${phase}: ${amounts(progress)}${message ? ` (${sanitizeLine(message)})` : ''}`;
 }
 
 /** One progress bar, measured in bytes. */

@@ -12,13 +12,13 @@ import {
   switchoverSchema,
   upgradeSchema,
 } from '../../../services/rds/work-contract.ts';
-import { MOMENT_EXAMPLES, parseMoment } from '../../backup/archive/moment-text.ts';
-import { asTyped, say, UsageError } from '../../terminal/action.ts';
-import { collect, cores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
+import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
+import { collect, cores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
+import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from './address.ts';
 import { runWork } from './work.ts';
-import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
 interface SizeOptions extends VerbOptions {
   instances?: number;
@@ -28,21 +28,21 @@ interface SizeOptions extends VerbOptions {
   pool?: boolean;
   keep?: number;
 }
-type NewOptions = SizeOptions & { port?: number; backups?: string };
+type CreateOptions = SizeOptions & { port?: number; backups?: string };
 
 /** Adds the sizing options. With `defaults`, the help shows the defaults of a new database. */
 function withSize(command: Verb, defaults = false): Verb {
-  const standard = (text: string): string => (defaults ? ` (default: ${text})` : '');
+  const defaultNote = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
-    .option('--instances <number>', `1, 2 or 3: the primary and its standbys, each on a node of its own${standard('1')}`, wholeNumber)
-    .option('--cpu <cores>', `processors that each instance takes of its node${standard('0.25')}`, cores)
-    .option('--memory <size>', `memory of each instance${standard('512MiB')}`, positiveSize)
-    .option('--disk <size>', `limit for the files of each instance, with their log${standard('10GiB')}`, positiveSize)
-    .option('--keep <time>', `how far back any point in time can be restored${standard('7d')}`, positiveDuration)
+    .option('--instances <number>', `1, 2 or 3: the primary and its standbys, each on a node of its own${defaultNote('1')}`, wholeNumber)
+    .option('--cpu <cores>', `processors that each instance takes of its node${defaultNote('0.25')}`, cores)
+    .option('--memory <size>', `memory of each instance${defaultNote('512MiB')}`, positiveSize)
+    .option('--disk <size>', `limit for the files of each instance, with their log${defaultNote('10GiB')}`, positiveSize)
+    .option('--keep <time>', `how far back any point in time can be restored${defaultNote('7d')}`, positiveDuration)
     .option('--pool', 'share connections between transactions, with PgBouncer');
 }
 
-const withPlace = (command: Verb): Verb =>
+const withPortAndBackups = (command: Verb): Verb =>
   command
     .option('--port <port>', 'port of the router; the next one is for reads (default: a free one)', wholeNumber)
     .option('--backups <store>', 'a directory that all nodes see, or s3://BUCKET/PREFIX (default: in Pangu)');
@@ -51,7 +51,10 @@ function sizeOf({ instances, cpu, memory, disk, pool, keep }: SizeOptions) {
   return { instances, cpu, memoryMiB: memory && Math.floor(memory / 1_048_576), diskBytes: disk, pool, keepMs: keep };
 }
 
-const placeOf = ({ port, backups }: NewOptions) => ({ port, backups: backups === undefined ? undefined : storeAddress(backups) });
+const portAndBackupsOf = ({ port, backups }: CreateOptions) => ({
+  port,
+  backups: backups === undefined ? undefined : storeAddress(backups),
+});
 
 /** `NAME=VALUE` sets a Postgres parameter, and `NAME-` resets it to its default. */
 function parametersOf(changes: readonly string[]): Record<string, string | null> {
@@ -64,10 +67,10 @@ function parametersOf(changes: readonly string[]): Record<string, string | null>
   );
 }
 
-const summaryOf = ({ summary }: DatabaseResult): string => asTyped(summary);
+const summaryOf = ({ summary }: DatabaseResult): string => withNpxPrefix(summary);
 
 /** Runs a workflow that creates a database, and returns its address. Fails first if the cluster has no router. */
-async function made(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
+async function runCreation(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
   const { dir } = options;
   routerHost(await clusterIn(dir));
   const result = await work();
@@ -84,11 +87,11 @@ export function registerCreate(rds: Command): void {
     'feitian rds create shop',
     'feitian rds create shop --instances 3 --memory 4GiB --disk 100GiB',
   ).option('--version <major>', 'version of Postgres (default: 18)', wholeNumber);
-  withPlace(withSize(create, true)).answer(
-    (database: string, changes: string[], options: NewOptions & { version?: number }) => {
+  withPortAndBackups(withSize(create, true)).answer(
+    (database: string, changes: string[], options: CreateOptions & { version?: number }) => {
       const parameters = parametersOf(changes) as Record<string, string>;
-      const document = { database, version: options.version, parameters, ...sizeOf(options), ...placeOf(options) };
-      return made(options, () => runWork(options.dir, 'rdsCreate', createSchema, document));
+      const document = { database, version: options.version, parameters, ...sizeOf(options), ...portAndBackupsOf(options) };
+      return runCreation(options, () => runWork(options.dir, 'rdsCreate', createSchema, document));
     },
     ({ url }) => url,
   );
@@ -137,15 +140,15 @@ export function registerChanges(rds: Command): void {
     'make a new database as this one was at a point in time, and print its address. The new name is NAME-restored, or NAME if that was removed',
     'feitian rds restore shop --to "10 minutes ago"',
     'feitian rds restore shop shop-test --to latest --instances 1',
-  ).requiredOption('--to <time>', `the point in time, such as ${MOMENT_EXAMPLES}`);
-  withPlace(withSize(restore)).answer(
-    async (from: string, given: string | undefined, options: NewOptions & { to: string }) => {
+  ).requiredOption('--to <time>', `the point in time, such as ${TARGET_TIME_EXAMPLES}`);
+  withPortAndBackups(withSize(restore)).answer(
+    async (from: string, given: string | undefined, options: CreateOptions & { to: string }) => {
       const { dir } = options;
-      const moment = parseMoment(options.to, Date.now());
-      if (moment === undefined) throw new UsageError(`--to "${options.to}" is not a time such as ${MOMENT_EXAMPLES}`);
-      const to = moment === 'latest' ? moment : new Date(moment).toISOString();
-      const document = { database: given ?? (await restoredName(dir, from)), from, to, ...sizeOf(options), ...placeOf(options) };
-      return await made(options, () => runWork(dir, 'rdsRestore', restoreSchema, document));
+      const restoreTime = parseTargetTime(options.to, Date.now());
+      if (restoreTime === undefined) throw new UsageError(`--to "${options.to}" is not a time such as ${TARGET_TIME_EXAMPLES}`);
+      const to = restoreTime === 'latest' ? restoreTime : new Date(restoreTime).toISOString();
+      const document = { database: given ?? (await restoredName(dir, from)), from, to, ...sizeOf(options), ...portAndBackupsOf(options) };
+      return await runCreation(options, () => runWork(dir, 'rdsRestore', restoreSchema, document));
     },
     ({ url }) => url,
   );

@@ -1,20 +1,20 @@
 import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { wholeNumber } from '../shared/arguments.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { leftLogs } from '../../connect/dayu.ts';
-import { printLogs } from '../dayu/instance-logs.ts';
+import { listInstanceLogs } from '../../connect/dayu.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { printLogs } from '../dayu/instance-logs.ts';
+import { wholeNumber } from '../shared/arguments.ts';
+import { type VerbOptions, verb } from '../shared/verb.ts';
 import { addressOf, loginOf } from './address.ts';
 import { runPsql } from './psql.ts';
-import { allStatuses, listText, removedText, statusOf, statusText } from './status.ts';
-import { shownLines } from '../../terminal/shown.ts';
-import { type VerbOptions, verb } from '../shared/verb.ts';
 import { registerKeep } from './rds-keep.ts';
 import { registerUsers } from './rds-users.ts';
 import { registerChanges, registerCreate } from './rds-work.ts';
+import { allStatuses, listText, removedText, statusOf, statusText } from './status.ts';
 
 type LoginOptions = VerbOptions & { user?: string; read?: boolean };
 
@@ -26,9 +26,11 @@ export function register(program: Command): void {
   verb(rds, 'ls', 'list the databases', 'feitian rds ls')
     .option('--removed', 'list the removed ones that still have backups')
     .run(onCluster, async (member: Membership, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
-      const [gone, all] = removed ? [await new Records(member.nuwa).removed(), []] : [undefined, await allStatuses(member, dir)];
-      if (json) printJson(gone ?? all);
-      else print(gone ? removedText(gone) : listText(all));
+      const [removedDatabases, all] = removed
+        ? [await new Records(member.nuwa).removed(), []]
+        : [undefined, await allStatuses(member, dir)];
+      if (json) printJson(removedDatabases ?? all);
+      else print(removedDatabases ? removedText(removedDatabases) : listText(all));
     });
 
   verb(
@@ -87,8 +89,8 @@ export function register(program: Command): void {
     .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number; node?: string }) => {
       const { follow = false, lines, node, json } = options;
       // A database whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
-      if ((await leftLogs(member, applicationOf(name)).catch(() => [])).length === 0) await new Records(member.nuwa).get(name);
-      const show = (line: string): void => print(json ? JSON.stringify(line) : shownLines(line));
+      if ((await listInstanceLogs(member, applicationOf(name)).catch(() => [])).length === 0) await new Records(member.nuwa).get(name);
+      const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
       await untilInterrupted((signal) =>
         printLogs(member, { application: applicationOf(name), node }, { lines, follow, signal, print: show }),
       );

@@ -7,10 +7,10 @@ import { type Finding, findingsOf } from '../../../services/rds/core/findings.ts
 import { primaryOf } from '../../../services/rds/core/goals.ts';
 import type { DatabaseInstance } from '../../../services/rds/keeper-contract.ts';
 import type { Membership } from '../../connect/cluster.ts';
-import { shownLines } from '../../terminal/shown.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
-import { workflowAtWork } from '../shared/workflow-at-work.ts';
+import { activeWorkflow } from '../shared/active-workflow.ts';
 
 export interface DatabaseStatus {
   name: string;
@@ -32,7 +32,7 @@ export async function statusOf(member: Membership, database: Database, dir: stri
   const { name, port, readPort } = database;
   const [instances, work, ports] = await Promise.all([
     new Keepers(member).instances(database),
-    workflowAtWork(member, lockPath(name), dir),
+    activeWorkflow(member, lockPath(name), dir),
     portProblems(member, database),
   ]);
   const problems = [...ports, ...buildFindings(database, instances), ...findingsOf(database, instances, work !== undefined)];
@@ -91,10 +91,16 @@ export function statusText({ name, state, address, readAddress, work, problems, 
   const rows = record.nodes.map((node) => {
     const own = instances.find((each) => each.node === node);
     if (!own) return [node, 'does not answer', '', '', '', ''];
-    const seen = primary?.standbys?.find((each) => each.node === node);
+    const standby = primary?.standbys?.find((each) => each.node === node);
     const { version = '', connections, disk } = own;
     const use = [connections ? `${connections.open} of ${connections.max}` : '', disk ? formatBytes(disk.usedBytes) : ''];
-    return [node, seen?.isSynchronous ? 'synchronous standby' : own.state, version, seen ? formatBytes(seen.lagBytes) : '', ...use];
+    return [
+      node,
+      standby?.isSynchronous ? 'synchronous standby' : own.state,
+      version,
+      standby ? formatBytes(standby.lagBytes) : '',
+      ...use,
+    ];
   });
   const parameters = Object.entries(record.parameters).map(([parameter, value]) => `${parameter}=${value}`);
   const inventory = primary?.build?.inventory;
@@ -112,7 +118,7 @@ export function statusText({ name, state, address, readAddress, work, problems, 
       primary?.backups?.check && `${formatTime(primary.backups.check.atMs)}, ${primary.backups.check.problem ? 'failed' : 'passed'}`,
     ],
   ];
-  return shownLines(
+  return sanitizeText(
     [
       `${name}: ${state}${work ? ` (${work.workflowId}: ${work.step ?? 'begins'})` : ''}`,
       ...facts.flatMap(([what, text]) => (text ? [`  ${what!.padEnd(15)}${text}`] : [])),
@@ -124,7 +130,7 @@ export function statusText({ name, state, address, readAddress, work, problems, 
 }
 
 function restorable(primary: DatabaseInstance | undefined): string {
-  const moments = primary?.backups?.moments;
-  if (!moments) return 'unknown';
-  return moments.map(({ fromMs, toMs }) => `${formatTime(fromMs)} to ${formatTime(toMs)}`).join(' and ') || 'nothing yet';
+  const ranges = primary?.backups?.moments;
+  if (!ranges) return 'unknown';
+  return ranges.map(({ fromMs, toMs }) => `${formatTime(fromMs)} to ${formatTime(toMs)}`).join(' and ') || 'nothing yet';
 }

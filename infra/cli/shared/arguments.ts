@@ -48,9 +48,9 @@ export function positiveDuration(text: string): number {
 }
 
 /** An option for a positive duration. @param defaultText its default, such as `30d` */
-export function durationOption(flags: string, description: string, standard?: string): Option {
+export function durationOption(flags: string, description: string, defaultText?: string): Option {
   const option = new Option(flags, description).argParser(positiveDuration);
-  return standard === undefined ? option : option.default(duration(standard), standard);
+  return defaultText === undefined ? option : option.default(duration(defaultText), defaultText);
 }
 
 /** Validates a date with an optional time. */

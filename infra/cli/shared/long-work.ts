@@ -9,14 +9,14 @@ import { NODES_WORKFLOWS, type NodesProgress, type NodesResult } from '../../../
 import { OSS_WORKFLOWS, type OssWorkProgress } from '../../../services/oss/work-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-contract.ts';
 import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
+import { showProgress, tryQuery } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
+import { createEndReporter, type Following } from '../../temporal/start-workflow.ts';
+import { createDisplay, LineDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { backupLine, describeBackup } from '../backup/backup-view.ts';
-import { ask, showProgress } from '../../temporal/follow-workflow.ts';
 import { describeNodes, nodeBars, nodesLine } from '../dayu/nodes-view.ts';
 import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
 import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
-import { createPicture, LinePicture, type Picture } from '../../terminal/picture.ts';
-import { type Following, tellEnd } from '../../temporal/start-workflow.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
 
 /** How long to wait for the workflow's plan, which takes one call to a master. */
@@ -28,7 +28,7 @@ export interface LongWorkKind extends Following {
 }
 
 function kindOf<Progress, Result>(kind: {
-  picture(): Picture<Progress>;
+  picture(): ProgressDisplay<Progress>;
   describe(progress: Progress, plan?: WorkPlan): string;
   /** Whether the final description includes the plan. */
   showsPlan?: boolean;
@@ -38,10 +38,10 @@ function kindOf<Progress, Result>(kind: {
   const { picture, describe, showsPlan, hasEndedEarly, isGood } = kind;
   return {
     describe: (progress) => describe(progress as Progress),
-    untilEnd: tellEnd<Progress, Result>({
+    untilEnd: createEndReporter<Progress, Result>({
       watch: (handle) => showProgress(handle, picture()),
       describe: async ({ progress }, handle) => {
-        const plan = showsPlan ? await ask<WorkPlan | null>(handle, 'plan') : undefined;
+        const plan = showsPlan ? await tryQuery<WorkPlan | null>(handle, 'plan') : undefined;
         return progress && describe(progress, plan ?? undefined);
       },
       ...(isGood ? { isGood } : {}),
@@ -53,7 +53,7 @@ function kindOf<Progress, Result>(kind: {
 const isDone = ({ outcome }: { outcome: string }): boolean => outcome === 'done';
 
 export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
-  picture: () => createPicture(process.stderr, workLine, workBar),
+  picture: () => createDisplay(process.stderr, workLine, workBar),
   describe: (progress, plan) => describeWork(progress, plan),
   showsPlan: true,
   hasEndedEarly: isRefused,
@@ -62,25 +62,25 @@ export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
 
 /** Workflows that add or remove nodes. */
 export const NODES_WORK = kindOf<NodesProgress, NodesResult>({
-  picture: () => createPicture(process.stderr, nodesLine, nodeBars),
+  picture: () => createDisplay(process.stderr, nodesLine, nodeBars),
   describe: (progress) => describeNodes(progress),
   hasEndedEarly: isRefused,
   isGood: isDone,
 });
 
 export const BACKUP_WORK = kindOf<BackupProgress, BackupResult>({
-  picture: () => new LinePicture(process.stderr, backupLine),
+  picture: () => new LineDisplay(process.stderr, backupLine),
   describe: describeBackup,
   isGood: isDone,
 });
 
 const OSS_WORK = kindOf<OssWorkProgress, OssWorkProgress>({
-  picture: () => new LinePicture(process.stderr, ossWorkLine),
+  picture: () => new LineDisplay(process.stderr, ossWorkLine),
   describe: describeOssWork,
 });
 
 const OTS_WORK = kindOf<OtsWorkProgress, OtsWorkProgress>({
-  picture: () => new LinePicture(process.stderr, otsWorkLine),
+  picture: () => new LineDisplay(process.stderr, otsWorkLine),
   describe: describeOtsWork,
 });
 

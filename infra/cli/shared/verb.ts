@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
-import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
 import { findCluster } from '../../connect/find-cluster.ts';
+import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
 
 export const DIRECTORY_DEFAULT = '.feitian';
 
@@ -33,7 +33,7 @@ export function verb(parent: Command, usage: string, description: string, ...exa
 }
 
 /** Like `verb`, for commands that create a cluster: `--dir` defaults to the current directory, even if a parent has a cluster. */
-export function makingVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
+export function clusterCreatingVerb(parent: Command, usage: string, description: string, ...examples: string[]): Verb {
   return verbWithDirectory(parent, usage, description, examples, `${DIRECTORY_DEFAULT}, here`);
 }
 

@@ -5,7 +5,7 @@ import { DASHBOARDS } from '../../../dashboards/index.ts';
 import { pushDashboards } from '../../../dashboards/push.ts';
 import { writeDashboards } from '../../../dashboards/write.ts';
 import { action, print } from '../../terminal/action.ts';
-import { needs } from '../shared/needs.ts';
+import { requiresOption } from '../shared/requires-option.ts';
 
 interface Options {
   out: string;
@@ -35,14 +35,14 @@ export function register(program: Command): void {
     .option('--push <url>', 'the Grafana to put them into, with its folder and data source')
     .option('--token <token>', 'token of a service account with the role Admin (default: GRAFANA_TOKEN)')
     .option('--user <name:password>', 'log in with a password instead of a token')
-    .hook('preAction', needs('--push', '--token', '--user'))
+    .hook('preAction', requiresOption('--push', '--token', '--user'))
     .action(
       action(async (options: Options) => {
         const { push: url, prometheus: prometheusUrl, runbooks, mountedAt, user, token = process.env.GRAFANA_TOKEN } = options;
         const settings = { temporalUi: options.temporalUi, temporalNamespace: options.namespace };
         if (url === undefined) {
-          const places = { ...(runbooks ? { runbooks } : {}), ...(mountedAt ? { mountedAt } : {}) };
-          for (const path of await writeDashboards(resolve(options.out), { ...settings, prometheusUrl, ...places })) print(path);
+          const locations = { ...(runbooks ? { runbooks } : {}), ...(mountedAt ? { mountedAt } : {}) };
+          for (const path of await writeDashboards(resolve(options.out), { ...settings, prometheusUrl, ...locations })) print(path);
           return;
         }
         const grafana = { url, ...(token ? { token } : {}), ...(user ? { user } : {}) };

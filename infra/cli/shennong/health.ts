@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { asTyped } from '../../terminal/action.ts';
-import { findProblems, type HealthProblem } from './health-checks.ts';
-import { shownName } from '../../terminal/shown.ts';
+import { withNpxPrefix } from '../../terminal/action.ts';
+import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { findProblems, type HealthProblem } from './health-checks.ts';
 
 export function register(program: Command): void {
   verb(
@@ -18,13 +18,13 @@ export function register(program: Command): void {
         const problems = await findProblems(dir);
         return { isWell: problems.length === 0, problems };
       },
-      ({ problems }, { all }) => asTyped(verdict(problems, all)),
+      ({ problems }, { all }) => withNpxPrefix(verdict(problems, all)),
       ({ isWell }) => isWell,
     );
 }
 
 function verdict(problems: readonly HealthProblem[], all = false): string {
-  const [first, ...others] = problems.map(({ problem, advice }) => shownName(`${problem}; ${advice}`.replaceAll(/\s+/g, ' ')));
+  const [first, ...others] = problems.map(({ problem, advice }) => sanitizeLine(`${problem}; ${advice}`.replaceAll(/\s+/g, ' ')));
   if (first === undefined) return 'all is well';
   return all || others.length === 0 ? [first, ...others].join('\n') : `${first} (and ${others.length} more: feitian health --all)`;
 }

@@ -5,12 +5,12 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contract.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
-import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, targetProblem, withoutLogin, withPeople } from '../../prometheus/notify.ts';
+import { clusterIn } from '../../connect/cluster.ts';
+import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, targetProblem, withoutLogin, withRecipients } from '../../prometheus/notify.ts';
 import { copyPassword, withPasswordCopy } from '../../prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../prometheus/test-message.ts';
 import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { clusterIn } from '../../connect/cluster.ts';
 import type { Verb } from '../shared/verb.ts';
 
 /** Options for the SMTP server. */
@@ -73,7 +73,7 @@ export async function setNotify(dir: string, notify: Notify): Promise<TestMessag
   const config = join(directory, 'alertmanager.yml');
   const before = await readFile(config, 'utf8');
   const own = withPasswordCopy(directory, notify);
-  writePrivateFile(config, stringify(withPeople(parse(before) as AlertmanagerConfig, own)));
+  writePrivateFile(config, stringify(withRecipients(parse(before) as AlertmanagerConfig, own)));
   const reply = await fetch(`${alertmanager}/-/reload`, { method: 'POST' });
   if (!reply.ok) {
     writePrivateFile(config, before);

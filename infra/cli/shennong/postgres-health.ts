@@ -3,7 +3,7 @@ import { checkDatabase } from '../../cluster/postgres.ts';
 import type { HealthProblem } from './health-checks.ts';
 
 /** Checks the cluster's own Postgres through a new connection, because existing ones keep working while it refuses new ones. */
-export function ofOwnPostgres(url: string, log: string): Promise<HealthProblem[]> {
+export function checkOwnPostgres(url: string, log: string): Promise<HealthProblem[]> {
   return checkDatabase(url).then(
     () => [],
     ({ cause }: Error) => [{ problem: `the cluster's Postgres does not answer a query: ${messageOf(cause)}`, advice: `read ${log}` }],

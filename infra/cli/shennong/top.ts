@@ -1,17 +1,17 @@
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import type { Instance } from '../../../services/dayu/contract.ts';
-import { print, printJson } from '../../terminal/action.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
 import { downNodes, instancesOf } from '../../connect/dayu.ts';
-import { fuxiMasterOf, nodeTable } from '../fuxi/pool-view.ts';
+import { print, printJson } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatCount, formatTime } from '../../terminal/units.ts';
+import { fuxiMasterOf, nodeTable } from '../fuxi/pool-view.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 /** Intervals between samples. CPU use is the difference between two samples. */
-const LOOK_MS = { first: 1_000, next: 2_000 };
+const SAMPLE_MS = { first: 1_000, next: 2_000 };
 const ROWS_MAX = 10;
 const CLEAR = '\x1b[H\x1b[2J';
 
@@ -36,7 +36,7 @@ async function top(
   { json, repeats, signal }: { json?: boolean | undefined; repeats: boolean; signal: AbortSignal },
 ): Promise<void> {
   let before = { atMs: performance.now(), ...(await instancesOf(member)) };
-  for (let ms = LOOK_MS.first; ; ms = LOOK_MS.next) {
+  for (let ms = SAMPLE_MS.first; ; ms = SAMPLE_MS.next) {
     await pause(ms, signal);
     if (signal.aborted) return;
     const master = fuxiMasterOf(member);

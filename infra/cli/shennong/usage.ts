@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { USAGE_KEYS, type UsageKey, type UsageRow } from '../../../services/shennong/jobs-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { day, list } from '../shared/arguments.ts';
-import { csvCell } from '../../terminal/csv.ts';
 import { onShennong } from '../../connect/shennong.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { csvCell } from '../../terminal/csv.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount } from '../../terminal/units.ts';
+import { day, list } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 interface UsageOptions extends VerbOptions {
@@ -65,13 +65,13 @@ function usageTable(rows: readonly UsageRow[], by: readonly UsageKey[]): string 
 }
 
 /** Prevents CSV formula injection: a spreadsheet evaluates a cell that begins with one of these characters. */
-const asText = (name: string): string => csvCell(/^[=+\-@\t\r]/.test(name) ? `'${name}` : name);
+const safeCsvCell = (name: string): string => csvCell(/^[=+\-@\t\r]/.test(name) ? `'${name}` : name);
 
 const usageCsv = (rows: readonly UsageRow[], by: readonly UsageKey[]): string =>
   [
     [...by, 'jobs', 'failed', 'processor_hours', 'memory_gib_hours', 'bytes_read', 'bytes_stored'],
     ...rows.map((row) => [
-      ...by.map((key) => asText(row[key]!)),
+      ...by.map((key) => safeCsvCell(row[key]!)),
       ...[row.jobs, row.failed, hours(row.cpuSeconds, 6), hours(row.memoryGiBSeconds, 6), row.bytesRead, row.bytesStored],
     ]),
   ].join('\n');

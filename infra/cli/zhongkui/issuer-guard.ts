@@ -8,12 +8,13 @@ import { type IssuedRecord, type KeyDirectory, keyDirectory, readTrustFile, type
 import { keyViews } from './key-view.ts';
 
 /** Returns why revoking `of` would lock others out, or undefined if it would not. */
-export async function cutOffBy(keys: KeyDirectory, of: string, nowMs: number): Promise<string | undefined> {
+export async function issuerRevocationWarning(keys: KeyDirectory, of: string, nowMs: number): Promise<string | undefined> {
   const trusted = (await trustedKeys(keys)).find(({ fingerprint }) => fingerprint === of);
   if (!trusted) return undefined;
-  const hanging = hangingOn(of, await keys.store.list(), nowMs);
-  if (trusted.untilMs !== undefined && hanging.length === 0) return undefined;
-  const names = hanging.slice(0, NAMES_MAX).join(', ') + (hanging.length > NAMES_MAX ? ` and ${hanging.length - NAMES_MAX} more` : '');
+  const dependents = dependentHolders(of, await keys.store.list(), nowMs);
+  if (trusted.untilMs !== undefined && dependents.length === 0) return undefined;
+  const names =
+    dependents.slice(0, NAMES_MAX).join(', ') + (dependents.length > NAMES_MAX ? ` and ${dependents.length - NAMES_MAX} more` : '');
   return [
     `${of} is the ${trusted.untilMs === undefined ? 'current' : 'previous'} key of the issuer. Revoking it ends every token that it signed${names === '' ? '' : `: ${names}`}.`,
     'Within half a minute all processes would refuse each other and all users. Replace the key first:',
@@ -35,21 +36,21 @@ export async function revokedIssuer(directory: string, nowMs: number): Promise<s
 const NAMES_MAX = 4;
 
 /** Names of the holders whose newest token was signed by this issuer key. */
-function hangingOn(issuer: string, issued: readonly IssuedRecord[], nowMs: number): string[] {
+function dependentHolders(issuer: string, issued: readonly IssuedRecord[], nowMs: number): string[] {
   const latest = new Map<string, IssuedRecord>();
   for (const record of issued) if (record.issuer !== '' && record.expiresAtMs > nowMs) latest.set(record.holder, record);
   const revoked = new Set(issued.filter((record) => record.revoked).map(({ id }) => id));
-  const hanging = [...latest.values()].filter(
+  const dependents = [...latest.values()].filter(
     (record) => record.issuer === issuer && !revoked.has(record.id) && !revoked.has(record.holder),
   );
-  return [...new Set(hanging.map(({ name }) => name))].sort();
+  return [...new Set(dependents.map(({ name }) => name))].sort();
 }
 
 /**
  * Lists this directory's identities whose tokens have become invalid because a key they depend on was rotated and the overlap has ended. Revoked
  * identities are listed only if they are in `needed`; other revocations are taken as intended.
  */
-export async function leftBehind(
+export async function invalidatedIdentities(
   directory: string,
   nowMs: number,
   needed: readonly string[] = [],

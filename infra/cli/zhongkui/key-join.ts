@@ -3,22 +3,22 @@ import type { Command } from 'commander';
 import { silentLogger } from '../../../services/base/log.ts';
 import { reflectionService } from '../../../services/kuafu/reflection-contract.ts';
 import { openAuthority } from '../../../services/zhongkui/certificates/authority.ts';
-import { type JoinOptions, joinMachine } from '../../../services/zhongkui/certificates/join-machine.ts';
+import type { HostCertificate } from '../../../services/zhongkui/certificates/host-certificate.ts';
+import { type JoinOptions, joinHost } from '../../../services/zhongkui/certificates/join-host.ts';
 import { openJoinStore } from '../../../services/zhongkui/certificates/join-store.ts';
 import { createJoinToken } from '../../../services/zhongkui/certificates/join-tokens.ts';
-import type { MachineCertificate } from '../../../services/zhongkui/certificates/machine-certificate.ts';
 import { pinnedTls } from '../../../services/zhongkui/certificates/pinned-tls.ts';
 import { authorityFiles } from '../../../services/zhongkui/client.ts';
 import { parseJoinToken } from '../../../services/zhongkui/core/join-token.ts';
 import { joinService } from '../../../services/zhongkui/join-contract.ts';
 import { layoutOf } from '../../cluster/layout.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
-import { joinHere } from '../../security/join-here.ts';
+import { joinLocally } from '../../security/join-locally.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { collect, durationOption } from '../shared/arguments.ts';
-import { makingVerb, type VerbOptions, verb } from '../shared/verb.ts';
+import { clusterCreatingVerb, type VerbOptions, verb } from '../shared/verb.ts';
 
 /** `feitian key join-token` and `join`: a one-time token is created on the host with the certificate authority, and redeemed on the new host. */
 export function registerJoin(key: Command): void {
@@ -39,7 +39,7 @@ export function registerJoin(key: Command): void {
     .option('--authority <directory>', 'directory of the authority, which is the data directory of role zhongkui (default: <dir>/zhongkui)')
     .answer(makeToken);
 
-  makingVerb(
+  clusterCreatingVerb(
     key,
     'join',
     'join this host to the cluster: it gets a key, a certificate and the certificates of the authority',
@@ -121,20 +121,20 @@ async function joinCluster({ dir, json, server, authority, machine, address = []
   const directory = out ?? join(layoutOf(dir).dir, 'machine');
   const files = { certificateFile: join(directory, 'machine.crt'), keyFile: join(directory, 'machine.key') };
   const addresses = [...new Set([...address, '127.0.0.1', '::1'])];
-  const machineCertificate =
+  const hostCertificate =
     server === undefined
-      ? await joinHere({ directory: authority!, cluster: flags.cluster, machine, addresses, files })
+      ? await joinLocally({ directory: authority!, cluster: flags.cluster, machine, addresses, files })
       : await joinThrough(server, { token: await readToken(tokenFile), machine, addresses, files });
-  const { cluster, notAfterMs } = machineCertificate;
+  const { cluster, notAfterMs } = hostCertificate;
   const expires = new Date(notAfterMs).toISOString();
-  if (json) return printJson({ machine, cluster, addresses: machineCertificate.addresses, ...files, expires });
+  if (json) return printJson({ machine, cluster, addresses: hostCertificate.addresses, ...files, expires });
   print(
     `${machine} is one of ${cluster}: ${files.certificateFile}, ${files.keyFile}. The certificate is good until ${expires} and is renewed before that.`,
   );
 }
 
 /** Joins through a remote zhongkui server. The token pins the CA certificate, which is this host's only basis for trust. */
-async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Promise<MachineCertificate> {
+async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Promise<HostCertificate> {
   const server = asAddress(given, 'tls');
   const token = parseJoinToken(options.token.trim());
   const { createKuafuClient } = await import('../../../services/kuafu/client.ts');
@@ -142,7 +142,7 @@ async function joinThrough(given: string, options: Omit<JoinOptions, 'ask'>): Pr
   try {
     // Check that the server is reachable before generating a key. The join call reports an invalid token.
     if (token) await kuafu.service(reflectionService, server).health({});
-    return await joinMachine({ ...options, ask: kuafu.service(joinService, server) });
+    return await joinHost({ ...options, ask: kuafu.service(joinService, server) });
   } finally {
     await kuafu.close();
   }

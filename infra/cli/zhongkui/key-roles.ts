@@ -2,13 +2,13 @@ import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ensureRoleKeys, processesOf } from '../../security/role-keys.ts';
 import { print, printJson } from '../../terminal/action.ts';
-import { durationOption, list } from '../shared/arguments.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { makingVerb, type VerbOptions } from '../shared/verb.ts';
+import { durationOption, list } from '../shared/arguments.ts';
+import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
 
 /** `feitian key roles`: makes the keys of all processes of a deployment at once. */
 export function registerRoles(key: Command): void {
-  makingVerb(
+  clusterCreatingVerb(
     key,
     'roles',
     'make the keys of all processes of a deployment, on the host with the issuer key; run again, it renews keys that are past half of their lifetime',

@@ -2,9 +2,9 @@ import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { isBucketName } from '../../../services/oss/core/bucket-name.ts';
 import { formatCapability, parseCapability } from '../../../services/zhongkui/client.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { textOf, told } from '../../terminal/answer.ts';
 import { withOss } from '../../connect/oss.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { resultWithText, textOf } from '../../terminal/answer.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 
@@ -24,14 +24,14 @@ export function registerS3(key: Command): void {
   ).answer(async (name: string, texts: string[], { dir }: VerbOptions) => {
     const given = rightsOf(texts);
     const { capabilities, pair, buckets } = await withOss(dir, async (oss, cluster) => {
-      const capabilities = given.length > 0 ? given : [ofOwnBucket(name, cluster)];
+      const capabilities = given.length > 0 ? given : [ownBucketRight(name, cluster)];
       return { capabilities, pair: await oss.createKey({ name, capabilities }), ...(await oss.buckets({})) };
     });
     if (given.length === 0 && !buckets.some((bucket) => bucket.name === name))
       process.stderr.write(`feitian: there is no bucket ${name} yet; make it with: feitian oss mb ${name}\n`);
     const rights = capabilities.map((each, i) => `${i === 0 ? 'rights ' : '       '}          ${formatCapability(each)}`);
     const lines = [`accessKeyId      ${pair.accessKeyId}`, `secretAccessKey  ${pair.secretAccessKey}`, ...rights];
-    return told(lines.join('\n'), pair);
+    return resultWithText(lines.join('\n'), pair);
   }, textOf);
 
   registerList(s3, 'feitian key s3', 'access keys', isForAwsClients);
@@ -68,7 +68,7 @@ function rightsOf(texts: readonly string[]): Rights {
   });
 }
 
-function ofOwnBucket(name: string, cluster: string): Rights[number] {
+function ownBucketRight(name: string, cluster: string): Rights[number] {
   if (!isBucketName(name))
     throw new UsageError(
       `${name} cannot be the name of a bucket, so say what the key may do, such as oss://${cluster}/photos:read,write or ots://${cluster}/carts:read,write`,

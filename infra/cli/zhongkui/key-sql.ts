@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
-import { readCapability } from '../../security/read-capability.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
+import { readCapability } from '../../security/read-capability.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 
@@ -19,13 +19,13 @@ export function registerSql(key: Command): void {
     'make a user for SQL clients and print its password, this once. Without rights, it may read all files, objects and tables. One that may only use oss:// and ots:// is in `key s3 list`',
     'feitian key sql create grafana',
     'feitian key sql create ann pangu://local/sales:read odps://local/tables/sales:read,write --json',
-  ).answer(create, shown);
+  ).answer(create, describeCredentials);
 
   registerList(sql, 'feitian key sql', 'SQL users', (each) => !isForAwsClients(each));
   registerRevoke(sql, 'feitian key sql', 'a user for SQL clients');
 }
 
-const shown = ({ user, password, url, rights }: Awaited<ReturnType<typeof create>>): string =>
+const describeCredentials = ({ user, password, url, rights }: Awaited<ReturnType<typeof create>>): string =>
   [
     `user      ${user}`,
     `password  ${password}`,

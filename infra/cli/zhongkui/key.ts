@@ -22,25 +22,25 @@ import {
   writeKeyFile,
 } from '../../../services/zhongkui/client.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
-import { inKeys } from '../../security/keys-lock.ts';
+import { withKeysLock } from '../../security/keys-lock.ts';
 import { readCapability } from '../../security/read-capability.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { type Told, textOf, told } from '../../terminal/answer.ts';
-import { durationOption } from '../shared/arguments.ts';
-import { finderHint } from './finder-hint.ts';
-import { cutOffBy, REPLACED, trustedKeys } from './issuer-guard.ts';
-import { FORCE_OPTION, isStdout, writeOut } from './key-out.ts';
-import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
-import { holderOf, isPath, nameOf, placeOf, putNewKey, revocableOf, subjectOf } from './keys.ts';
-import { type NuwaOptions, nuwaVerb, withNuwa } from '../nuwa/nuwa-verb.ts';
-import { lockedOutBy } from './own-key-guard.ts';
+import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatTime } from '../../terminal/units.ts';
+import { type NuwaOptions, nuwaVerb, withNuwa } from '../nuwa/nuwa-verb.ts';
+import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { discoveryWarning } from './discovery-warning.ts';
+import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
 import { registerJoin } from './key-join.ts';
+import { FORCE_OPTION, isStdout, writeOut } from './key-out.ts';
 import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
+import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
+import { holderOf, isPath, keyFileOf, nameOf, putNewKey, revocableOf, subjectOf } from './keys.ts';
+import { lockoutWarning } from './own-key-guard.ts';
 
 const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
@@ -132,25 +132,25 @@ export function register(program: Command): void {
     .answer(show, describeShown);
 }
 
-async function create(who: string, options: VerbOptions & OutOptions & { cluster: string }): Promise<Told | undefined> {
+async function create(who: string, options: VerbOptions & OutOptions & { cluster: string }): Promise<ResultWithText | undefined> {
   const keys = keysOf(options);
   if (who === 'issuer') {
     const found = existsSync(keys.issuerFile);
-    const { cluster, keyPair } = await inKeys(keys.path, () => ensureIssuer(keys, options.cluster));
+    const { cluster, keyPair } = await withKeysLock(keys.path, () => ensureIssuer(keys, options.cluster));
     const { fingerprint } = keyPair;
     const { issuerFile: file, trustFile } = keys;
     const text = `issuer of cluster ${cluster}${found ? ', unchanged' : ''}\n${fingerprint}\n${file}\nservers trust it through ${trustFile}`;
-    return told(text, { name: 'issuer', fingerprint, cluster, file, trustFile });
+    return resultWithText(text, { name: 'issuer', fingerprint, cluster, file, trustFile });
   }
   const name = nameOf(who);
   const file = options.out ?? keys.fileOf(name);
   const keyPair = createKeyPair();
-  const replaced = options.out === undefined ? await inKeys(keys.path, () => putNewKey(keys, file, keyPair)) : undefined;
+  const replaced = options.out === undefined ? await withKeysLock(keys.path, () => putNewKey(keys, file, keyPair)) : undefined;
   if (options.out !== undefined) await writeOut(file, formatKeyFile({ keyPair }), options.force);
   if (isStdout(file)) return undefined;
   const { fingerprint } = keyPair;
   const text = `${name}\n${fingerprint}\n${file}${replaced === undefined ? '' : `\nreplaces ${replaced}, which was revoked`}`;
-  return told(text, { name, fingerprint, file, replaced });
+  return resultWithText(text, { name, fingerprint, file, replaced });
 }
 
 async function list(options: VerbOptions & { issued?: boolean }) {
@@ -173,25 +173,25 @@ interface GrantOptions extends VerbOptions, OutOptions {
 async function grant(who: string, texts: string[], options: GrantOptions) {
   const keys = keysOf(options);
   const capabilities = texts.map(readCapability);
-  return await inKeys(directoryOf(keys, who), () => grantInTurn(keys, who, capabilities, options));
+  return await withKeysLock(directoryOf(keys, who), () => grantLocked(keys, who, capabilities, options));
 }
 
 /** Runs while the key directory is locked. @returns undefined if the token itself was written to stdout */
-async function grantInTurn(keys: KeyDirectory, who: string, capabilities: Capability[], options: GrantOptions) {
+async function grantLocked(keys: KeyDirectory, who: string, capabilities: Capability[], options: GrantOptions) {
   const { holder, file, name: own } = await holderOf(keys, who);
   const out = options.out ?? (file ? undefined : '-');
   const wanted = { holder, capabilities, ttlMs: options.ttl };
-  const by = options.as === undefined ? undefined : identityOf(await holding(placeOf(keys, options.as)));
-  const name = options.name ?? (by ? by.name : own);
+  const delegator = options.as === undefined ? undefined : identityOf(await readKeyAndToken(keyFileOf(keys, options.as)));
+  const name = options.name ?? (delegator ? delegator.name : own);
   if (name === undefined) throw new UsageError(`${who} has no name yet; give one with --name, such as user/alice`);
-  const { token, id, expiresAtMs } = by
-    ? await delegate(by, { ...wanted, name })
+  const { token, id, expiresAtMs } = delegator
+    ? await delegate(delegator, { ...wanted, name })
     : await issue(await openIssuer(keys), { ...wanted, name });
   const target = out ?? file!;
   // A token is useless without its key, but it reveals what its holder may do, so --out does not overwrite files by default.
   if (out !== undefined) await writeOut(out, `${token}\n`, options.force);
   else await writeKeyFile(target, { keyPair: (await readKeyFile(target)).keyPair, token });
-  const hint = finderHint(capabilities);
+  const hint = discoveryWarning(capabilities);
   if (!isStdout(target)) return { id, name, holder: holder.fingerprint, capabilities, expiresAtMs, file: target, hint };
   if (hint !== undefined) process.stderr.write(`feitian: ${hint}\n`);
   return undefined;
@@ -199,9 +199,9 @@ async function grantInTurn(keys: KeyDirectory, who: string, capabilities: Capabi
 
 async function take(who: string, source: string, options: VerbOptions) {
   const keys = keysOf(options);
-  const file = placeOf(keys, who);
+  const file = keyFileOf(keys, who);
   const token = (await readTextInput(source)).trim();
-  const { name, grant } = await inKeys(directoryOf(keys, who), async () => {
+  const { name, grant } = await withKeysLock(directoryOf(keys, who), async () => {
     const { keyPair } = await readKeyFile(file);
     const identity = identityOf({ keyPair, token });
     await writeKeyFile(file, { keyPair, token });
@@ -210,33 +210,33 @@ async function take(who: string, source: string, options: VerbOptions) {
   return { id: grant.id, name, capabilities: grant.capabilities, expiresAtMs: grant.expiresAtMs, file };
 }
 
-async function rotate(who: string, options: NuwaOptions & { overlap?: number }): Promise<Told> {
+async function rotate(who: string, options: NuwaOptions & { overlap?: number }): Promise<ResultWithText> {
   const keys = keysOf(options);
   const nowMs = Date.now();
   if (who === 'issuer') {
     const untilMs = nowMs + (options.overlap ?? 30 * DAY_MS);
-    const { issuer, previous } = await inKeys(keys.path, () => rotateIssuer(keys, untilMs - nowMs, nowMs));
+    const { issuer, previous } = await withKeysLock(keys.path, () => rotateIssuer(keys, untilMs - nowMs, nowMs));
     const { fingerprint } = issuer.keyPair;
     const text = `issuer: ${fingerprint}\ntokens signed by ${previous.fingerprint} stay valid until ${formatTime(untilMs)}`;
-    return told(text, { name: 'issuer', fingerprint, previous: previous.fingerprint, untilMs });
+    return resultWithText(text, { name: 'issuer', fingerprint, previous: previous.fingerprint, untilMs });
   }
-  const rotated = await inKeys(directoryOf(keys, who), () => rotateKeyFile(placeOf(keys, who), keys, nowMs));
+  const rotated = await withKeysLock(directoryOf(keys, who), () => rotateKeyFile(keyFileOf(keys, who), keys, nowMs));
   const fromMs = nowMs + (options.overlap ?? OVERLAP_MS);
-  const { name = nameOf(who), previous, fingerprint, expiresAtMs, hangsOnPrevious } = rotated;
-  const ends = expiresAtMs !== undefined && !hangsOnPrevious;
+  const { name = nameOf(who), previous, fingerprint, expiresAtMs, dependsOnPrevious } = rotated;
+  const revokesPrevious = expiresAtMs !== undefined && !dependsOnPrevious;
   // The new key is already in place. If Nuwa cannot be reached, the old key stays valid until its token expires, and the error says so.
-  if (ends) await revokeEverywhere(keys, options, { of: previous, name, fromMs, reason: REPLACED + fingerprint, nowMs });
-  const old = ends ? `is valid until ${formatTime(fromMs)}` : 'had no token that needs to be revoked';
-  const state = hangsOnPrevious ? 'delegated its rights to the new key: do not revoke it, and ask for a new token soon' : old;
-  const previousUntilMs = ends ? fromMs : undefined;
-  return told(`${name}: ${fingerprint}\n${previous} ${state}`, { name, fingerprint, previous, previousUntilMs, expiresAtMs });
+  if (revokesPrevious) await revokeEverywhere(keys, options, { of: previous, name, fromMs, reason: REPLACED + fingerprint, nowMs });
+  const old = revokesPrevious ? `is valid until ${formatTime(fromMs)}` : 'had no token that needs to be revoked';
+  const state = dependsOnPrevious ? 'delegated its rights to the new key: do not revoke it, and ask for a new token soon' : old;
+  const previousUntilMs = revokesPrevious ? fromMs : undefined;
+  return resultWithText(`${name}: ${fingerprint}\n${previous} ${state}`, { name, fingerprint, previous, previousUntilMs, expiresAtMs });
 }
 
 async function revokeVerb(who: string, options: NuwaOptions & { reason: string; force?: boolean }) {
   const keys = keysOf(options);
   const nowMs = Date.now();
   const { of, name, expiresAtMs } = await revocableOf(keys, who);
-  const warning = options.force ? undefined : ((await cutOffBy(keys, of, nowMs)) ?? (await lockedOutBy(options.dir, of)));
+  const warning = options.force ? undefined : ((await issuerRevocationWarning(keys, of, nowMs)) ?? (await lockoutWarning(options.dir, of)));
   if (warning !== undefined) throw new Error(warning);
   await revokeEverywhere(keys, options, { of, name, reason: options.reason, expiresAtMs, nowMs });
   return { revoked: of, name, reason: options.reason };
@@ -260,7 +260,7 @@ async function revokeEverywhere(
   await withNuwa(options, (nuwa) => revoke(nuwa, { of, reason, expiresAtMs: until, fromMs })).catch((error: unknown) => {
     throw new Error(`${of} is not revoked, because Nuwa could not be reached: ${messageOf(error)}`, { cause: error });
   });
-  await inKeys(keys.path, async () => {
+  await withKeysLock(keys.path, async () => {
     const known = (await keys.store.list()).find(({ id }) => id === of);
     const blank = { id: of, name, holder: of, issuer: '', capabilities: [], issuedAtMs: nowMs, expiresAtMs: until };
     await keys.store.put({ ...(known ?? blank), revoked: { fromMs: fromMs ?? nowMs, reason } });
@@ -291,7 +291,7 @@ const keysOf = ({ dir }: VerbOptions): KeyDirectory => keyDirectory(join(dir, 'k
 /** The directory whose lock protects a key file, so that two changes to the same key run one after the other. */
 const directoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) ? dirname(who) : keys.path);
 
-async function holding(path: string): Promise<{ keyPair: Awaited<ReturnType<typeof readKeyFile>>['keyPair']; token: string }> {
+async function readKeyAndToken(path: string): Promise<{ keyPair: Awaited<ReturnType<typeof readKeyFile>>['keyPair']; token: string }> {
   const { keyPair, token } = await readKeyFile(path);
   if (token === undefined) throw new Error(`${path} has a key but no token, so it has no rights to delegate`);
   return { keyPair, token };

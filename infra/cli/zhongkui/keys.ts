@@ -19,7 +19,7 @@ export const nameOf = (who: string): string => (/^(user|service)\//.test(who) ? 
 export const isPath = (who: string): boolean => /^[./~]/.test(who) || /\.(pem|pub|token)$/.test(who);
 
 /** Returns the key file of a name, or the path itself. */
-export function placeOf(keys: KeyDirectory, who: string): string {
+export function keyFileOf(keys: KeyDirectory, who: string): string {
   if (who === 'issuer') return keys.issuerFile;
   return isPath(who) ? who : keys.fileOf(nameOf(who));
 }
@@ -47,7 +47,7 @@ export interface Holder {
 
 /** Resolves the future holder of a token: a key on this host, or a public key. */
 export async function holderOf(keys: KeyDirectory, who: string): Promise<Holder> {
-  const path = placeOf(keys, who);
+  const path = keyFileOf(keys, who);
   const text = isPath(who) ? await readTextInput(path).catch(() => '') : '';
   if (text.includes('-----BEGIN PUBLIC KEY-----')) return { holder: parsePublicKey(text) };
   const { keyPair } = await readKeyFile(path).catch((error: unknown) => {
@@ -65,7 +65,7 @@ export async function revocableOf(keys: KeyDirectory, who: string): Promise<{ of
   const ofHolder = issued.find(({ holder }) => holder === who);
   if (ofHolder) return { of: who, name: ofHolder.name };
   try {
-    const { keyPair } = await readKeyFile(placeOf(keys, who));
+    const { keyPair } = await readKeyFile(keyFileOf(keys, who));
     return { of: keyPair.fingerprint, ...(isPath(who) ? {} : { name: who === 'issuer' ? who : nameOf(who) }) };
   } catch (error) {
     if (!hasCode(error, 'NoSuchKey', 'KeyMalformed')) throw error;
@@ -82,7 +82,7 @@ const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+(~[\w-]+\.[\w-]+\.[\w-]+)*$/;
 /** Resolves what to show: a key on this host, any file with a key or token, or a token given directly. */
 export async function subjectOf(keys: KeyDirectory, what: string): Promise<Subject> {
   if (TOKEN.test(what)) return { kind: 'token', token: what };
-  const path = what === '-' ? what : placeOf(keys, what);
+  const path = what === '-' ? what : keyFileOf(keys, what);
   const text = (await readTextInput(path)).trim();
   if (TOKEN.test(text)) return { kind: 'token', token: text };
   if (text.includes('-----BEGIN PUBLIC KEY-----')) return { kind: 'public', key: parsePublicKey(text) };

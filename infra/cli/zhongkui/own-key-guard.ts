@@ -7,7 +7,7 @@ import { clusterIn } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 
 /** Returns why revoking `of` would lock the caller out, or undefined if it would not. */
-export async function lockedOutBy(dir: string, of: string): Promise<string | undefined> {
+export async function lockoutWarning(dir: string, of: string): Promise<string | undefined> {
   const own = await commandIdentity(await clusterIn(dir).catch(() => undefined));
   if (!own?.grant.revocableBy.includes(of)) return undefined;
   const file = process.env.FEITIAN_IDENTITY;
@@ -18,12 +18,12 @@ export async function lockedOutBy(dir: string, of: string): Promise<string | und
     ...(wasIssued
       ? ['To replace it by a new key with the same rights instead:', `  feitian key rotate ${file || 'admin'} --overlap 1m`]
       : []),
-    `--force revokes it anyway. To recover from that: ${wayBackOf(own.name)}`,
+    `--force revokes it anyway. To recover from that: ${recoveryCommands(own.name)}`,
   ].join('\n');
 }
 
 /** The commands that create a new key, to be run on the issuer's host. */
-function wayBackOf(name: string): string {
+function recoveryCommands(name: string): string {
   if (name === ADMIN || name.startsWith('service/')) return 'feitian down, feitian up (many hosts: feitian key roles)';
   const who = name.replace(/^user\//, '');
   return `feitian key create ${who}, feitian key grant ${who} …`;

@@ -19,7 +19,7 @@ export function parseCredential(text: string, expectedService: string): Credenti
   return { accessKeyId, date, region, service };
 }
 
-export const wrongRegion = (given: string, right: string): string => `the region ${quote(given)} is wrong; expecting ${quote(right)}`;
+export const wrongRegion = (given: string, expected: string): string => `the region ${quote(given)} is wrong; expecting ${quote(expected)}`;
 
 const quote = (text: string): string => JSON.stringify(text);
 

@@ -42,7 +42,7 @@ export async function narrowKey(
   context: KeysContext,
   { accessKeyId, capabilities }: Pick<AccessKey, 'accessKeyId' | 'capabilities'>,
   caller: Caller,
-  alsoTake: (tx: Queryable) => Promise<unknown>,
+  revokeGrants: (tx: Queryable) => Promise<unknown>,
 ): Promise<Record<string, never>> {
   checkRights(capabilities, context.cluster);
   await inTransaction(context.db, async (tx) => {
@@ -52,7 +52,7 @@ export async function narrowKey(
     if (wider)
       throw new AccessKeyError('InvalidRights', `${accessKeyId} does not have ${formatCapability(wider)}, and can only get fewer rights`);
     await tx.update(accessKeys).set({ capabilities }).where(eq(accessKeys.id, accessKeyId));
-    await alsoTake(tx);
+    await revokeGrants(tx);
   });
   context.log.info({ accessKeyId, by: caller.name }, 'access_key.narrowed');
   return {};
@@ -74,8 +74,8 @@ export async function revokeKey(
 
 export async function checkKey({ db, clusterKey }: KeysContext, { accessKeyId, secretAccessKey }: KeyPair): Promise<{ works: boolean }> {
   const given = Buffer.from(secretAccessKey);
-  const right = Buffer.from(secretOf(accessKeyId, clusterKey));
-  if (given.length !== right.length || !timingSafeEqual(given, right)) return { works: false };
+  const expected = Buffer.from(secretOf(accessKeyId, clusterKey));
+  if (given.length !== expected.length || !timingSafeEqual(given, expected)) return { works: false };
   try {
     await lockKey(db, accessKeyId);
     return { works: true };

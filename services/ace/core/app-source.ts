@@ -8,7 +8,7 @@ export interface AppSource {
   texts: Readonly<Record<string, string>>;
 }
 
-const AT_THE_TOP = [
+const ROOT_FILES = [
   'package.json',
   'Dockerfile',
   'requirements.txt',
@@ -28,6 +28,6 @@ const AT_THE_TOP = [
 export const PYTHON_ENTRIES = ['app', 'main', 'wsgi', 'asgi', 'application', 'server', 'api', 'index', 'run', '__init__'];
 const PYTHON_ENTRY = new RegExp(`^(?:\\w+/){0,2}(?:${PYTHON_ENTRIES.join('|')})\\.py$`);
 
-export function tellsWhatItIs(path: string): boolean {
-  return AT_THE_TOP.includes(path) || PROCFILE_NAME.test(path) || PYTHON_ENTRY.test(path);
+export function isNeededForDetection(path: string): boolean {
+  return ROOT_FILES.includes(path) || PROCFILE_NAME.test(path) || PYTHON_ENTRY.test(path);
 }

@@ -11,7 +11,7 @@ export function withIgnoreFile(above: IgnoreRules, text: string, below = ''): Ig
   const lines = text.split(/\r?\n/);
   return noRules()
     .add(above)
-    .add(below === '' ? lines : lines.map((line) => fromTop(line, below)));
+    .add(below === '' ? lines : lines.map((line) => relativeToRoot(line, below)));
 }
 
 /** `path` is relative to the app's root. */
@@ -20,11 +20,11 @@ export function isIgnored(rules: IgnoreRules, path: string, isDirectory: boolean
 }
 
 /** Rewrites a pattern of a nested `.gitignore` relative to the root. A pattern with a slash before its end is anchored to its directory. */
-function fromTop(line: string, below: string): string {
+function relativeToRoot(line: string, below: string): string {
   if (line.trim() === '' || line.startsWith('#')) return '';
   const [, not, pattern] = /^(!?)(.*)$/s.exec(line)!;
-  const isHereOnly = /\/(?=.*\S)/.test(pattern!);
-  return `${not}/${below.replaceAll(/[\\*?[\]]/g, '\\$&')}${isHereOnly ? '' : '**/'}${pattern!.replace(/^\//, '')}`;
+  const isAnchored = /\/(?=.*\S)/.test(pattern!);
+  return `${not}/${below.replaceAll(/[\\*?[\]]/g, '\\$&')}${isAnchored ? '' : '**/'}${pattern!.replace(/^\//, '')}`;
 }
 
 /** Git history, cluster data, secrets, and files that the build installs itself. */

@@ -32,14 +32,14 @@ function linesOf(text: string): { number: number; line: string }[] {
   // Word processors and web pages produce Unicode spaces, which a shell does not treat as whitespace.
   const plain = text.replaceAll(/[\u00a0\u2000-\u200a\u3000]/g, ' ').replaceAll('\u200b', '');
   const lines: { number: number; line: string }[] = [];
-  let goesOn = false;
+  let isContinued = false;
   for (const [i, written] of plain.split(/\r\n?|\n/).entries()) {
     const line = written.trim();
-    if (!goesOn && /^(#|$)/.test(line)) continue;
-    if (goesOn) lines.at(-1)!.line += line;
+    if (!isContinued && /^(#|$)/.test(line)) continue;
+    if (isContinued) lines.at(-1)!.line += line;
     else lines.push({ number: i + 1, line });
-    goesOn = line.endsWith('\\');
-    if (goesOn) lines.at(-1)!.line = lines.at(-1)!.line.slice(0, -1);
+    isContinued = line.endsWith('\\');
+    if (isContinued) lines.at(-1)!.line = lines.at(-1)!.line.slice(0, -1);
   }
   return lines;
 }

@@ -20,7 +20,7 @@ const FACTORY = /^def (create_app|make_app)\(/m;
 
 export function pythonApp(source: AppSource): PythonApp | undefined {
   const { paths, texts } = source;
-  const found = (texts['manage.py']?.includes('DJANGO_SETTINGS_MODULE') && djangoApp(paths)) || objectIn(texts);
+  const found = (texts['manage.py']?.includes('DJANGO_SETTINGS_MODULE') && djangoApp(paths)) || findAppObject(texts);
   const packages = pythonPackages(source);
   if (packages.build.length === 0 && !found) return undefined;
 
@@ -39,20 +39,20 @@ export function pythonApp(source: AppSource): PythonApp | undefined {
   };
 }
 
-interface Found {
+interface DetectedFramework {
   framework: NonNullable<PythonApp['framework']>;
   start: string;
   /** The framework and its server. They are installed even if the requirements omit them. */
   needs: string[];
 }
 
-function djangoApp(paths: readonly string[]): Found | undefined {
+function djangoApp(paths: readonly string[]): DetectedFramework | undefined {
   const wsgi = paths.find((path) => /^(?:\w+\/)+wsgi\.py$/.test(path));
   return wsgi ? { framework: 'Django', start: `${GUNICORN} ${moduleOf(wsgi)}`, needs: ['django', 'gunicorn'] } : undefined;
 }
 
 /** Finds the first file that creates the application object, preferring shallow paths and then conventional names. */
-function objectIn(texts: AppSource['texts']): Found | undefined {
+function findAppObject(texts: AppSource['texts']): DetectedFramework | undefined {
   const rank = (path: string): number => path.split('/').length * 100 + PYTHON_ENTRIES.indexOf(/(\w+)\.py$/.exec(path)![1]!);
   const files = Object.keys(texts)
     .filter((path) => path.endsWith('.py') && path !== 'manage.py')

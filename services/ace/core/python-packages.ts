@@ -14,24 +14,24 @@ export interface PythonPackages {
 const MODULES = '.ace/python';
 /** Python compiles modules on first import. Compiling here would double the number of files. */
 const PIP = 'python3 -m pip install --no-compile --no-warn-script-location --target';
-const WRITTEN = '.ace/requirements.txt';
+const EXPORTED_REQUIREMENTS = '.ace/requirements.txt';
 
 /** Conventional locations of the production requirements, in order of precedence. */
 const REQUIREMENTS = ['requirements.txt', 'requirements/production.txt', 'requirements/prod.txt', 'requirements/base.txt'];
 /** Files of other tools, which pip can't read. */
-const UNREAD = /^(?:environment\.ya?ml|conda-lock\.yml|pixi\.toml|pylock\.toml|setup\.cfg)$/;
+const UNSUPPORTED_FILES = /^(?:environment\.ya?ml|conda-lock\.yml|pixi\.toml|pylock\.toml|setup\.cfg)$/;
 const LOCK_FILES = ['poetry.lock', 'uv.lock', 'Pipfile.lock', 'pdm.lock'];
 
 export function pythonPackages(source: AppSource): PythonPackages {
   const requirements = requirementsOf(source);
   if (!requirements) {
-    const unread = source.paths.filter((path) => UNREAD.test(path));
+    const unread = source.paths.filter((path) => UNSUPPORTED_FILES.test(path));
     return { build: [], notes: unread.map((path) => `the packages in ${path} are not installed; list them in requirements.txt`) };
   }
   const { file, write, install } = requirements;
   const unused = LOCK_FILES.filter((lock) => lock !== file && source.paths.includes(lock));
   return {
-    build: [...write, `${PIP} ${MODULES} ${install}`, ...(write.length > 0 ? itself(source) : [])],
+    build: [...write, `${PIP} ${MODULES} ${install}`, ...(write.length > 0 ? installProject(source) : [])],
     notes: unused.length > 0 ? [`the packages are those of ${file}, not of ${unused.join(' and ')}`] : [],
   };
 }
@@ -48,21 +48,24 @@ interface Requirements {
 /** Picks the first supported kind of requirements that the app has. */
 function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
   const has = (path: string): boolean => paths.includes(path);
-  const written = (file: string, write: string[]): Requirements => ({ file, write, install: `-r ${WRITTEN}` });
+  const written = (file: string, write: string[]): Requirements => ({ file, write, install: `-r ${EXPORTED_REQUIREMENTS}` });
   const listed = REQUIREMENTS.find(has);
   if (listed) return { file: listed, write: [], install: `-r ${listed}` };
 
   if (has('uv.lock'))
-    return written('uv.lock', [addTool('uv'), `"$TMPDIR/tools/bin/uv" export --frozen --no-dev --no-emit-project --quiet -o ${WRITTEN}`]);
+    return written('uv.lock', [
+      addTool('uv'),
+      `"$TMPDIR/tools/bin/uv" export --frozen --no-dev --no-emit-project --quiet -o ${EXPORTED_REQUIREMENTS}`,
+    ]);
   if (has('poetry.lock') || /^\[tool\.poetry\.dependencies\]/m.test(texts['pyproject.toml'] ?? '')) {
     const lock = has('poetry.lock') ? [] : [`${TOOL} poetry lock`];
-    return written('poetry.lock', [addTool('poetry poetry-plugin-export'), ...lock, `${TOOL} poetry export -o ${WRITTEN}`]);
+    return written('poetry.lock', [addTool('poetry poetry-plugin-export'), ...lock, `${TOOL} poetry export -o ${EXPORTED_REQUIREMENTS}`]);
   }
   if (has('Pipfile')) {
     const lock = has('Pipfile.lock') ? [] : [`${TOOL} pipenv lock`];
-    return written('Pipfile.lock', [addTool('pipenv'), ...lock, `${TOOL} pipenv requirements --hash > ${WRITTEN}`]);
+    return written('Pipfile.lock', [addTool('pipenv'), ...lock, `${TOOL} pipenv requirements --hash > ${EXPORTED_REQUIREMENTS}`]);
   }
-  if (has('pyproject.toml')) return written('pyproject.toml', [`python3 .ace/project-requirements.py > ${WRITTEN}`]);
+  if (has('pyproject.toml')) return written('pyproject.toml', [`python3 .ace/project-requirements.py > ${EXPORTED_REQUIREMENTS}`]);
   return has('setup.py') ? { file: 'setup.py', write: [], install: '.' } : undefined;
 }
 
@@ -74,7 +77,7 @@ const TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
  * Installs the project itself if the app needs that: for modules below `src`, or for scripts that the project defines. Other projects are imported in
  * place, and many can't be installed. A failure is tolerated, because a project may only look like a package.
  */
-function itself({ paths, texts }: AppSource): string[] {
+function installProject({ paths, texts }: AppSource): string[] {
   const project = texts['pyproject.toml'] ?? '';
   const isPackage = !/^(?:package-mode|package) *= *false/m.test(project) && /^\[build-system\]/m.test(project);
   const isNeeded = paths.some((path) => /^src\/\w+\/__init__\.py$/.test(path)) || /^\[(?:project|tool\.poetry)\.scripts\]/m.test(project);

@@ -16,8 +16,8 @@ export const releaseId = ({ app, version }: Pick<Release, 'app' | 'version'>): s
 
 /** The job that prepares a new version before it gets requests, for example by migrating its database. */
 export function releaseJob({ app, version, command, package: archive, variables, user }: Release): object {
-  const known = { ...variables, FEITIAN_APPLICATION: app, FEITIAN_VERSION: version };
-  const assignments = Object.entries(known).map(([name, value]) => `${name}=${value}`);
+  const environment = { ...variables, FEITIAN_APPLICATION: app, FEITIAN_VERSION: version };
+  const assignments = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   return {
     name: `release-${app}`,
     user,

@@ -4,33 +4,33 @@
  */
 import { long, structsHead, withTail } from './parquet.ts';
 import { type ParquetFooter, type RowGroup, readRowGroup } from './parquet-footer.ts';
-import type { Place } from './thrift-reader.ts';
+import type { Span } from './thrift-reader.ts';
 
 /** A range of consecutive row groups. */
 export type GroupRange = readonly [first: number, count: number];
 
 export function chooseRowGroups({ description, rows, groupList, groups }: ParquetFooter, [first, count]: GroupRange): Uint8Array {
   const chosen = groups.slice(first, first + count);
-  const facts = chosen.map((place) => readRowGroup(description, place));
+  const facts = chosen.map((span) => readRowGroup(description, span));
   return withTail([
     description.subarray(0, rows.start),
     Buffer.from(long(facts.reduce((sum, group) => sum + group.rows, 0)).bytes),
     description.subarray(rows.end, groupList.start),
     Buffer.from(structsHead(chosen.length)),
-    ...chosen.flatMap((place, i) => withoutBloomFilters(description, place, facts[i]!)),
+    ...chosen.flatMap((span, i) => withoutBloomFilters(description, span, facts[i]!)),
     description.subarray(groupList.end),
   ]);
 }
 
-const NOWHERE = Buffer.from(long(0).bytes);
+const ZERO_OFFSET = Buffer.from(long(0).bytes);
 
 /** Zeroes the Bloom filter offsets. The filters are not fetched: not every writer records their length, and a partial one hides rows. */
-function withoutBloomFilters(description: Buffer, { start, end }: Place, { chunks }: RowGroup): Buffer[] {
+function withoutBloomFilters(description: Buffer, { start, end }: Span, { chunks }: RowGroup): Buffer[] {
   const parts: Buffer[] = [];
   let at = start;
   for (const { bloomFilter } of chunks) {
     if (!bloomFilter) continue;
-    parts.push(description.subarray(at, bloomFilter.start), NOWHERE);
+    parts.push(description.subarray(at, bloomFilter.start), ZERO_OFFSET);
     at = bloomFilter.end;
   }
   return [...parts, description.subarray(at, end)];

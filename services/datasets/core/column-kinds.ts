@@ -130,7 +130,7 @@ export class ColumnKinds {
  * Returns a check that a value fits its column's type. The type may come from samples, so every value is checked on reading. Types that inference
  * never produces are left to DuckDB.
  */
-export function holdsOf(type: string, also: boolean): ((kinds: number) => boolean) | undefined {
+export function typeCheckOf(type: string, also: boolean): ((kinds: number) => boolean) | undefined {
   const kind = (also ? LOOSE : EXACT).find(([, name]) => name === type)?.[0];
   if (kind !== undefined) return (kinds) => (kinds & kind) !== 0;
   const decimals = /^DECIMAL\(18,(\d+)\)$/.exec(type)?.[1];

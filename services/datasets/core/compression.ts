@@ -6,12 +6,12 @@ import { textStart } from './text-start.ts';
 
 export type Compression = 'gzip' | 'zstd' | 'bzip2';
 
-const BY_ENDING: Readonly<Record<string, Compression>> = { gz: 'gzip', zst: 'zstd', bz2: 'bzip2' };
+const BY_EXTENSION: Readonly<Record<string, Compression>> = { gz: 'gzip', zst: 'zstd', bz2: 'bzip2' };
 /** Extensions of compressed files. Some of these formats have no magic bytes, such as Hadoop's `.snappy`. */
 const PACKED_NAME = /\.(gz|zst|bz2|xz|zip|7z|rar|lz4|lzo|lzma|snappy|sz|br|z|tar|tgz)$/i;
 
 export function compressionOf(path: string): Compression | undefined {
-  return BY_ENDING[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
+  return BY_EXTENSION[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
 /** A detected compression or binary format. `other` is one that jobs can't read as text; `todo` is advice for the user. */
@@ -21,7 +21,7 @@ const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
 
 /** Magic bytes of each format, in hexadecimal. No text begins with these. */
-const BY_START: readonly [RegExp, Packing][] = [
+const BINARY_MAGIC: readonly [RegExp, Packing][] = [
   [/^1f8b08/, { kind: 'gzip' }],
   // The second alternative is a skippable frame, which parallel compressors write first.
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
@@ -39,7 +39,7 @@ const BY_START: readonly [RegExp, Packing][] = [
   [/^53455106/, other('a SequenceFile of Hadoop', CONVERT)],
 ];
 /** Magic bytes that are printable, so they count only if the file also has control characters. */
-const BY_LETTERS: readonly [RegExp, Packing][] = [
+const PRINTABLE_MAGIC: readonly [RegExp, Packing][] = [
   [/^425a683[1-9](314159265359|177245385090)/, { kind: 'bzip2' }],
   [/^50415231/, other('a Parquet file', 'a query reads it with "format": "parquet"')],
   [/^4f5243/, other('an ORC file', CONVERT)],
@@ -52,12 +52,12 @@ export const PACKING_BYTES = 512;
 export function packingOf(path: string, start: Uint8Array): Packing | undefined {
   const bytes = Buffer.from(start.subarray(0, PACKING_BYTES));
   const hex = bytes.toString('hex', 0, 16);
-  const [, packing] = BY_START.find(([begins]) => begins.test(hex)) ?? [];
+  const [, packing] = BINARY_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
   if (packing) return packing;
   if (isTar(bytes)) return other('a tar archive');
   if (!hasControls(bytes)) return undefined;
-  const [, lettered] = BY_LETTERS.find(([begins]) => begins.test(hex)) ?? [];
-  if (lettered) return lettered;
+  const [, printable] = PRINTABLE_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
+  if (printable) return printable;
   return PACKED_NAME.test(path) && textStart(bytes).kind === 'text' ? other('damaged, or packed in an unknown format') : undefined;
 }
 
@@ -70,9 +70,9 @@ const hasControls = (bytes: Uint8Array): boolean => bytes.some((byte) => byte ==
 
 /** Verifies the checksum of the first tar header, in which the checksum field itself counts as spaces. */
 function isTar(bytes: Buffer): boolean {
-  const [place, length] = [148, 8];
-  const written = /^ *([0-7]+)[\0 ]/.exec(bytes.toString('latin1', place, place + length))?.[1];
+  const [offset, length] = [148, 8];
+  const written = /^ *([0-7]+)[\0 ]/.exec(bytes.toString('latin1', offset, offset + length))?.[1];
   if (bytes.length < PACKING_BYTES || written === undefined) return false;
-  const sum = bytes.reduce((all, byte) => all + byte, 0) - bytes.subarray(place, place + length).reduce((all, byte) => all + byte, 0);
+  const sum = bytes.reduce((all, byte) => all + byte, 0) - bytes.subarray(offset, offset + length).reduce((all, byte) => all + byte, 0);
   return Number.parseInt(written, 8) === sum + length * 32;
 }

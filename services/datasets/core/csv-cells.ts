@@ -77,7 +77,7 @@ export class CsvCells {
         }
         if (at === end) {
           if (!isLast) return -1;
-          if (isBlank) this.#leaveOut();
+          if (isBlank) this.#skipRow();
           return end;
         }
         if (bytes[at] !== delimiter) break;
@@ -89,12 +89,12 @@ export class CsvCells {
       }
       at++;
       if (!isBlank) return at;
-      this.#leaveOut();
+      this.#skipRow();
       if (at === end) return end;
     }
   }
 
-  #leaveOut(): void {
+  #skipRow(): void {
     if (this.count > 1) this.hasEmptyRows = true;
     this.isBelowBlank = true;
     this.count = 0;
@@ -143,9 +143,9 @@ export class CsvCells {
 
   #add(start: number, end: number, escaped: number): void {
     if (this.count === this.starts.length) {
-      this.starts = twice(this.starts);
-      this.ends = twice(this.ends);
-      this.escaped = twice(this.escaped);
+      this.starts = doubled(this.starts);
+      this.ends = doubled(this.ends);
+      this.escaped = doubled(this.escaped);
     }
     this.starts[this.count] = start;
     this.ends[this.count] = end;
@@ -179,7 +179,7 @@ export class CsvCells {
 }
 
 const allocate = (n: number): Uint8Array => Buffer.from(new ArrayBuffer(n));
-function twice<A extends Int32Array | Uint8Array>(array: A): A {
+function doubled<A extends Int32Array | Uint8Array>(array: A): A {
   const larger = new (array.constructor as new (length: number) => A)(2 * array.length);
   larger.set(array);
   return larger;

@@ -2,7 +2,7 @@
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { inGivenSpelling } from './given-spelling.ts';
-import { AMBIGUOUS_POINTS, exampleIn, spellingNote } from './other-spellings.ts';
+import { AMBIGUOUS_DOTS, exampleIn, spellingNote } from './other-spellings.ts';
 import { sqlName } from './sql-name.ts';
 
 export interface FoundColumn {
@@ -26,9 +26,9 @@ export function csvColumns(
   // Types that the user chose need no notice.
   const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
   const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
-  const list = (isMeant: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
-    const meant = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && isMeant(column, kinds) ? [column] : []));
-    return meant[0] ? [`${meant.map(({ name }) => name).join(', ')}: ${text(meant[0])}`] : [];
+  const list = (matches: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
+    const matching = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && matches(column, kinds) ? [column] : []));
+    return matching[0] ? [`${matching.map(({ name }) => name).join(', ')}: ${text(matching[0])}`] : [];
   };
   const notes = [
     ...list(
@@ -71,7 +71,7 @@ function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds
   if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
   const numbers = spellings.numbers(decimal);
   if (!numbers) return undefined;
-  if (!isText) return { name, type: 'VARCHAR', because: AMBIGUOUS_POINTS };
+  if (!isText) return { name, type: 'VARCHAR', because: AMBIGUOUS_DOTS };
   return { name, type: 'VARCHAR', also: numbers.type, alsoWritten: numbers.spelling, because: example };
 }
 

@@ -7,7 +7,7 @@ import type { CsvStart } from './csv-start.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
 /** What was inferred from one file. */
-export interface CsvLook {
+export interface CsvInspection {
   path: string;
   /** Index in the list of files. */
   file: number;
@@ -27,10 +27,10 @@ export interface CsvLook {
 export type CsvResult = { ok: true; reading: TableReading } | { ok: false; problem: string };
 
 /** @param inspections one for each file that has rows @param files the total number of files */
-export function csvReading(looks: readonly CsvLook[], files: number, options: TableOptions): CsvResult {
-  const repeated = repeatedRows(looks);
-  const hasHeader = ({ start }: CsvLook): boolean => options.header ?? (start.header || repeated.has(rowKey(start.rows[0]!)));
-  const headed = looks.filter(hasHeader);
+export function csvReading(inspections: readonly CsvInspection[], files: number, options: TableOptions): CsvResult {
+  const repeated = repeatedRows(inspections);
+  const hasHeader = ({ start }: CsvInspection): boolean => options.header ?? (start.header || repeated.has(rowKey(start.rows[0]!)));
+  const headed = inspections.filter(hasHeader);
   const header = headed[0];
   const isOneHeader = new Set(headed.map(({ start }) => rowKey(start.rows[0]!))).size === 1;
   const table = new Columns();
@@ -39,32 +39,41 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   const parts: string[] = [];
   const guessed: string[] = [];
   const renamed = new Set<string>();
-  const titled = looks.filter(({ start }) => start.titles > 0).map(({ path }) => path);
+  const titled = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
 
-  for (const look of looks) {
-    const { syntax, skip, rows, width } = look.start;
-    const own = hasHeader(look);
+  for (const inspection of inspections) {
+    const { syntax, skip, rows, width } = inspection.start;
+    const own = hasHeader(inspection);
     if (!own && header) {
       if (!isOneHeader || header.start.width !== width)
-        return { ok: false, problem: `${look.path} has no header, and ${header.path} has one with other columns. ${APART}` };
-      parts.push(look.path);
+        return {
+          ok: false,
+          problem: `${inspection.path} has no header, and ${header.path} has one with other columns. ${SEPARATE_INPUTS_HINT}`,
+        };
+      parts.push(inspection.path);
     }
-    if (!own && !header && options.header === undefined && look.firstKinds.every(({ isText, values }) => isText || values === 0))
-      guessed.push(look.path);
+    if (!own && !header && options.header === undefined && inspection.firstKinds.every(({ isText, values }) => isText || values === 0))
+      guessed.push(inspection.path);
     const written = namesIn(own ? rows[0]! : (header?.start.rows[0] ?? []), width);
     const names = uniqueNames(written);
     for (const note of renamedNotes(written, names)) renamed.add(note);
-    const columns = names.map((name, cell) => table.add(name, own ? [look.kinds[cell]] : [look.kinds[cell], look.firstKinds[cell]]));
-    const { encoding } = look;
+    const columns = names.map((name, cell) =>
+      table.add(name, own ? [inspection.kinds[cell]] : [inspection.kinds[cell], inspection.firstKinds[cell]]),
+    );
+    const { encoding } = inspection;
     const form = JSON.stringify({ ...syntax, skip, header: own, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
-    formOf[look.file] = forms.get(form) ?? forms.size;
-    forms.set(form, formOf[look.file]!);
+    formOf[inspection.file] = forms.get(form) ?? forms.size;
+    forms.set(form, formOf[inspection.file]!);
   }
-  const { columns, notes: ofColumns } = csvColumns(table.list(), new Set(looks.map(({ start }) => start.syntax.delimiter)), options);
-  const sparse = looks.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
-  const lines = looks.reduce((most, { start }) => Math.max(most, start.titles), 0);
-  const second = looks.find(({ secondHeader }) => secondHeader !== undefined);
-  const western = looks.filter(({ encoding }) => encoding).map(({ path }) => path);
+  const { columns, notes: columnNotes } = csvColumns(
+    table.list(),
+    new Set(inspections.map(({ start }) => start.syntax.delimiter)),
+    options,
+  );
+  const sparse = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
+  const lines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
+  const second = inspections.find(({ secondHeader }) => secondHeader !== undefined);
+  const western = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
     ...(western.length > 0
       ? [`${listOf(western)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
@@ -83,7 +92,7 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
       : []),
     ...(sparse.length > 0 ? [`rows of only separators in ${listOf(sparse)} are left out, like blank lines`] : []),
     ...renamed,
-    ...ofColumns,
+    ...columnNotes,
   ];
   return {
     ok: true,
@@ -96,13 +105,13 @@ export function csvReading(looks: readonly CsvLook[], files: number, options: Ta
   };
 }
 
-const APART = 'Read them as inputs of their own, or set "header" in "table"';
+const SEPARATE_INPUTS_HINT = 'Read them as inputs of their own, or set "header" in "table"';
 
 /** Finds first rows that several files share, which must be headers. */
-function repeatedRows(looks: readonly CsvLook[]): Set<string> {
+function repeatedRows(inspections: readonly CsvInspection[]): Set<string> {
   const seen = new Set<string>();
   const repeated = new Set<string>();
-  for (const { start, firstKinds } of looks) {
+  for (const { start, firstKinds } of inspections) {
     const key = rowKey(start.rows[0]!);
     // A row with numbers is not a header.
     if (seen.has(key) && firstKinds.every(({ isText }) => isText)) repeated.add(key);

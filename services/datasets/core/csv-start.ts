@@ -26,7 +26,7 @@ const SEPARATOR_LINE = /^"?sep=(.)"?\r?\n/;
 /** Bytes used to sniff the dialect, unless the first rows are longer. */
 export const CSV_START_BYTES = 64 << 10;
 
-interface Known {
+interface SniffOptions {
   named: ReadonlySet<string>;
   /** Whether a preamble is possible, which it is only above a header. */
   hasPreamble: boolean;
@@ -48,21 +48,21 @@ export function csvStart(
   { delimiter: given, header }: Pick<TableOptions, 'delimiter' | 'header'>,
 ): CsvStart {
   const known = { named, hasPreamble: header !== false };
-  const told = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
-  const skip = told ? told[0].length : 0;
+  const separatorLine = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
+  const skip = separatorLine ? separatorLine[0].length : 0;
   const table = bytes.subarray(skip);
-  const marks = given !== undefined ? [given] : told ? [told[1]!] : DELIMITERS;
+  const delimiters = given !== undefined ? [given] : separatorLine ? [separatorLine[1]!] : DELIMITERS;
   const hasBackslash = Buffer.from(table.buffer, table.byteOffset, table.length).includes('\\"');
-  const tries = marks.flatMap((delimiter) => {
-    const plain = tryOut(table, isWhole, { delimiter }, known);
-    return hasBackslash && plain.problems > 0 ? [plain, tryOut(table, isWhole, { delimiter, backslash: true }, known)] : [plain];
+  const tries = delimiters.flatMap((delimiter) => {
+    const plain = tryDialect(table, isWhole, { delimiter }, known);
+    return hasBackslash && plain.problems > 0 ? [plain, tryDialect(table, isWhole, { delimiter, backslash: true }, known)] : [plain];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
   // If the rows all differ in length, a header still reveals the delimiter. The rows are refused later, with their numbers.
   const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
   const [best] = (regular.length > 0 ? regular : headed).sort(better);
   const plain = best ?? oneColumn(table, isWhole, hasBackslash, known);
-  const found = isPadded(plain.start) ? tryOut(table, isWhole, { ...plain.start.syntax, padded: true }, known) : plain;
+  const found = isPadded(plain.start) ? tryDialect(table, isWhole, { ...plain.start.syntax, padded: true }, known) : plain;
   return { ...found.start, skip: skip + found.start.skip };
 }
 
@@ -72,7 +72,7 @@ function isPadded({ syntax, rows }: CsvStart): boolean {
   return /\S/.test(syntax.delimiter) && 2 * cells.filter((cell) => cell.startsWith(' ')).length > cells.length;
 }
 
-interface Try {
+interface Candidate {
   start: CsvStart;
   width: number;
   /** Fraction of the rows that have the most common width. */
@@ -82,10 +82,10 @@ interface Try {
   decimalCommas: boolean;
 }
 
-const better = (a: Try, b: Try): number =>
+const better = (a: Candidate, b: Candidate): number =>
   a.problems - b.problems || b.share - a.share || Number(b.decimalCommas) - Number(a.decimalCommas) || b.width - a.width;
 
-function tryOut(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, hasPreamble }: Known): Try {
+function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, hasPreamble }: SniffOptions): Candidate {
   const { rows, problems } = firstRows(bytes, isWhole, syntax);
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
@@ -114,10 +114,10 @@ function hasDecimalCommas(cells: readonly string[]): boolean {
   return withCommas.length > 0 && withCommas.every((cell) => /^ *[-+]?\d[\d.]*,\d+ *$/.test(cell));
 }
 
-function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, known: Known): Try {
-  const plain = tryOut(bytes, isWhole, { delimiter: '' }, known);
+function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, known: SniffOptions): Candidate {
+  const plain = tryDialect(bytes, isWhole, { delimiter: '' }, known);
   if (plain.problems === 0 || !hasBackslash) return plain;
-  const other = tryOut(bytes, isWhole, { delimiter: '', backslash: true }, known);
+  const other = tryDialect(bytes, isWhole, { delimiter: '', backslash: true }, known);
   return other.problems < plain.problems ? other : plain;
 }
 

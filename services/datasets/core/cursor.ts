@@ -16,7 +16,7 @@ export interface Cursor {
 }
 
 /** Base class that holds the fields of a cursor. */
-export abstract class Position implements Cursor {
+export abstract class BaseCursor implements Cursor {
   key: Uint8Array = NO_BYTES;
   keyStart = 0;
   keyEnd = 0;

@@ -27,11 +27,11 @@ export function inGivenSpelling(column: TableColumn, options: TableOptions): Tab
     return column.alsoWritten && given && isNumberType(given) ? { name, type: given, written: column.alsoWritten } : column;
   const written = { decimal: options.decimal ?? (thousands === '.' ? ',' : '.'), thousands: thousands ?? '' };
   // With dots as thousands separators, 1.234 was inferred as an ordinary decimal.
-  const hasPoints = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
-  if (hasPoints && thousands !== '.' && given === undefined && column.type !== 'VARCHAR')
+  const hasDots = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
+  if (hasDots && thousands !== '.' && given === undefined && column.type !== 'VARCHAR')
     return { name, type: 'VARCHAR', because: 'its dots, which are neither the decimal separator nor that of thousands' };
   // Require a separator: a column of plain digits is text only if it holds codes.
   const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written)}$`).test(example);
-  const type = given ?? ((hasPoints && thousands === '.') || isSpelled ? 'DOUBLE' : '');
+  const type = given ?? ((hasDots && thousands === '.') || isSpelled ? 'DOUBLE' : '');
   return isNumberType(type) ? { name, type, written } : column;
 }

@@ -4,7 +4,7 @@ import { looksLikeDate } from './other-spellings.ts';
 import { BOOLEAN, kindsOf } from './value-kinds.ts';
 
 /** Common column names in several languages, which rarely occur as values. */
-const WORDS = new Set(
+const HEADER_WORDS = new Set(
   `id no nr key value word name names first last firstname lastname surname title text comment comments note notes description message
    type kind category group status state code url link path file user username customer client email mail e-mail phone telephone
    address street city town zip postcode country region language date day month year time timestamp hour created updated
@@ -17,7 +17,7 @@ const WORDS = new Set(
 /** Placeholders for missing values, which are no evidence of a header. */
 const MISSING = /^(#?n\/?a|#\w+!?|\\n|nan|null|none|nil|unknown|-+|\?+|\.+)$/i;
 /** Identifiers such as customer_id, shipTo and SHIP_TO. */
-const NAME_OF_PROGRAMS = /^[a-z][a-z0-9]*(_[a-z0-9]+)+$|^[A-Z][A-Z0-9]*(_[A-Z0-9]+)+$|^[a-z]+[0-9]*([A-Z][a-z0-9]+)+$/;
+const IDENTIFIER = /^[a-z][a-z0-9]*(_[a-z0-9]+)+$|^[A-Z][A-Z0-9]*(_[A-Z0-9]+)+$|^[a-z]+[0-9]*([A-Z][a-z0-9]+)+$/;
 const YEAR = /^(19|20)\d\d$/;
 
 /** Number of rows compared with the first one. */
@@ -36,13 +36,13 @@ export function isHeader(first: readonly string[], below: readonly (readonly str
   // Years are the only numbers accepted as column names.
   if (cells.some((cell) => isTyped(cell) && !YEAR.test(cell))) return false;
   if (namesTypedValues(first, below)) return true;
-  if (cells.some((cell) => WORDS.has(cell.toLowerCase()))) return true;
+  if (cells.some((cell) => HEADER_WORDS.has(cell.toLowerCase()))) return true;
   if (cells.includes('')) return false;
   return columnsOf(first, below).some(
     ({ name, values }) =>
       isText(name) &&
-      ((NAME_OF_PROGRAMS.test(name) && !values.some((value) => NAME_OF_PROGRAMS.test(value))) ||
-        (values.length >= VALUES_MIN && (allHave(/\d/, name, values) || allHave(/@/, name, values) || repeat(name, values)))),
+      ((IDENTIFIER.test(name) && !values.some((value) => IDENTIFIER.test(value))) ||
+        (values.length >= VALUES_MIN && (allHave(/\d/, name, values) || allHave(/@/, name, values) || allRepeat(name, values)))),
   );
 }
 
@@ -58,7 +58,7 @@ export function namesTypedValues(first: readonly string[], below: readonly (read
 const columnsOf = (first: readonly string[], below: readonly (readonly string[])[]): { name: string; values: string[] }[] =>
   first.map((name, i) => ({ name: name.trim(), values: below.flatMap((row) => (row[i] ? [row[i]] : [])) }));
 
-export const isColumnName = (cell: string): boolean => WORDS.has(cell.toLowerCase()) || NAME_OF_PROGRAMS.test(cell);
+export const isColumnName = (cell: string): boolean => HEADER_WORDS.has(cell.toLowerCase()) || IDENTIFIER.test(cell);
 
 /** Whether a cell is a number, date or boolean, including locale formats. */
 export const isValue = (cell: string): boolean => isTyped(cell) || isSpelledNumber(cell) || looksLikeDate(cell.trim());
@@ -76,7 +76,7 @@ const allHave = (mark: RegExp, name: string, values: readonly string[]): boolean
   !mark.test(name) && values.every((value) => mark.test(value));
 
 /** Whether every value occurs several times, while the first row's never does. */
-function repeat(name: string, values: readonly string[]): boolean {
+function allRepeat(name: string, values: readonly string[]): boolean {
   const counts = new Map<string, number>();
   for (const value of values) counts.set(value, (counts.get(value) ?? 0) + 1);
   return !counts.has(name) && [...counts.values()].every((count) => count > 1);

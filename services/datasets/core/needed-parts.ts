@@ -36,24 +36,24 @@ export const inPartition = (reads: TableReads, partition = 0): TableReads => ({
 export function hasNeededRows(group: RowGroup, columns: Columns, { filters }: TableReads): boolean {
   return filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
-      const places = placesOf(columns, name);
+      const indexes = columnIndexesOf(columns, name);
       // In a file without the column its values are null, which the filters can't judge, so keep the group.
-      return places.length !== 1 || canPass(filter, group.chunks[places[0]!]!, columns[places[0]!]!.values);
+      return indexes.length !== 1 || canPass(filter, group.chunks[indexes[0]!]!, columns[indexes[0]!]!.values);
     }),
   );
 }
 
 /** Returns the indexes of the file's columns that the query needs. */
-export function neededPlaces(columns: Columns, { columns: needed }: TableReads): number[] {
-  if (!needed || hasTwins(columns)) return columns.map((_, i) => i);
-  return [...needed].flatMap((name) => placesOf(columns, name));
+export function neededColumnIndexes(columns: Columns, { columns: needed }: TableReads): number[] {
+  if (!needed || hasCaseCollision(columns)) return columns.map((_, i) => i);
+  return [...needed].flatMap((name) => columnIndexesOf(columns, name));
 }
 
-const placesOf = (columns: Columns, wanted: string): number[] =>
+const columnIndexesOf = (columns: Columns, wanted: string): number[] =>
   columns.flatMap(({ name }, i) => (name.toLowerCase() === wanted.toLowerCase() ? [i] : []));
 
 /** Whether two column names differ only in case. DuckDB renames such columns. */
-export function hasTwins(columns: Columns): boolean {
+export function hasCaseCollision(columns: Columns): boolean {
   const names = new Set(columns.map(({ name }) => name));
   return new Set([...names].map((name) => name.toLowerCase())).size < names.size;
 }

@@ -24,16 +24,16 @@ interface Meaning {
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
 /** Used instead of an example value for a column such as `1.000`. */
-export const AMBIGUOUS_POINTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
-const POINTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
+export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
+const DOTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
 /** @param because an example and its location: `"1,5" in /a.csv, row 2` @param before the type of the preceding values */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
-  if (because === AMBIGUOUS_POINTS) return `${column}: text, because of ${because}; to compare it, write ${waysOf(column, POINTS)}`;
+  if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS)}`;
   const value = exampleIn(because);
-  const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? wordAmong(because, before) : undefined);
+  const meaning = dateIn(value) ?? numberIn(value) ?? (before && NO_VALUE.test(value) ? strayWord(because, before) : undefined);
   if (!meaning) return undefined;
-  return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${waysOf(column, meaning)}`;
+  return `${column}: text, because ${because} ${meaning.is}; to compare it, write ${conversionsOf(column, meaning)}`;
 }
 
 /** Explains why a query can't calculate with a text column, and suggests a conversion. */
@@ -41,12 +41,13 @@ export function textNote({ name, because = '' }: TableColumn, wanted: 'DOUBLE' |
   const value = exampleIn(because);
   const meaning = dateIn(value) ?? numberIn(value);
   const cause = `${name} is text because of ${because}`;
-  if (because === AMBIGUOUS_POINTS) return `${cause}; write ${waysOf(name, POINTS)}`;
-  if (meaning) return `${cause}, which ${meaning.is}; write ${waysOf(name, meaning)}`;
-  return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${waysOf(name, wordAmong(because, wanted))}` : cause;
+  if (because === AMBIGUOUS_DOTS) return `${cause}; write ${conversionsOf(name, DOTS)}`;
+  if (meaning) return `${cause}, which ${meaning.is}; write ${conversionsOf(name, meaning)}`;
+  return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${conversionsOf(name, strayWord(because, wanted))}` : cause;
 }
 
-const waysOf = (column: string, { write }: Meaning): string => write.map((way) => way.replace('?', () => sqlName(column))).join(' or ');
+const conversionsOf = (column: string, { write }: Meaning): string =>
+  write.map((conversion) => conversion.replace('?', () => sqlName(column))).join(' or ');
 
 /** Extracts the example value. @param because a quoted value and its location */
 export const exampleIn = (because: string): string => valueIn(because).trim();
@@ -59,7 +60,7 @@ function valueIn(because: string): string {
 export const looksLikeDate = (value: string): boolean => dateIn(value) !== undefined;
 
 /** Suggests `nullif` rather than `try_cast`, which would also silently drop numbers in another format. */
-const wordAmong = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
+const strayWord = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): Meaning => ({
   is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,
   write: [`nullif(?, '${valueIn(because)}')::${type.toLowerCase()}`],
 });
@@ -74,8 +75,8 @@ function dateIn(value: string): Meaning | undefined {
   if (!first || !second || !year || (year.length === 2 && mark !== '/')) return undefined;
   const [a, b] = [Number(first), Number(second)];
   const time = clock ? `${gap}${half ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${half ? half.replace(/[ap]m/i, '%p') : ''}` : '';
-  const way = (...parts: string[]): string => `strptime(?, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(mark)}${time}')`;
-  const [dayFirst, monthFirst] = [way('%d', '%m'), way('%m', '%d')];
+  const conversion = (...parts: string[]): string => `strptime(?, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(mark)}${time}')`;
+  const [dayFirst, monthFirst] = [conversion('%d', '%m'), conversion('%m', '%d')];
   const [canBeDay, canBeMonth] = [isDay(a, b), isDay(b, a)];
   if (canBeDay && canBeMonth && a !== b)
     return { is: `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`, write: [dayFirst, monthFirst] };

@@ -1,26 +1,26 @@
 /** Parses the footer of a Parquet file: its columns, and the byte range of each column in each row group. */
-import { PARQUET_MARK, TAIL_BYTES } from './parquet.ts';
+import { PARQUET_MAGIC, TAIL_BYTES } from './parquet.ts';
 import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
-import { type Place, ThriftReader } from './thrift-reader.ts';
+import { type Span, ThriftReader } from './thrift-reader.ts';
 
 /** Thrift field ids from parquet.thrift, for the fields that are read here. */
 const FILE = { schema: 2, rows: 3, groups: 4, encryption: 8 };
 const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
-const FACTS = { bytes: 7, data: 9, dictionary: 11, statistics: 12, bloomFilter: 14 };
+const COLUMN_METADATA = { bytes: 7, data: 9, dictionary: 11, statistics: 12, bloomFilter: 14 };
 const STATISTICS = { max: 5, min: 6 };
 const ENCRYPTED_MARK = 'PARE';
 /** The lowest valid dictionary offset. Some writers store zero if there is no dictionary. */
-const DICTIONARY_START_MIN = PARQUET_MARK.length;
+const DICTIONARY_START_MIN = PARQUET_MAGIC.length;
 
 export interface ParquetFooter {
   /** The Thrift-encoded FileMetaData. The spans in the other fields are offsets into this buffer. */
   description: Buffer;
   columns: ParquetColumn[];
-  schema: Place;
-  rows: Place;
-  groupList: Place;
-  groups: Place[];
+  schema: Span;
+  rows: Span;
+  groupList: Span;
+  groups: Span[];
 }
 
 export interface RowGroup {
@@ -37,40 +37,40 @@ export interface ColumnChunk {
   min?: Buffer;
   max?: Buffer;
   /** Span of the field `bloom_filter_offset` in the metadata. */
-  bloomFilter?: Place;
+  bloomFilter?: Span;
 }
 
 /** @param end the tail of the file, including the whole footer. Throws RangeError if it can't be parsed. */
 export function readFooter(end: Buffer): ParquetFooter {
-  const mark = end.subarray(-PARQUET_MARK.length);
+  const mark = end.subarray(-PARQUET_MAGIC.length);
   if (String(mark) === ENCRYPTED_MARK) throw new RangeError('it is encrypted');
-  if (!PARQUET_MARK.equals(mark)) throw new RangeError('it does not end as a Parquet file');
+  if (!PARQUET_MAGIC.equals(mark)) throw new RangeError('it does not end as a Parquet file');
   const length = end.readUInt32LE(end.length - TAIL_BYTES);
   if (end.length < length + TAIL_BYTES) throw new RangeError('its description is not complete');
   const description = end.subarray(end.length - TAIL_BYTES - length, -TAIL_BYTES);
   const reader = new ThriftReader(description);
-  const places: { schema?: Place; rows?: Place; groupList?: Place } = {};
+  const spans: { schema?: Span; rows?: Span; groupList?: Span } = {};
   let columns: ParquetColumn[] = [];
-  let groups: Place[] = [];
+  let groups: Span[] = [];
   for (const { id, start } of reader.fields()) {
     if (id === FILE.encryption) throw new RangeError('it is encrypted');
     if (id === FILE.schema) {
       columns = columnsOf(description, reader.items());
-      places.schema = { start, end: reader.at };
+      spans.schema = { start, end: reader.at };
     } else if (id === FILE.rows) {
       reader.number();
-      places.rows = { start, end: reader.at };
+      spans.rows = { start, end: reader.at };
     } else if (id === FILE.groups) {
       groups = reader.items();
-      places.groupList = { start, end: reader.at };
+      spans.groupList = { start, end: reader.at };
     }
   }
-  const { schema, rows, groupList } = places;
+  const { schema, rows, groupList } = spans;
   if (!schema || !rows || !groupList || groupList.start < rows.end) throw new RangeError('its description is damaged');
   return { description, columns, schema, rows, groupList, groups };
 }
 
-export function readRowGroup(description: Buffer, { start }: Place): RowGroup {
+export function readRowGroup(description: Buffer, { start }: Span): RowGroup {
   const reader = new ThriftReader(description, start);
   const group: RowGroup = { rows: 0, chunks: [] };
   for (const { id } of reader.fields()) {
@@ -80,20 +80,20 @@ export function readRowGroup(description: Buffer, { start }: Place): RowGroup {
   return group;
 }
 
-function readChunk(description: Buffer, place: Place): ColumnChunk {
-  const reader = new ThriftReader(description, place.start);
+function readChunk(description: Buffer, span: Span): ColumnChunk {
+  const reader = new ThriftReader(description, span.start);
   const chunk: ColumnChunk = { start: 0, end: 0 };
   let [bytes, dictionary] = [0, 0];
   for (const outer of reader.fields()) {
     if (outer.id !== CHUNK.facts) continue;
     for (const { id, start } of reader.fields()) {
-      if (id === FACTS.bytes) bytes = reader.number();
-      else if (id === FACTS.data) chunk.start = reader.number();
-      else if (id === FACTS.dictionary) dictionary = reader.number();
-      else if (id === FACTS.bloomFilter) {
+      if (id === COLUMN_METADATA.bytes) bytes = reader.number();
+      else if (id === COLUMN_METADATA.data) chunk.start = reader.number();
+      else if (id === COLUMN_METADATA.dictionary) dictionary = reader.number();
+      else if (id === COLUMN_METADATA.bloomFilter) {
         reader.number();
         chunk.bloomFilter = { start, end: reader.at };
-      } else if (id === FACTS.statistics)
+      } else if (id === COLUMN_METADATA.statistics)
         for (const { id: bound } of reader.fields()) {
           if (bound === STATISTICS.max) chunk.max = reader.text();
           else if (bound === STATISTICS.min) chunk.min = reader.text();

@@ -1,5 +1,5 @@
 /** The columns of a Parquet file, and how their values are stored in its statistics. */
-import { type Place, ThriftReader } from './thrift-reader.ts';
+import { type Span, ThriftReader } from './thrift-reader.ts';
 
 /** A leaf column. A list or struct column of the table consists of several leaf columns in the file. */
 export interface ParquetColumn {
@@ -26,7 +26,7 @@ const TIMESTAMP = { isUtc: 1, unit: 2 };
 const STORED = { 1: 'int32', 2: 'int64', 5: 'double', 6: 'bytes', 7: 'bytes' } as const;
 const REPEATED = 2;
 /** DuckDB types by Parquet's ConvertedType. */
-const MEANINGS: Readonly<Record<number, ValueType['type']>> = {
+const BY_CONVERTED_TYPE: Readonly<Record<number, ValueType['type']>> = {
   0: 'VARCHAR',
   4: 'VARCHAR',
   5: 'DECIMAL',
@@ -38,8 +38,8 @@ const MEANINGS: Readonly<Record<number, ValueType['type']>> = {
   17: 'BIGINT',
   18: 'BIGINT',
 };
-const MEANS_MILLIS = 9;
-const WITHOUT_MEANING: Readonly<Record<string, ValueType['type']>> = { int32: 'BIGINT', int64: 'BIGINT', double: 'DOUBLE' };
+const TIMESTAMP_MILLIS = 9;
+const BY_PHYSICAL_TYPE: Readonly<Record<string, ValueType['type']>> = { int32: 'BIGINT', int64: 'BIGINT', double: 'DOUBLE' };
 /** DuckDB's timestamps count microseconds. */
 const UNIT_FACTORS: Readonly<Record<number, number>> = { 1: 1000, 2: 1 };
 
@@ -50,7 +50,7 @@ interface Element {
 }
 
 /** Lists the leaf columns. `elements` is the schema tree in depth-first order, starting with the root. */
-export function columnsOf(description: Buffer, elements: readonly Place[]): ParquetColumn[] {
+export function columnsOf(description: Buffer, elements: readonly Span[]): ParquetColumn[] {
   const columns: ParquetColumn[] = [];
   let at = 1;
   const addLeaves = (name: string, isNested: boolean): void => {
@@ -62,7 +62,7 @@ export function columnsOf(description: Buffer, elements: readonly Place[]): Parq
   return columns;
 }
 
-function readElement(description: Buffer, { start }: Place): Element {
+function readElement(description: Buffer, { start }: Span): Element {
   const reader = new ThriftReader(description, start);
   const facts = { stored: 0, repetition: 0, name: '', children: 0, meaning: -1, scale: 0 };
   let timestamp: Pick<ValueType, 'type' | 'factor'> | undefined;
@@ -75,9 +75,9 @@ function readElement(description: Buffer, { start }: Place): Element {
   }
   const { name, children, meaning, scale, repetition } = facts;
   const storedAs = STORED[facts.stored as keyof typeof STORED];
-  const type = timestamp?.type ?? (meaning < 0 ? WITHOUT_MEANING[storedAs] : MEANINGS[meaning]);
+  const type = timestamp?.type ?? (meaning < 0 ? BY_PHYSICAL_TYPE[storedAs] : BY_CONVERTED_TYPE[meaning]);
   if (!storedAs || !type || repetition === REPEATED) return { name, children };
-  return { name, children, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === MEANS_MILLIS ? 1000 : 1) } };
+  return { name, children, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === TIMESTAMP_MILLIS ? 1000 : 1) } };
 }
 
 /** Reads a LogicalType. Returns undefined unless it is a timestamp. */

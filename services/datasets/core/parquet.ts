@@ -49,7 +49,7 @@ const REQUIRED = 0;
 const UTF8 = 0;
 const UNCOMPRESSED = 0;
 
-export const PARQUET_MARK = Buffer.from('PAR1');
+export const PARQUET_MAGIC = Buffer.from('PAR1');
 
 /** Header of a data page with `rows` values, each prefixed by its 32-bit little-endian length. */
 export function pageHeader(rows: number, bytes: number): Uint8Array {
@@ -73,10 +73,10 @@ export function parquetFooter(columns: readonly string[], groups: readonly RowGr
     const facts = { 1: int(BYTE_ARRAY), 2: list([int(PLAIN)]), 3: list([text(name)]), 4: int(UNCOMPRESSED) };
     return struct({ 2: long(offset), 3: struct({ ...facts, 5: long(rows), 6: long(length), 7: long(length), 9: long(offset) }) });
   };
-  const rowGroups = groups.map(({ rows, columns: places }) =>
+  const rowGroups = groups.map(({ rows, columns: pages }) =>
     struct({
-      1: list(places.map((place, i) => chunk(columns[i]!, rows, place))),
-      2: long(places.reduce((sum, { length }) => sum + length, 0)),
+      1: list(pages.map((page, i) => chunk(columns[i]!, rows, page))),
+      2: long(pages.reduce((sum, { length }) => sum + length, 0)),
       3: long(rows),
     }),
   );
@@ -90,5 +90,5 @@ export const TAIL_BYTES = 8;
 export function withTail(description: readonly Uint8Array[]): Uint8Array {
   const length = Buffer.alloc(4);
   length.writeUInt32LE(description.reduce((sum, part) => sum + part.length, 0));
-  return Buffer.concat([...description, length, PARQUET_MARK]);
+  return Buffer.concat([...description, length, PARQUET_MAGIC]);
 }

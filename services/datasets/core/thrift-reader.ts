@@ -15,7 +15,7 @@ const STRUCT = 12;
 const DEPTH_MAX = 64;
 
 /** A byte range `[start, end)` in the encoded structure. */
-export interface Place {
+export interface Span {
   start: number;
   end: number;
 }
@@ -56,15 +56,15 @@ export class ThriftReader {
   }
 
   /** Reads a list, and returns the byte span of each item. */
-  items(): Place[] {
+  items(): Span[] {
     const { type, size } = this.#list();
-    const places: Place[] = [];
+    const spans: Span[] = [];
     for (let i = 0; i < size; i++) {
       const start = this.at;
       this.#skipItem(type, 0);
-      places.push({ start, end: this.at });
+      spans.push({ start, end: this.at });
     }
-    return places;
+    return spans;
   }
 
   #byte(): number {

@@ -49,13 +49,13 @@ const NINE = 0x39;
 const isDigit = (byte: number): boolean => byte >= ZERO && byte <= NINE;
 
 /** Bytes that can start a non-text value: digits, signs, a dot, and the first letters of true, false, NaN and so on. */
-const BEGINS = new Uint8Array(256);
-for (const character of ' 0123456789+-.tfTFyYnNiI') BEGINS[character.charCodeAt(0)] = 1;
+const IS_VALUE_START = new Uint8Array(256);
+for (const character of ' 0123456789+-.tfTFyYnNiI') IS_VALUE_START[character.charCodeAt(0)] = 1;
 
 /** The kinds of a non-empty value; 0 for plain text. */
 export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start]!;
-  if (BEGINS[first] === 0 || end - start > LENGTH_MAX) return 0;
+  if (IS_VALUE_START[first] === 0 || end - start > LENGTH_MAX) return 0;
   let at = first === MINUS ? start + 1 : start;
   const digitsStart = at;
   let anyDigit = 0;
@@ -168,9 +168,9 @@ function kindsOfText(text: string): number {
   }
   if (LOOSE_NUMBER.test(text)) return AS_NUMBER | (/^[+-]?\d{1,38}$/.test(text) ? AS_INTEGER : 0) | doubleKind(text);
   if (LOOSE_TIME.test(text)) return AS_TIME | (TIME_TEXT.test(text) ? TIME : 0);
-  const moment = LOOSE_TIMESTAMP.exec(text);
-  if (!moment || !isDay(Number(moment[1]), Number(moment[2]), Number(moment[3]))) return 0;
-  if (moment[8]) return AS_ZONED_TIMESTAMP;
+  const timestamp = LOOSE_TIMESTAMP.exec(text);
+  if (!timestamp || !isDay(Number(timestamp[1]), Number(timestamp[2]), Number(timestamp[3]))) return 0;
+  if (timestamp[8]) return AS_ZONED_TIMESTAMP;
   if (DATE_TEXT.test(text)) return DATE | AS_TIMESTAMP | AS_ZONED_TIMESTAMP;
   const isExact = DATE_TEXT.test(text.slice(0, 10)) && text[10] === ' ' && TIME_TEXT.test(text.slice(11));
   return AS_TIMESTAMP | AS_ZONED_TIMESTAMP | (isExact ? TIMESTAMP : 0);

@@ -1,26 +1,29 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { TableColumn, TableReading } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
-import { unlikeSamples } from '../core/unlike-samples.ts';
+import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import { quoted, quotedName } from './database.ts';
 import type { StoredFiles } from './store-input.ts';
-import { emptyColumn, inOneSpelling, listOf, ofPath, refuseFiles } from './stored-files.ts';
+import { emptyColumn, listOf, normalizeMixedNumber, pathColumnValue, refuseFiles } from './stored-files.ts';
 
 const CHECKED = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
 
 /** Builds a strict cast. Types were inferred from samples, so other values may not fit, and DuckDB would silently round 1.5 to an integer. */
-function checked(text: string, { name, type }: TableColumn, input: string): string {
+function strictCast(text: string, { name, type }: TableColumn, input: string): string {
   const failure = (wanted: string): string => {
-    const [before, after] = unlikeSamples(`column ${name}: \0 is no ${type}`, { [name]: wanted }, input).split('\0') as [string, string];
+    const [before, after] = typeMismatchMessage(`column ${name}: \0 is no ${type}`, { [name]: wanted }, input).split('\0') as [
+      string,
+      string,
+    ];
     return `error(${quoted(before)} || ${text} || ${quoted(after)})`;
   };
   const fits = type === 'BIGINT' ? ` and regexp_full_match(${text}, '-?[0-9]+')` : '';
   // If the value is a non-integer number, suggest a numeric type.
-  const unlike =
+  const mismatch =
     type === 'BIGINT'
       ? `case when try_cast(${text} as DOUBLE) is not null then ${failure('double')} else ${failure('mixed')} end`
       : failure(type === 'DOUBLE' ? 'mixed' : 'text');
-  return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${unlike} as ${type}) end`;
+  return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${mismatch} as ${type}) end`;
 }
 
 /** Creates the table from files of JSON objects. It is materialised, so a query that scans it twice parses the files once. */
@@ -37,11 +40,11 @@ export async function fillFromJson(
   const keyed = columns.some(({ key }) => key !== undefined);
   const select = columns.map((column) => {
     const { name: title, key = title, type } = column;
-    if (column.isOfPath) return `${ofPath(column, files)} as ${quotedName(title)}`;
+    if (column.isOfPath) return `${pathColumnValue(column, files)} as ${quotedName(title)}`;
     const at = `'/${key.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll("'", "''")}'`;
     const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
     const value = keyed ? (isText ? `(json->>${at})` : `cast(json->${at} as ${type})`) : quotedName(title);
-    return `${isChecked(column) ? checked(value, column, name) : inOneSpelling(value, column)} as ${quotedName(title)}`;
+    return `${isChecked(column) ? strictCast(value, column, name) : normalizeMixedNumber(value, column)} as ${quotedName(title)}`;
   });
   const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isChecked(column) ? 'VARCHAR' : column.type)}`);
   const from = keyed
@@ -69,7 +72,7 @@ async function refuseOtherKeys(
   const keys = found.getRows().map(([key]) => String(key));
   if (keys.length === 0) return;
   const types = Object.fromEntries(keys.map((key) => [key, 'text']));
-  throw new DatasetError('InputCorrupt', unlikeSamples(`there is a key ${JSON.stringify(keys[0])}`, types, input));
+  throw new DatasetError('InputCorrupt', typeMismatchMessage(`there is a key ${JSON.stringify(keys[0])}`, types, input));
 }
 
 /** DuckDB's default limit. A higher one needs more memory. */

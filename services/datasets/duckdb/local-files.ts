@@ -24,7 +24,7 @@ export interface UsedFiles {
   end(): Promise<void>;
 }
 
-interface Kept {
+interface CacheEntry {
   key: string;
   path: string;
   isPrivate: boolean;
@@ -37,7 +37,7 @@ export class LocalFiles {
   readonly #directory: string;
   readonly #bytesMax: number;
   /** In LRU order, oldest first. */
-  readonly #files = new Map<string, Kept>();
+  readonly #files = new Map<string, CacheEntry>();
   #bytes = 0;
 
   constructor(directory: string, bytesMax: number) {
@@ -46,7 +46,7 @@ export class LocalFiles {
   }
 
   begin(): UsedFiles {
-    const used = new Set<Kept>();
+    const used = new Set<CacheEntry>();
     const owner = newId();
     return {
       use: (key, isShared) => {
@@ -58,19 +58,19 @@ export class LocalFiles {
       end: async () => {
         for (const file of used) file.users--;
         used.clear();
-        await this.#makeRoom();
+        await this.#evict();
       },
     };
   }
 
-  #use(key: string, isPrivate: boolean): Kept {
+  #use(key: string, isPrivate: boolean): CacheEntry {
     const file = this.#files.get(key) ?? { key, path: join(this.#directory, newId()), isPrivate, bytes: 0, users: 0, parts: new Map() };
     this.#files.delete(key);
     this.#files.set(key, file);
     return file;
   }
 
-  async #complete(file: Kept, parts: readonly Part[], fetch: (missing: Part[]) => Promise<number>): Promise<void> {
+  async #complete(file: CacheEntry, parts: readonly Part[], fetch: (missing: Part[]) => Promise<number>): Promise<void> {
     for (;;) {
       const missing = parts.filter((part) => !file.parts.has(part));
       if (missing.length > 0) {
@@ -91,14 +91,14 @@ export class LocalFiles {
     }
   }
 
-  async #makeRoom(): Promise<void> {
-    const leaving: Kept[] = [];
+  async #evict(): Promise<void> {
+    const evicted: CacheEntry[] = [];
     for (const file of this.#files.values()) {
       if (file.users > 0 || (!file.isPrivate && this.#bytes <= this.#bytesMax)) continue;
       this.#files.delete(file.key);
       this.#bytes -= file.bytes;
-      leaving.push(file);
+      evicted.push(file);
     }
-    await Promise.all(leaving.map(({ path }) => rm(path, { force: true })));
+    await Promise.all(evicted.map(({ path }) => rm(path, { force: true })));
   }
 }

@@ -17,7 +17,7 @@ export interface TypedTable {
   query?: string;
 }
 
-export interface QueryMisfit {
+export interface QueryMismatch {
   /** DuckDB's message. */
   problem: string;
   /** Names the text column that caused the error, and suggests a fix. */
@@ -32,7 +32,7 @@ export async function chooseTypes(
   sql: string,
   tables: readonly TypedTable[],
   forTask: boolean,
-): Promise<QueryMisfit | undefined> {
+): Promise<QueryMismatch | undefined> {
   const texts = [sql, ...tables.flatMap(({ query }) => query ?? [])];
   const words = new Set(texts.join(' ').toLowerCase().match(WORDS));
   const isNamed = ({ name }: TableColumn): boolean => (name.toLowerCase().match(WORDS) ?? []).every((word) => words.has(word));
@@ -40,20 +40,20 @@ export async function chooseTypes(
   const choices = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
   const bind = async (): Promise<string | undefined> => {
     for (const { name, columns, query } of tables) {
-      const row = columns.map((column) => `${someValue(column.type)} as ${quotedName(column.name)}`).join(', ');
+      const row = columns.map((column) => `${sampleValue(column.type)} as ${quotedName(column.name)}`).join(', ');
       await connection.run(`create or replace temp view ${quotedName(name)} as ${query ?? `select ${row}`}`);
     }
     return queryProblem(connection, sql, forTask);
   };
   const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
 
-  const doubtful = await chooseRegional(connection, texts, columns);
-  if (doubtful) {
+  const ambiguous = await chooseRegional(connection, texts, columns);
+  if (ambiguous) {
     await bind();
-    return { problem: usedAsBoth(doubtful), reasons: [] };
+    return { problem: usedAsBoth(ambiguous), reasons: [] };
   }
   if (await fits()) return undefined;
-  await needTypes(choices, fits);
+  await switchNeededTypes(choices, fits);
   const problem = await bind();
   if (problem === undefined) return undefined;
   const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
@@ -81,7 +81,7 @@ const usedAsBoth = ({ name, because }: TableColumn): string =>
   'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
 
 /** Switches as few columns as possible to their alternative type, such that the query works. */
-async function needTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
+async function switchNeededTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
   const types = new Map(choices.map((column) => [column, column.type]));
   const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
   const leave = (column: TableColumn): void => {
@@ -121,7 +121,7 @@ async function converts(connection: DuckDBConnection, sql: string): Promise<bool
 }
 
 /** A sample value for the stub row. A pivot's columns come from values, so checking it needs non-null ones. */
-function someValue(type: string): string {
+function sampleValue(type: string): string {
   if (type === 'VARCHAR') return "'x'";
   return /^(BIGINT|HUGEINT|DOUBLE|DECIMAL)/.test(type) ? `cast(0 as ${type})` : `cast(null as ${type})`;
 }

@@ -9,7 +9,7 @@ import { storeFiles } from './store-input.ts';
 const BLOCK_BYTES = 2 << 20;
 
 /** Infers the schema from this instance's own files. Needed for plans made by an older version, which have no schema. */
-export async function lookAtOwnFiles(
+export async function inferFromOwnFiles(
   pieces: AsyncIterable<Piece>,
   format: 'csv' | 'json',
   named: ReadonlySet<string>,

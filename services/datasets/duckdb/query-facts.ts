@@ -29,9 +29,9 @@ export async function queryFacts(connection: DuckDBConnection, sql: string): Pro
   return { columns, isStar, isRowByRow: rowsOf(node, new Map(), await aggregates(connection)) === 'each' };
 }
 
-let known: Promise<ReadonlySet<string>> | undefined;
+let cachedAggregates: Promise<ReadonlySet<string>> | undefined;
 /** Cached: the aggregate functions are the same in every database, and listing them is slow. */
-const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (known ??= readAggregates(connection));
+const aggregates = (connection: DuckDBConnection): Promise<ReadonlySet<string>> => (cachedAggregates ??= readAggregates(connection));
 
 /** Lists the aggregate functions, including macros that call one. */
 async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet<string>> {
@@ -46,10 +46,10 @@ async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet
 }
 
 /** How a table or query depends on the input: not at all, on each row independently, or on several rows together. */
-type Rows = 'none' | 'each' | 'several';
-type Named = ReadonlyMap<string, Rows>;
+type InputDependence = 'none' | 'each' | 'several';
+type CteDependences = ReadonlyMap<string, InputDependence>;
 
-function rowsOf(node: Node, outer: Named, aggregates: ReadonlySet<string>): Rows {
+function rowsOf(node: Node, outer: CteDependences, aggregates: ReadonlySet<string>): InputDependence {
   const named = new Map(outer);
   for (const { key, value } of ((node.cte_map as Node).map ?? []) as { key: string; value: { query: { node: Node } } }[])
     named.set(key.toLowerCase(), rowsOf(value.query.node, named, aggregates));
@@ -84,7 +84,7 @@ const INPUT_SIDES: Readonly<Record<string, readonly ('left' | 'right')[]>> = {
   ANTI: ['left'],
 };
 
-function rowsOfTable(table: Node, named: Named, aggregates: ReadonlySet<string>): Rows {
+function rowsOfTable(table: Node, named: CteDependences, aggregates: ReadonlySet<string>): InputDependence {
   if (table.type === 'BASE_TABLE') {
     const name = String(table.table_name).toLowerCase();
     const rows = named.get(name) ?? (name === 'input' ? 'each' : 'none');
@@ -107,7 +107,7 @@ function conditionsIn(table: Node): unknown {
   return [table.condition, conditionsIn(table.left as Node), conditionsIn(table.right as Node)];
 }
 
-const readsInput = (part: unknown, named: Named): boolean =>
+const readsInput = (part: unknown, named: CteDependences): boolean =>
   nodesIn(part).some(({ type, table_name: table }) => {
     const name = String(table).toLowerCase();
     return type === 'BASE_TABLE' && (named.get(name) ?? (name === 'input' ? 'each' : 'none')) !== 'none';

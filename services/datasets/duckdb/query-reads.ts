@@ -12,7 +12,7 @@ import { quoted, quotedName } from './database.ts';
 import { fixedTime } from './fixed-time.ts';
 import type { Planner } from './planner.ts';
 import type { Node } from './query-facts.ts';
-import { makeStandIn, type PlannedTable, type StandIn } from './stand-ins.ts';
+import { createStub, type PlannedTable, type Stub } from './stubs.ts';
 
 const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
 
@@ -31,15 +31,15 @@ export async function readsOf(
   try {
     const time = fixedTime(sql, new Date());
     if (time !== '') for (const each of [connection, running]) await each.run(time);
-    const standIns = new Map<string, StandIn>();
+    const stubs = new Map<string, Stub>();
     for (const [i, table] of tables.entries())
       if (table.query !== undefined) await connection.run(`create temp view ${quotedName(table.name)} as ${table.query}`);
-      else standIns.set(table.name, await makeStandIn(connection, table, join(directory, `${i}`)));
+      else stubs.set(table.name, await createStub(connection, table, join(directory, `${i}`)));
     const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
     const plan = parseRounded(String(answer.getRows()[0]![0])) as { error: boolean; plans?: Node[] };
     if (plan.error) return new Map(tables.map(({ name }) => [name, EVERYTHING]));
     const scans = scansIn(plan.plans);
-    return new Map([...standIns].map(([name, standIn]) => [name, readsOfTable(scans, standIn)]));
+    return new Map([...stubs].map(([name, stub]) => [name, readsOfTable(scans, stub)]));
   } finally {
     connection.closeSync();
     await rm(directory, { recursive: true, force: true });
@@ -54,18 +54,18 @@ interface Scan {
   rowsMax: number;
 }
 
-function readsOfTable(all: readonly Scan[], { paths, names }: StandIn): TableReads {
-  const places = new Map(paths.map((path, i) => [path, i]));
-  const scans = all.filter((scan) => scan.paths.some((path) => places.has(path)));
+function readsOfTable(all: readonly Scan[], { paths, names }: Stub): TableReads {
+  const partitionIndexes = new Map(paths.map((path, i) => [path, i]));
+  const scans = all.filter((scan) => scan.paths.some((path) => partitionIndexes.has(path)));
   const nameOf = (column: string): string => names.get(column) ?? column;
   // A limit can't be pushed down if different scans read different partitions.
   const takesAll = (scan: Scan): boolean => scans.length === 1 || scan.paths.length === paths.length;
   // The plan has already pruned on the partition columns, but the real query still has to read them.
-  const ofPartitions = [...names.keys()].filter((column) => column.startsWith('p'));
+  const partitionColumns = [...names.keys()].filter((column) => column.startsWith('p'));
   return {
-    columns: new Set(scans.flatMap(({ columns }) => [...columns, ...ofPartitions].map(nameOf))),
+    columns: new Set(scans.flatMap(({ columns }) => [...columns, ...partitionColumns].map(nameOf))),
     filters: scans.map(({ filters }) => new Map([...filters].map(([column, filter]) => [nameOf(column), filter]))),
-    ...(paths.length > 1 ? { partitions: scans.map((scan) => new Set(scan.paths.map((path) => places.get(path)!))) } : {}),
+    ...(paths.length > 1 ? { partitions: scans.map((scan) => new Set(scan.paths.map((path) => partitionIndexes.get(path)!))) } : {}),
     rowsMax: Math.max(0, ...scans.map((scan) => (takesAll(scan) ? scan.rowsMax : Number.POSITIVE_INFINITY))),
   };
 }

@@ -64,8 +64,8 @@ function byNumber(call: Fields, types: Columns): Fields {
 
 function withCast(order: Fields, types: Columns, selected: readonly Fields[] = []): Fields {
   const written = order.expression as Fields;
-  const place = written.class === 'CONSTANT' ? Number((written.value as Fields).value) : 0;
-  const column = selected[place - 1] ? { ...selected[place - 1]!, alias: '' } : written;
+  const ordinal = written.class === 'CONSTANT' ? Number((written.value as Fields).value) : 0;
+  const column = selected[ordinal - 1] ? { ...selected[ordinal - 1]!, alias: '' } : written;
   const names = column.class === 'COLUMN_REF' ? ((column as Fields).column_names as string[]) : [];
   const also = types(names)?.also;
   if (also === undefined) return order;

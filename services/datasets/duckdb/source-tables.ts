@@ -11,12 +11,12 @@ import type { InputCounts, OpenInput } from '../files/open-input.ts';
 import { openParquet } from '../parquet/parquet-table.ts';
 import { quoted, quotedName } from './database.ts';
 import { fillFromJson } from './json-table.ts';
-import { lookAtOwnFiles } from './own-files.ts';
+import { inferFromOwnFiles } from './own-files.ts';
+import { parseFormatted, refuseRounding } from './parse-values.ts';
 import type { QueryFacts } from './query-facts.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
-import { inOneSpelling } from './stored-files.ts';
-import { fromSpelling, unrounded } from './written-values.ts';
+import { normalizeMixedNumber } from './stored-files.ts';
 
 export interface SourceTable {
   name: string;
@@ -65,14 +65,14 @@ export async function openTable(
         rows: pieces,
         files: plan.files,
       }
-    : await lookAtOwnFiles(pieces, format, facts.columns, directory);
+    : await inferFromOwnFiles(pieces, format, facts.columns, directory);
   if (reading.columns.length === 0) {
     if (plan?.instances.length !== 1) return undefined;
     // Empty input, such as a day without data: use an empty table with the columns that the query references.
     reading.columns = [...facts.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
   }
-  const places = new Map(files.map((file, i) => [file, i]));
-  const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[places.get(file) ?? 0] ?? 0];
+  const fileIndexes = new Map(files.map((file, i) => [file, i]));
+  const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[fileIndexes.get(file) ?? 0] ?? 0];
   const fill = async (counts: InputCounts): Promise<void> => {
     const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
@@ -84,9 +84,9 @@ export async function openTable(
 }
 
 /** An empty cell is null. */
-function storedColumn(column: TableColumn, place: number): string {
-  const text = `nullif(${storedName(place)}, '')`;
-  const value = column.written ? fromSpelling(text, column, column.written) : inOneSpelling(unrounded(text, column), column);
+function storedColumn(column: TableColumn, index: number): string {
+  const text = `nullif(${storedName(index)}, '')`;
+  const value = column.written ? parseFormatted(text, column, column.written) : normalizeMixedNumber(refuseRounding(text, column), column);
   return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
 }
 

@@ -1,14 +1,14 @@
 import { type CsvForm, DatasetError, type TableColumn } from '../contract.ts';
-import { holdsOf } from '../core/column-kinds.ts';
+import { typeCheckOf } from '../core/column-kinds.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows, ROW_BYTES_MAX } from '../core/csv-rows.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { pathValue } from '../core/path-columns.ts';
-import { unlikeSamples } from '../core/unlike-samples.ts';
+import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import { kindsOf } from '../core/value-kinds.ts';
 import type { Piece } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
-import { notUtf8 } from '../schema/letters.ts';
+import { notUtf8 } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
 
 /** Numeric types, which can be widened to double if a number does not fit. */
@@ -19,7 +19,7 @@ const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
 const VALUE_LENGTH_MAX = 60;
 
 /** A column's name in the stored table, where all columns are text. */
-export const storedName = (place: number): string => `c${place}`;
+export const storedName = (columnIndex: number): string => `c${columnIndex}`;
 
 /** Parses CSV files as planned and writes them to a local table that DuckDB reads. */
 export async function storeCsv(
@@ -30,33 +30,34 @@ export async function storeCsv(
   counts: InputCounts,
   input: string,
 ): Promise<void> {
-  const unlike: Unlike = { types: {} };
+  const mismatches: Mismatches = { types: {} };
   const table = new TextTable(
     path,
     columns.map((_, i) => storedName(i)),
   );
-  const holds = columns.map(({ type, isNeeded, written }) => (written ? undefined : holdsOf(type, isNeeded === true)));
+  const holds = columns.map(({ type, isNeeded, written }) => (written ? undefined : typeCheckOf(type, isNeeded === true)));
   let file: CsvFile | undefined;
   for await (const { block, start, end, first, path: source } of pieces) {
     if (first) {
       file?.end();
-      file = new CsvFile(source, formOf(source) ?? BLANK, columns, holds, table, counts, unlike);
+      file = new CsvFile(source, formOf(source) ?? BLANK, columns, holds, table, counts, mismatches);
     }
     file!.push(block, start, end);
     counts.bytesIn += end - start;
   }
   file?.end();
   table.close();
-  if (unlike.first !== undefined) throw new DatasetError('InputCorrupt', unlikeSamples(unlike.first, unlike.types, input));
+  if (mismatches.first !== undefined)
+    throw new DatasetError('InputCorrupt', typeMismatchMessage(mismatches.first, mismatches.types, input));
 }
 
 /** Columns with a value that doesn't fit the type inferred from samples. All are collected, because the job must be run again. */
-interface Unlike {
+interface Mismatches {
   first?: string;
   types: Record<string, string>;
 }
 
-type Holds = ((kinds: number) => boolean) | undefined;
+type TypeCheck = ((kinds: number) => boolean) | undefined;
 
 class CsvFile {
   readonly #path: string;
@@ -70,33 +71,33 @@ class CsvFile {
     path: string,
     form: CsvForm,
     columns: readonly TableColumn[],
-    holds: readonly Holds[],
+    holds: readonly TypeCheck[],
     table: TextTable,
     counts: InputCounts,
-    unlike: Unlike,
+    mismatches: Mismatches,
   ) {
-    const { skip, header, columns: places } = form;
+    const { skip, header, columns: columnIndexes } = form;
     this.#path = path;
-    this.#width = places.length;
+    this.#width = columnIndexes.length;
     this.#skip = skip;
     const fixedValue = ({ name, isOfPath }: TableColumn): Uint8Array => (isOfPath ? Buffer.from(pathValue(path, name) ?? '') : NO_BYTES);
-    this.#missing = columns.flatMap((column, i) => (places.includes(i) ? [] : [[i, fixedValue(column)] as const]));
+    this.#missing = columns.flatMap((column, i) => (columnIndexes.includes(i) ? [] : [[i, fixedValue(column)] as const]));
     this.#rows = new CsvRows(form, (bytes) => {
       const { cells, row } = this.#rows;
       if (row === 1 && header) return;
       const problem = rowProblem(cells, this.#width);
       if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
-      for (let i = 0; i < places.length; i++) {
-        const place = places[i]!;
+      for (let i = 0; i < columnIndexes.length; i++) {
+        const columnIndex = columnIndexes[i]!;
         const isEscaped = cells.escaped[i] !== 0;
         const from = isEscaped ? cells.unescaped(bytes, i) : bytes;
         const [start, end] = isEscaped ? [0, cells.textEnd] : [cells.starts[i]!, cells.ends[i]!];
-        const fits = holds[place];
+        const fits = holds[columnIndex];
         if (fits && start < end && !fits(kindsOf(from, start, end)))
-          note(unlike, `${path}, row ${row}`, columns[place]!, from.subarray(start, end));
-        if (!table.add(place, from, start, end)) throw notUtf8(`${path}, row ${row},`);
+          noteMismatch(mismatches, `${path}, row ${row}`, columns[columnIndex]!, from.subarray(start, end));
+        if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${path}, row ${row},`);
       }
-      for (const [place, value] of this.#missing) table.add(place, value, 0, value.length);
+      for (const [columnIndex, value] of this.#missing) table.add(columnIndex, value, 0, value.length);
       table.endRow();
       counts.recordsIn++;
     });
@@ -117,9 +118,9 @@ class CsvFile {
   }
 }
 
-function note(unlike: Unlike, where: string, { name, type, isMixed }: TableColumn, value: Uint8Array): void {
-  unlike.first ??= `${where}, column ${name}: ${JSON.stringify(String(Buffer.from(value.subarray(0, VALUE_LENGTH_MAX))))} is no ${type}`;
-  const isNumber = NUMBERS.test(type) && holdsOf('DOUBLE', true)!(kindsOf(value, 0, value.length));
+function noteMismatch(mismatches: Mismatches, where: string, { name, type, isMixed }: TableColumn, value: Uint8Array): void {
+  mismatches.first ??= `${where}, column ${name}: ${JSON.stringify(String(Buffer.from(value.subarray(0, VALUE_LENGTH_MAX))))} is no ${type}`;
+  const isNumber = NUMBERS.test(type) && typeCheckOf('DOUBLE', true)!(kindsOf(value, 0, value.length));
   const text = isMixed ? 'mixed' : 'text';
-  if (unlike.types[name] !== text) unlike.types[name] = isNumber ? 'double' : text;
+  if (mismatches.types[name] !== text) mismatches.types[name] = isNumber ? 'double' : text;
 }

@@ -8,7 +8,7 @@ import type { Cursor } from '../core/cursor.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import type { Piece } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
-import { textOfBytes } from '../schema/letters.ts';
+import { textOfBytes } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
 
 /** Yield to the event loop this often, so that progress gets reported. */

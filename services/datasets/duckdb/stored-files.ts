@@ -10,11 +10,11 @@ import type { StoredFile } from './store-input.ts';
 export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
 
 /** Normalises `12.0` to `12` in a text column of mixed numbers. @param value a SQL expression */
-export const inOneSpelling = (value: string, { type, isMixed }: TableColumn): string =>
+export const normalizeMixedNumber = (value: string, { type, isMixed }: TableColumn): string =>
   isMixed && type === 'VARCHAR' ? `regexp_replace(${value}, '^(-?(0|[1-9][0-9]*))\\.0+$', '\\1')` : value;
 
 /** Groups files that DuckDB can read together. Reading integers together with doubles would convert all to doubles and corrupt long ids. */
-export function inGroups<File>(files: readonly File[], kindOf: (file: File) => string): File[][] {
+export function groupFiles<File>(files: readonly File[], kindOf: (file: File) => string): File[][] {
   const groups = new Map<string, File[]>();
   for (const file of files) {
     const kind = kindOf(file);
@@ -31,7 +31,7 @@ export const byFile = (values: readonly (string | number | null)[]): string =>
   `[${values.map((value) => (typeof value === 'string' ? quoted(value) : value)).join(', ')}][file_index::bigint + 1]`;
 
 /** SQL for a column whose value comes from the file's path. */
-export const ofPath = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
+export const pathColumnValue = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
   `cast(${byFile(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
 
 /** Rethrows DuckDB's error with the file's original path instead of the local one. */

@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { copyBytes } from '../core/bytes.ts';
 import { allocate, grown } from '../core/memory.ts';
-import { PARQUET_MARK, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
-import { textOfBytes } from '../schema/letters.ts';
+import { PARQUET_MAGIC, pageHeader, parquetFooter, type RowGroup } from '../core/parquet.ts';
+import { textOfBytes } from '../schema/encodings.ts';
 
 /** Row group size. Each DuckDB thread reads one group: larger ones need more memory, smaller ones more time. */
 const GROUP_BYTES = 4 << 20;
@@ -25,7 +25,7 @@ export class TextTable {
     this.#names = names;
     this.#columns = names.map(() => new TextColumn());
     this.#fd = openSync(path, 'wx', 0o600);
-    this.#write(PARQUET_MARK);
+    this.#write(PARQUET_MAGIC);
   }
 
   /** Adds the next value of a column. Call `endRow` when all columns have one. @returns whether the value is UTF-8 */

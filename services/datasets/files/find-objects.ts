@@ -3,7 +3,7 @@ import type { ossFilesService } from '../../oss/files-contract.ts';
 import { matcherOf } from '../../pangu/client.ts';
 import { objectPath, parseObjectPath } from '../core/object-path.ts';
 
-const WILD = /[*?[{\\]/;
+const WILDCARD = /[*?[{\\]/;
 /** Matches the empty objects that tools create as directory markers: `logs/`, or Hadoop's `logs_$folder$`. */
 const DIRECTORY = /(?:\/|_\$folder\$)$/;
 
@@ -27,16 +27,16 @@ export async function findObjects(
   onPage: () => void = () => {},
 ): Promise<FoundObject[]> {
   const { bucket, key } = parseObjectPath(pattern);
-  const wild = key.search(WILD);
+  const wild = key.search(WILDCARD);
   const below = key === '' || key.endsWith('/') ? key : `${key}/`;
-  const isMeant =
+  const matches =
     wild >= 0 ? matcherOf(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {
     const { objects, next } = await files.list({ bucket, prefix: wild >= 0 ? key.slice(0, wild) : key, after });
     for (const { key: each, size, version } of objects) {
-      if (!isMeant(each) || (size === 0 && DIRECTORY.test(each))) continue;
+      if (!matches(each) || (size === 0 && DIRECTORY.test(each))) continue;
       found.push({ path: objectPath(bucket, each), size, version });
     }
     onPage();

@@ -92,11 +92,11 @@ export class FileInput {
     const ranges = instances[instance];
     if (!ranges) throw new DatasetError('InputNotFound', `the list of splits has no instance ${instance}`);
     // Only instance 0 logs the notes about hidden files.
-    if (instance === 0) for (const told of leftOut) process.stderr.write(`feitian: ${told}\n`);
+    if (instance === 0) for (const note of leftOut) process.stderr.write(`feitian: ${note}\n`);
     const opening: Promise<OpenRange>[] = [];
     let next = 0;
     let bytesAhead = 0;
-    const lookAhead = (): void => {
+    const readAhead = (): void => {
       while (next < ranges.length && opening.length < RANGES_AHEAD && (opening.length === 0 || bytesAhead < RANGES_AHEAD_BYTES)) {
         const [file, offset, length] = ranges[next++]!;
         bytesAhead += Math.min(length, BLOCK_BYTES);
@@ -107,10 +107,10 @@ export class FileInput {
     };
     try {
       for (let i = 0; i < ranges.length; i++) {
-        lookAhead();
+        readAhead();
         const range = await opening.shift()!;
         bytesAhead -= Math.min(ranges[i]![2], BLOCK_BYTES);
-        lookAhead();
+        readAhead();
         const [, offset, length] = ranges[i]!;
         try {
           if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
@@ -143,7 +143,7 @@ export class FileInput {
         beyondBytes: BEYOND_BYTES,
         packing: Promise.resolve(undefined),
       };
-      if (!trimmer.done) ask(range);
+      if (!trimmer.done) requestNextBlock(range);
       if (formatFacts(this.#format).text) range.packing = this.#packingOf(range, offset);
       range.packing.catch(() => {});
       return range;
@@ -169,12 +169,12 @@ export class FileInput {
 
   /** Detects compression from the file's first bytes. A range at offset 0 has already requested them; others need an extra read. */
   #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<TextPacking | undefined> {
-    const look = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
+    const detect = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
       const start = await reading;
       return packingOf(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
     };
-    if (offset === 0) return look(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
-    const packing = this.#packings.get(path) ?? look(file.read(0, PACKING_BYTES));
+    if (offset === 0) return detect(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
+    const packing = this.#packings.get(path) ?? detect(file.read(0, PACKING_BYTES));
     this.#packings.set(path, packing);
     return packing;
   }
@@ -231,7 +231,7 @@ export class FileInput {
   async *#blocks(range: OpenRange): AsyncGenerator<Buffer> {
     const { trimmer, reads, path } = range;
     for (;;) {
-      while (reads.length === 0 || (reads.length < 2 && range.position < trimmer.certainEnd)) ask(range);
+      while (reads.length === 0 || (reads.length < 2 && range.position < trimmer.certainEnd)) requestNextBlock(range);
       const { asked, bytes } = reads.shift()!;
       let block: Buffer;
       try {
@@ -239,14 +239,14 @@ export class FileInput {
       } catch (error) {
         throw inputFailure(error, path);
       }
-      if (reads.length === 0 && range.position < trimmer.certainEnd && block.length === asked) ask(range);
+      if (reads.length === 0 && range.position < trimmer.certainEnd && block.length === asked) requestNextBlock(range);
       yield block;
       if (block.length < asked) return;
     }
   }
 }
 
-function ask(range: OpenRange): void {
+function requestNextBlock(range: OpenRange): void {
   const certain = range.trimmer.certainEnd - range.position;
   const asked = certain > 0 ? Math.min(BLOCK_BYTES, certain + BEYOND_BYTES) : range.beyondBytes;
   if (certain <= 0) range.beyondBytes = Math.min(BLOCK_BYTES, 2 * range.beyondBytes);

@@ -40,12 +40,12 @@ export class ObjectFiles {
   }
 
   async #read(path: string, version: string, position: number, length: number): Promise<Buffer> {
-    const place = { ...parseObjectPath(path), version };
+    const object = { ...parseObjectPath(path), version };
     const starts: number[] = [];
     for (let offset = position; offset < position + length; offset += READ_BYTES_MAX) starts.push(offset);
     try {
       const pieces = await Promise.all(
-        starts.map((offset) => this.#files.read({ ...place, offset, length: Math.min(READ_BYTES_MAX, position + length - offset) })),
+        starts.map((offset) => this.#files.read({ ...object, offset, length: Math.min(READ_BYTES_MAX, position + length - offset) })),
       );
       return pieces.length === 1 ? pieces[0]!.attachment : Buffer.concat(pieces.map(({ attachment }) => attachment));
     } catch (error) {

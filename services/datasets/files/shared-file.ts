@@ -29,7 +29,7 @@ export class SharedFile {
       }
       await this.check();
     } catch (error) {
-      throw explained(error, this.#path);
+      throw translateFsError(error, this.#path);
     }
     return block.subarray(0, done);
   }
@@ -56,7 +56,7 @@ export function foundFile(path: string, found: Stats): FoundFile {
 }
 
 /** Translates file system errors into Pangu's error codes. */
-export function explained(error: unknown, path: string): unknown {
+export function translateFsError(error: unknown, path: string): unknown {
   const { code, message } = error as NodeJS.ErrnoException;
   if (error instanceof PanguError || error instanceof DatasetError) return error;
   if (code === 'ENOENT') return new PanguError('ENOENT', `there is no ${path}`, { cause: error });

@@ -15,14 +15,14 @@ import { DatasetError } from '../contract.ts';
 import { bytesOfName, textOfName } from '../core/file-names.ts';
 import { pathOnNode, sharedPath } from '../core/shared-path.ts';
 import type { FoundFile, SharedStore } from '../files-contract.ts';
-import { explained, foundFile, SharedFile } from './shared-file.ts';
+import { foundFile, SharedFile, translateFsError } from './shared-file.ts';
 
 const STATS_AT_ONCE = 32;
 const STREAM_BYTES = 1 << 20;
 /** Staging directory below the destination of a copy, with a subdirectory of incomplete files for each job. It is hidden from other jobs. */
-const PARTS = '.feitian-copy';
+const STAGING = '.feitian-copy';
 /** Staging files left by a terminated job are removed after this time. */
-const PARTS_KEPT_MS = 7 * 86_400_000;
+const STAGING_TTL_MS = 7 * 86_400_000;
 /** O_NONBLOCK because opening a FIFO would block; O_NOFOLLOW because a symlink may have replaced the file. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
@@ -41,7 +41,7 @@ export class SharedFiles implements SharedStore {
       if (!found.isFile() && !found.isDirectory()) throw new PanguError('EINVAL', `${path} is not a regular file`);
       return foundFile(path, found);
     } catch (error) {
-      throw explained(error, path);
+      throw translateFsError(error, path);
     }
   }
 
@@ -77,7 +77,7 @@ export class SharedFiles implements SharedStore {
       return file;
     } catch (error) {
       await handle?.close();
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw explained(error, path);
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw translateFsError(error, path);
       const why = 'it was removed after the job had found it, or this node does not see its directory';
       throw new DatasetError('InputNotFound', `${path} is not there: ${why}`, { cause: error });
     }
@@ -104,7 +104,7 @@ export class SharedFiles implements SharedStore {
     try {
       return await this.#realPath(pathOnNode(path));
     } catch (error) {
-      throw explained(error, path);
+      throw translateFsError(error, path);
     }
   }
 
@@ -113,7 +113,7 @@ export class SharedFiles implements SharedStore {
     try {
       await this.#makeDirectory(pathOnNode(path));
     } catch (error) {
-      throw explained(error, path);
+      throw translateFsError(error, path);
     }
     return this.realPath(path);
   }
@@ -130,17 +130,17 @@ export class SharedFiles implements SharedStore {
   }
 
   async beginCopies(directory: string, runId: string): Promise<void> {
-    const parts = await this.makeDirectory(`${directory}/${PARTS}`);
-    await this.makeDirectory(partsOf(directory, runId));
+    const parts = await this.makeDirectory(`${directory}/${STAGING}`);
+    await this.makeDirectory(stagingDirectoryOf(directory, runId));
     for (const run of await readdir(parts)) {
-      const left = `${parts}/${run}`;
-      const { mtimeMs } = await stat(left);
-      if (run !== runId && mtimeMs < Date.now() - PARTS_KEPT_MS) await rm(left, { recursive: true, force: true });
+      const leftover = `${parts}/${run}`;
+      const { mtimeMs } = await stat(leftover);
+      if (run !== runId && mtimeMs < Date.now() - STAGING_TTL_MS) await rm(leftover, { recursive: true, force: true });
     }
   }
 
   async endCopies(directory: string, runId: string): Promise<void> {
-    const parts = String(await this.#realPath(`${pathOnNode(directory)}/${PARTS}`));
+    const parts = String(await this.#realPath(`${pathOnNode(directory)}/${STAGING}`));
     await rm(`${parts}/${runId}`, { recursive: true, force: true });
     await rmdir(parts).catch(() => {}); // another job may use it
   }
@@ -151,10 +151,10 @@ export class SharedFiles implements SharedStore {
     try {
       entries = await readdir(await this.#realPath(path), { withFileTypes: true, encoding: 'buffer' });
     } catch (error) {
-      throw explained(error, shared);
+      throw translateFsError(error, shared);
     }
     for (const entry of entries) {
-      if (textOfName(entry.name) === PARTS) continue;
+      if (textOfName(entry.name) === STAGING) continue;
       const below = `${path === '/' ? '' : path}/${textOfName(entry.name)}`;
       if (entry.isFile()) yield { path: below, type: 'file' };
       if (entry.isDirectory()) yield { path: below, type: 'directory' };
@@ -183,7 +183,7 @@ export class SharedFiles implements SharedStore {
 }
 
 /** The job's private staging directory. */
-export const partsOf = (directory: string, runId: string): string => `${directory}/${PARTS}/${runId}`;
+export const stagingDirectoryOf = (directory: string, runId: string): string => `${directory}/${STAGING}/${runId}`;
 
 const bytesOf = (path: string): Buffer => Buffer.from(bytesOfName(path));
 

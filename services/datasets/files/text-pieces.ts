@@ -6,7 +6,7 @@ import type { Piece } from './input-files.ts';
 const NEWLINE = 0x0a;
 /** A `\r` that is not part of `\r\n`. */
 const LONE_RETURN = /\r(?!\n|$)/;
-const LOOK_BYTES = 64 * 1024;
+const INSPECTED_BYTES = 64 * 1024;
 
 /** Checks the start of a decompressed text file: removes a byte-order mark, and rejects UTF-16 and binary formats. `lines`: each line is a record. */
 export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean): AsyncGenerator<Piece> {
@@ -40,7 +40,7 @@ function withoutMark(piece: Piece, lines: boolean): Piece {
   if (text.kind === 'utf-16')
     throw new DatasetError('InputCorrupt', `${piece.path} is UTF-16 text, but jobs need UTF-8; convert it with: iconv -f UTF-16 -t UTF-8`);
   const start = piece.start + text.markBytes;
-  if (lines) warnOfLoneReturns(piece.block.subarray(start, Math.min(piece.end, start + LOOK_BYTES)), piece.path);
+  if (lines) warnOfLoneReturns(piece.block.subarray(start, Math.min(piece.end, start + INSPECTED_BYTES)), piece.path);
   return { ...piece, start };
 }
 

@@ -1,10 +1,11 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../duckdb/database.ts';
 
-const LONG = /"(?:[^"]|"")*"|\bU?HUGEINT\b/g;
+const HUGEINT_OR_QUOTED_NAME = /"(?:[^"]|"")*"|\bU?HUGEINT\b/g;
 
 /** Replaces HUGEINT, which Parquet would store as a double, with a decimal. Sums of integers have this type. */
-export const exactInParquet = (type: string): string => type.replace(LONG, (part) => (part.startsWith('"') ? part : 'DECIMAL(38,0)'));
+export const exactInParquet = (type: string): string =>
+  type.replace(HUGEINT_OR_QUOTED_NAME, (part) => (part.startsWith('"') ? part : 'DECIMAL(38,0)'));
 
 interface CastColumn {
   name: string;

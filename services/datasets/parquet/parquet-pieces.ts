@@ -9,11 +9,11 @@ import { DatasetError } from '../contract.ts';
 import { chooseRowGroups, type GroupRange } from '../core/chosen-row-groups.ts';
 import type { KnownRanges } from '../core/known-ranges.ts';
 import type { ParquetFooter, RowGroup } from '../core/parquet-footer.ts';
-import type { Place } from '../core/thrift-reader.ts';
+import type { Span } from '../core/thrift-reader.ts';
 import type { LocalFile, UsedFiles } from '../duckdb/local-files.ts';
 import type { TableFile } from '../schema/samples.ts';
 import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
-import { readEnd } from './plan-parquet.ts';
+import { readFooterBytes } from './plan-parquet.ts';
 
 export interface ParquetFile extends TableFile {
   /** Path and version together identify immutable content. Without a version, nothing is cached for other queries. */
@@ -44,26 +44,26 @@ const READS_AT_ONCE = 4;
 const keyOf = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
 
 /** @returns the path of a local copy of the file's footer */
-async function fetchEnd(used: UsedFiles, file: ParquetFile): Promise<string> {
+async function fetchFooter(used: UsedFiles, file: ParquetFile): Promise<string> {
   const local = used.use(keyOf(file, 'end'), file.version !== undefined);
   await local.complete(['end'], async () => {
-    const end = await readEnd(file);
+    const end = await readFooterBytes(file);
     await writeFile(local.path, end);
     return end.length;
   });
   return local.path;
 }
 
-export const endOf = async (used: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchEnd(used, file));
+export const endOf = async (used: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchFooter(used, file));
 
 /** Errors: RangeError if the footer can't be parsed. */
 export async function footerOf(used: UsedFiles, file: ParquetFile): Promise<ParsedFooter> {
-  const path = await fetchEnd(used, file);
+  const path = await fetchFooter(used, file);
   return parsedFooter(path, () => readFile(path));
 }
 
 /** @param ranges the row groups to read. Errors: RangeError if the file lacks them. */
-export function cutInPieces(file: ParquetFile, footer: ParsedFooter, ranges: readonly GroupRange[]): ParquetPiece[] {
+export function splitIntoPieces(file: ParquetFile, footer: ParsedFooter, ranges: readonly GroupRange[]): ParquetPiece[] {
   const bytesMax = Math.min(PIECE_BYTES_MAX, Math.max(PIECE_BYTES_MIN, file.size / PIECES));
   const groups = footer.rowGroups;
   const bytesOf = ({ chunks }: RowGroup): number => chunks.reduce((sum, { start, end }) => sum + end - start, 0);
@@ -101,7 +101,7 @@ export async function fetchPiece(
     return end.length;
   });
   await local.complete(columns, async (missing) => {
-    const ranges = joined(groups.flatMap(({ chunks }) => missing.map((column) => chunks[column as number]!)));
+    const ranges = coalesce(groups.flatMap(({ chunks }) => missing.map((column) => chunks[column as number]!)));
     await inParallel(
       ranges,
       READS_AT_ONCE,
@@ -136,8 +136,8 @@ async function write(
 }
 
 /** Coalesces nearby byte ranges. */
-function joined(ranges: readonly Place[]): Place[] {
-  const all: Place[] = [];
+function coalesce(ranges: readonly Span[]): Span[] {
+  const all: Span[] = [];
   for (const { start, end } of [...ranges].sort((a, b) => a.start - b.start)) {
     const last = all.at(-1);
     if (last && start - last.end <= GAP_BYTES_MAX) last.end = Math.max(last.end, end);

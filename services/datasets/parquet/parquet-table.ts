@@ -1,10 +1,10 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import type { TableColumn } from '../contract.ts';
-import type { Piece } from '../files/input-files.ts';
 import { quoted, quotedName } from '../duckdb/database.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
-import { emptyColumn, inGroups, inOneSpelling, listOf, refuseFiles } from '../duckdb/stored-files.ts';
+import { emptyColumn, groupFiles, listOf, normalizeMixedNumber, refuseFiles } from '../duckdb/stored-files.ts';
+import type { Piece } from '../files/input-files.ts';
 
 /** @param planned the columns of all input files; this instance's files may have only some of them */
 export async function openParquet(
@@ -40,7 +40,7 @@ async function byTypes(connection: DuckDBConnection, files: StoredFile[], planne
     )
     .catch((error) => refuseFiles(error, files));
   const types = new Map(found.getRows() as [string, string][]);
-  return inGroups(files, ({ path }) => types.get(path) ?? '');
+  return groupFiles(files, ({ path }) => types.get(path) ?? '');
 }
 
 /** Selects the planned columns from the files, as null where they lack one. @param planned if empty, the files' own columns are used */
@@ -64,5 +64,5 @@ export async function parquetQuery(
 
 function typedColumn(column: TableColumn): string {
   const { name, key = name, type } = column;
-  return `${inOneSpelling(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;
+  return `${normalizeMixedNumber(`cast(${quotedName(key)} as ${type})`, column)} as ${quotedName(name)}`;
 }

@@ -21,7 +21,7 @@ export async function parsedFooter(path: string, read: () => Promise<Buffer>): P
   }
   const footer = readFooter(await read());
   const { description, groups } = footer;
-  const whole = { ...footer, rowGroups: groups.map((place) => readRowGroup(description, place)) };
+  const whole = { ...footer, rowGroups: groups.map((range) => readRowGroup(description, range)) };
   if (!parsed.has(path)) bytes += description.length;
   parsed.set(path, whole);
   for (const [oldest, { description }] of parsed) {

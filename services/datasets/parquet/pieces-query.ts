@@ -1,13 +1,13 @@
 import type { TableColumn } from '../contract.ts';
-import { hasTwins, type TableReads } from '../core/needed-parts.ts';
+import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
 import { quoted, quotedName } from '../duckdb/database.ts';
-import type { ParquetPiece } from './parquet-pieces.ts';
 import type { StoredFile } from '../duckdb/store-input.ts';
-import { byFile, emptyColumn, inGroups, inOneSpelling, listOf, ofPath } from '../duckdb/stored-files.ts';
+import { byFile, emptyColumn, groupFiles, listOf, normalizeMixedNumber, pathColumnValue } from '../duckdb/stored-files.ts';
+import type { ParquetPiece } from './parquet-pieces.ts';
 
 export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | 'firstRow'> {
   /** Index of the piece's file among the table's files. */
-  place: number;
+  fileIndex: number;
 }
 
 /**
@@ -17,7 +17,7 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;
   const mixed = new Set(columns.flatMap(({ name, isMixed }) => (isMixed ? [name.toLowerCase()] : [])));
-  const groups = inGroups(pieces, ({ footer }) =>
+  const groups = groupFiles(pieces, ({ footer }) =>
     footer.columns.flatMap(({ name, values }) => (mixed.has(name.toLowerCase()) ? [name, values?.type] : [])).join(),
   );
   return groups.map((group) => queryOfGroup(group, columns, fetched)).join(' union all ');
@@ -25,22 +25,22 @@ export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly 
 
 function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   const schemas = [...new Set(pieces.map(({ footer }) => footer))].map((footer) => footer.columns);
-  const hasRenamed = schemas.some(hasTwins);
+  const hasRenamed = schemas.some(hasCaseCollision);
   const has = new Set(schemas.flat().map(({ name }) => name.toLowerCase()));
   const select = columns.map((column) => {
     const { name, type, key = name } = column;
-    if (column.isOfPath) return `${ofPath(column, pieces)} as ${quotedName(name)}`;
-    const value = column.isVirtual ? placeOf(key, pieces) : quotedName(key);
+    if (column.isOfPath) return `${pathColumnValue(column, pieces)} as ${quotedName(name)}`;
+    const value = column.isVirtual ? virtualColumn(key, pieces) : quotedName(key);
     if (!column.isVirtual && !hasRenamed && !has.has(key.toLowerCase())) return emptyColumn(column);
     const isFetched = column.isVirtual || hasRenamed || !fetched || fetched.has(key);
     const typed = `cast(${isFetched ? value : `error(${quoted(`the column ${name} was not fetched`)})`} as ${type})`;
-    return `${inOneSpelling(typed, column)} as ${quotedName(name)}`;
+    return `${normalizeMixedNumber(typed, column)} as ${quotedName(name)}`;
   });
   return `select ${select.join(', ')} from read_parquet(${listOf(pieces)}, union_by_name = true, hive_partitioning = false)`;
 }
 
 /** Translates DuckDB's virtual columns (file index, row number), which refer to the pieces, to the original files. */
-function placeOf(column: string, pieces: readonly StoredPiece[]): string {
-  if (column === 'file_index') return byFile(pieces.map(({ place }) => place));
+function virtualColumn(column: string, pieces: readonly StoredPiece[]): string {
+  if (column === 'file_index') return byFile(pieces.map(({ fileIndex }) => fileIndex));
   return `${quotedName(column)} + ${byFile(pieces.map(({ firstRow }) => firstRow))}`;
 }

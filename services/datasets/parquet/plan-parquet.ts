@@ -5,7 +5,7 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { TableColumn, TableReading } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
-import { PARQUET_MARK, TAIL_BYTES } from '../core/parquet.ts';
+import { PARQUET_MAGIC, TAIL_BYTES } from '../core/parquet.ts';
 import { renamedNotes } from '../core/unique-names.ts';
 import { duckDbMessage, quoted, withoutSql } from '../duckdb/database.ts';
 import type { TableFile } from '../schema/samples.ts';
@@ -20,31 +20,33 @@ export async function planParquet<File extends TableFile>(
   connection: DuckDBConnection,
   files: readonly File[],
   scratch: string,
-  endOf: (file: File) => Promise<Buffer> = readEnd,
+  endOf: (file: File) => Promise<Buffer> = readFooterBytes,
 ): Promise<TableReading> {
   const directory = await mkdtemp(join(scratch, 'parquet-'));
   const step = Math.ceil(files.length / FILES_MAX);
-  const looked = files.filter((_, i) => i % step === 0);
+  const sampledFiles = files.filter((_, i) => i % step === 0);
   const path = (i: number): string => join(directory, `${i}.parquet`);
   try {
     await inParallel(
-      looked.entries(),
+      sampledFiles.entries(),
       FILES_AT_ONCE,
       () => true,
-      async ([i, file]) => writeFile(path(i), Buffer.concat([PARQUET_MARK, await endOf(file)])),
+      async ([i, file]) => writeFile(path(i), Buffer.concat([PARQUET_MAGIC, await endOf(file)])),
     );
-    const list = `[${looked.map((_, i) => quoted(path(i))).join(', ')}]`;
+    const list = `[${sampledFiles.map((_, i) => quoted(path(i))).join(', ')}]`;
     const found = await connection
       .runAndReadAll(`select column_name, column_type from (describe from read_parquet(${list}, union_by_name = true))`)
       .catch((error) => {
         const message = withoutSql(duckDbMessage(error));
         const at = Math.max(
           0,
-          looked.findIndex((_, i) => message.includes(path(i))),
+          sampledFiles.findIndex((_, i) => message.includes(path(i))),
         );
-        throw new DatasetError('InputCorrupt', `${looked[at]!.path}: ${message.replaceAll(path(at), looked[at]!.path)}`, { cause: error });
+        throw new DatasetError('InputCorrupt', `${sampledFiles[at]!.path}: ${message.replaceAll(path(at), sampledFiles[at]!.path)}`, {
+          cause: error,
+        });
       });
-    const exact = looked.length > 1 ? await typesOfLongIds(connection, list) : new Map();
+    const exact = sampledFiles.length > 1 ? await typesOfLongIds(connection, list) : new Map();
     const texts = [...exact].flatMap(([name, { type }]) => (type === 'VARCHAR' ? [name] : []));
     const columns = found.getRows().map(([name, type]) => ({ name: String(name), type: String(type), ...exact.get(String(name)) }));
     const names = columns.map(({ name }) => name);
@@ -92,11 +94,11 @@ async function typesOfLongIds(
 }
 
 /** @returns the bytes from the start of the footer to the end of the file */
-export async function readEnd(file: TableFile): Promise<Buffer> {
+export async function readFooterBytes(file: TableFile): Promise<Buffer> {
   const end = await read(file, END_BYTES);
-  const described = end.length < TAIL_BYTES ? 0 : end.readUInt32LE(end.length - TAIL_BYTES) + TAIL_BYTES;
-  if (described > file.size) return end;
-  return described > end.length ? read(file, described) : end.subarray(-described);
+  const footerBytes = end.length < TAIL_BYTES ? 0 : end.readUInt32LE(end.length - TAIL_BYTES) + TAIL_BYTES;
+  if (footerBytes > file.size) return end;
+  return footerBytes > end.length ? read(file, footerBytes) : end.subarray(-footerBytes);
 }
 
 async function read(file: TableFile, bytes: number): Promise<Buffer> {

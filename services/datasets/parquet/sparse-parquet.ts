@@ -5,11 +5,11 @@ import type { SplitsFile, TableColumn } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
-import { hasNeededRows, inFiles, inPartition, neededPlaces, type TableReads } from '../core/needed-parts.ts';
+import { hasNeededRows, inFiles, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';
 import { quotedName } from '../duckdb/database.ts';
 import type { UsedFiles } from '../duckdb/local-files.ts';
 import { refuseFiles } from '../duckdb/stored-files.ts';
-import { cutInPieces, fetchPiece, footerOf, type ParquetFile, type ParquetPiece } from './parquet-pieces.ts';
+import { fetchPiece, footerOf, type ParquetFile, type ParquetPiece, splitIntoPieces } from './parquet-pieces.ts';
 import { queryOfPieces, type StoredPiece } from './pieces-query.ts';
 
 export interface SparseTable {
@@ -57,7 +57,7 @@ export function sparseTable(
   { used, rowGroups }: SparseOptions,
 ): SparseTable {
   const rangesOf = (file: number): GroupRange[] | undefined =>
-    rowGroups?.flatMap(([place, first, count]) => (place === file ? [[first, count] as const] : []));
+    rowGroups?.flatMap(([fileIndex, first, count]) => (fileIndex === file ? [[first, count] as const] : []));
   return {
     name,
     columns,
@@ -76,7 +76,7 @@ export function sparseTable(
             !piece.groups.some((group) => hasNeededRows(group, stored, inPartition(reads, piece.file.partition)))
           )
             continue;
-          pieces.push({ ...piece, place: i, needed: neededPlaces(stored, reads) });
+          pieces.push({ ...piece, fileIndex: i, needed: neededColumnIndexes(stored, reads) });
           rows += piece.groups.reduce((sum, group) => sum + group.rows, 0);
         }
       }
@@ -114,14 +114,14 @@ function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolea
 
 interface NeededPiece extends ParquetPiece {
   /** Index of the piece's file among the table's files. */
-  place: number;
+  fileIndex: number;
   /** Indexes of the needed columns in the file. */
   needed: number[];
 }
 
-const groupsOf = ({ groups, place, range, needed }: NeededPiece): NeededGroup[] =>
+const groupsOf = ({ groups, fileIndex, range, needed }: NeededPiece): NeededGroup[] =>
   groups.map(({ chunks }, i) => ({
-    file: place,
+    file: fileIndex,
     group: range[0] + i,
     bytes: needed.reduce((sum, column) => sum + chunks[column]!.end - chunks[column]!.start, 0),
   }));
@@ -130,7 +130,7 @@ async function openPieces(used: UsedFiles, file: ParquetFile, ranges?: readonly 
   if (ranges?.length === 0) return [];
   try {
     const footer = await footerOf(used, file);
-    return cutInPieces(file, footer, ranges ?? [[0, footer.groups.length]]);
+    return splitIntoPieces(file, footer, ranges ?? [[0, footer.groups.length]]);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw new DatasetError('InputCorrupt', `${file.path} can't be read: ${error.message}`, { cause: error });

@@ -1,7 +1,7 @@
 import { inParallel } from '../../base/in-parallel.ts';
 import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
-import { type CsvLook, csvReading } from '../core/csv-reading.ts';
-import { lookAtCsv } from './look-at-csv.ts';
+import { type CsvInspection, csvReading } from '../core/csv-reading.ts';
+import { inspectCsv } from './inspect-csv.ts';
 import { samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;
@@ -9,17 +9,17 @@ const FILES_AT_ONCE = 8;
 /** Infers how to read CSV files as one table. `named` has the columns that the query references. */
 export async function planCsv(files: readonly TableFile[], named: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files);
-  const looks: (CsvLook | undefined)[] = [];
+  const inspections: (CsvInspection | undefined)[] = [];
   await inParallel(
     files.entries(),
     FILES_AT_ONCE,
     () => true,
     async ([i, file]) => {
-      looks[i] = await lookAtCsv(file, i, samples[i]!, named, options);
+      inspections[i] = await inspectCsv(file, i, samples[i]!, named, options);
     },
   );
   const result = csvReading(
-    looks.filter((look) => look !== undefined),
+    inspections.filter((inspection) => inspection !== undefined),
     files.length,
     options,
   );

@@ -6,7 +6,7 @@ import { jsonColumns } from '../core/json-reading.ts';
 import { JsonShape, parseWithDigits } from '../core/json-shape.ts';
 import { JsonValues } from '../core/json-values.ts';
 import { renamedNotes } from '../core/unique-names.ts';
-import { decoded, hasUtf8, notUtf8 } from './letters.ts';
+import { decoded, hasUtf8, notUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;
@@ -24,7 +24,7 @@ export async function planJson(files: readonly TableFile[], options: TableOption
     () => true,
     async ([i, file]) => {
       const shape = new JsonShape();
-      if (!(await lookAtJson(file, samples[i]!, shape, options))) uncut.push(i);
+      if (!(await inspectJson(file, samples[i]!, shape, options))) uncut.push(i);
       shapes[i] = shape;
     },
   );
@@ -49,7 +49,7 @@ export async function planJson(files: readonly TableFile[], options: TableOption
 }
 
 /** Adds a file's sampled objects to `shape`. @returns whether each object is on its own line, so that the file can be split */
-async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {
+async function inspectJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {
   let count = 0;
   const values = new JsonValues((text) => {
     count++;
@@ -71,11 +71,11 @@ async function lookAtJson(file: TableFile, sample: Sample, shape: JsonShape, { e
   if (count === 0 && !values.isBlank && !values.isList)
     throw new DatasetError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
   // Sampling the middle of a file relies on each object starting a line.
-  if (values.areLines) for (const position of sample.parts) await lookAtPart(file, position, sample.partBytes, shape);
+  if (values.areLines) for (const position of sample.parts) await samplePart(file, position, sample.partBytes, shape);
   return values.areLines;
 }
 
-async function lookAtPart(file: TableFile, position: number, length: number, shape: JsonShape): Promise<void> {
+async function samplePart(file: TableFile, position: number, length: number, shape: JsonShape): Promise<void> {
   const parts: Uint8Array[] = [];
   for await (const part of file.read(position, length)) parts.push(part);
   const lines = Buffer.concat(parts).toString().split('\n').slice(1, -1);

@@ -23,8 +23,8 @@ import { numberIn, roleIn } from '../core/instances.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { Application } from './application.ts';
 import { Changes } from './changes.ts';
-import { type InstanceServices, RoleInstance, type Surroundings } from './instance.ts';
-import { placesOf } from './places.ts';
+import { type ExecContext, type InstanceServices, RoleInstance } from './instance.ts';
+import { applicationPaths } from './paths.ts';
 import { reportUse } from './report-use.ts';
 import { ServiceEntry } from './service-entry.ts';
 import { readState } from './state-file.ts';
@@ -74,11 +74,11 @@ export class Agent implements DayuAgent {
     await mkdir(directory, { recursive: true });
     this.#changes.listen(() => {
       this.#count();
-      this.#tellUse();
+      this.#reportResources();
     });
     for (const name of await readdir(directory)) {
       try {
-        const state = await readState(placesOf(directory, name).stateFile);
+        const state = await readState(applicationPaths(directory, name).stateFile);
         if (state) await this.#application(name).resume(state);
       } catch (error) {
         // The node's other applications must still be resumed.
@@ -91,7 +91,7 @@ export class Agent implements DayuAgent {
   }
 
   async deploy(given: Deployment, control: DayuControl & DeployOptions): Promise<Instance[]> {
-    const deployment = checked(given);
+    const deployment = parseDeployment(given);
     this.deployCount++;
     const { application, version } = deployment.release;
     const { log } = this.#options;
@@ -122,10 +122,10 @@ export class Agent implements DayuAgent {
   }
 
   /** Returns the working directory and environment of an instance. Errors: UnknownApplication. */
-  async surroundings(application: string, instance: string): Promise<Surroundings> {
+  async execContext(application: string, instance: string): Promise<ExecContext> {
     const found = this.#applications.get(application)?.instance(instance);
     if (!found) throw new DayuError('UnknownApplication', `${instance} of ${application} does not run on ${this.node}`);
-    return await found.surroundings();
+    return await found.execContext();
   }
 
   /** Returns the time and version marks of an instance's log. Errors: UnknownApplication. */
@@ -143,8 +143,8 @@ export class Agent implements DayuAgent {
   }
 
   /** Leaves all instances running and registered, so that the next agent adopts them. */
-  async letGo(): Promise<void> {
-    await this.#end((application) => application.letGo());
+  async detach(): Promise<void> {
+    await this.#end((application) => application.detach());
   }
 
   async #end(how: (application: Application) => Promise<void>): Promise<void> {
@@ -161,17 +161,17 @@ export class Agent implements DayuAgent {
     // Check the name, because it becomes the name of a directory.
     if (!applicationName.safeParse(name).success) throw new DayuError('UnknownApplication', `"${name}" is not a valid application name`);
     const { directory, facts, nuwa, pangu } = this.#options;
-    const places = placesOf(directory, name);
+    const paths = applicationPaths(directory, name);
     const log = this.#options.log.child({ application: name });
-    const onChange = (): void => this.#changes.tell();
+    const onChange = (): void => this.#changes.notify();
     const createInstance: ConstructorParameters<typeof Application>[0]['createInstance'] = (instance, deployment, record, past) => {
       const { role } = instance;
       const named = { application: name, service: role };
-      const ofRole = log.child({ role, version: deployment.release.version });
+      const roleLog = log.child({ role, version: deployment.release.version });
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
       this.#metrics.restarts.inc(named, Math.min(past.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
-      const services: InstanceServices = { facts, places, nuwa, pangu, record, onChange, onRestart, log: ofRole };
+      const services: InstanceServices = { facts, paths, nuwa, pangu, record, onChange, onRestart, log: roleLog };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
         return new RoleInstance(instance, deployment, services, past);
       const entry = new ServiceEntry({
@@ -180,7 +180,7 @@ export class Agent implements DayuAgent {
         name: this.#entryName(instance.name),
         onChange,
         closing: this.#closing.signal,
-        log: ofRole,
+        log: roleLog,
       });
       return new RoleInstance(instance, deployment, { ...services, entry }, past);
     };
@@ -188,7 +188,7 @@ export class Agent implements DayuAgent {
     const application = new Application({
       application: name,
       node,
-      places,
+      paths,
       pangu,
       nuwa,
       createInstance,
@@ -217,7 +217,7 @@ export class Agent implements DayuAgent {
     for (const { application, role, version, state } of this.list()) instances.inc({ application, service: role, version, state });
   }
 
-  #tellUse(): void {
+  #reportResources(): void {
     const use = { cpu: 0, memoryMiB: 0 };
     for (const application of this.#applications.values())
       for (const { cpu, memoryMiB } of application.uses()) {
@@ -236,7 +236,7 @@ export class Agent implements DayuAgent {
 }
 
 /** Normalises a deployment with the schema that also reads it from disk, so that equal deployments compare as equal. */
-function checked(deployment: Deployment): Deployment {
+function parseDeployment(deployment: Deployment): Deployment {
   const parsed = deploymentSchema.safeParse(deployment);
   if (parsed.success) return parsed.data;
   const problems = schemaProblems(parsed.error);

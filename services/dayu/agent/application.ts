@@ -20,29 +20,29 @@ import {
 } from '../contract.ts';
 import { instanceNames, roleIn } from '../core/instances.ts';
 import { storageFailure } from '../storage-failure.ts';
-import { askPages } from './ask-page.ts';
 import type { Changes } from './changes.ts';
-import type { Adopted, InstanceName, Past, RoleInstance } from './instance.ts';
-import { findLife } from './life.ts';
-import { boundLog, LOG_BYTES_MAX } from './log-file.ts';
+import type { Adopted, InheritedState, InstanceName, RoleInstance } from './instance.ts';
+import { LOG_BYTES_MAX, rotateLog } from './log-file.ts';
 import { LogMarks, readMarks } from './log-marks.ts';
-import { Orders } from './orders.ts';
-import type { Places } from './places.ts';
+import type { ApplicationPaths } from './paths.ts';
+import { probePages } from './probe-page.ts';
+import { findProcessRun } from './process-run.ts';
 import { ensureRelease, keepReleases } from './releases.ts';
+import { RequestQueue } from './request-queue.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
 import { watchAnswers } from './watch-answers.ts';
 
 export interface ApplicationOptions {
   application: string;
   node: string;
-  places: Places;
+  paths: ApplicationPaths;
   pangu: PanguClient;
   /** Creates an instance. `record` saves the facts that the agent needs after a restart. */
   createInstance(
     name: InstanceName,
     deployment: Deployment,
     record: (record: InstanceRecord | undefined) => Promise<void>,
-    past: Past,
+    past: InheritedState,
   ): RoleInstance;
   nuwa: Pick<NuwaClient, 'present' | 'list'>;
   /** Removes the entry in Nuwa that a previous agent left for an instance, if there is one. */
@@ -55,13 +55,13 @@ export interface ApplicationOptions {
 }
 
 /** After an agent restart, stopped instances get this long to start again before `observe` evaluates them. */
-const BROUGHT_BACK_MS = 30_000;
+const RESUME_GRACE_MS = 30_000;
 
 export class Application {
-  readonly places: Places;
+  readonly paths: ApplicationPaths;
   readonly #options: ApplicationOptions;
   readonly #file: StateFile;
-  readonly #orders: Orders;
+  readonly #requests: RequestQueue;
   readonly #instances = new Map<string, RoleInstance>();
   /** Instances that are draining their requests while their successor of the same name runs. */
   readonly #leaving = new Map<string, RoleInstance>();
@@ -74,28 +74,28 @@ export class Application {
 
   constructor(options: ApplicationOptions) {
     this.#options = options;
-    this.places = options.places;
-    this.#file = new StateFile(options.places.stateFile);
-    this.#orders = new Orders(options.application);
+    this.paths = options.paths;
+    this.#file = new StateFile(options.paths.stateFile);
+    this.#requests = new RequestQueue(options.application);
   }
 
   /** Adopts the instances that a previous agent left running, and continues from the saved state. */
   async resume(state: ApplicationState): Promise<void> {
     this.#state = state;
-    const { log, places } = this.#options;
+    const { log, paths } = this.#options;
     for (const [name, record] of Object.entries(state.instances)) {
-      const life = await findLife(record, places.pidFile(name));
+      const run = await findProcessRun(record, paths.pidFile(name));
       log.info(
-        { name, pid: life?.pid ?? record.pid, version: record.deployment.release.version },
-        life ? 'instance.adopted' : 'instance.gone',
+        { name, pid: run?.pid ?? record.pid, version: record.deployment.release.version },
+        run ? 'instance.adopted' : 'instance.gone',
       );
-      if (life) this.#instances.set(name, this.#create(name, record.deployment, { life, record }));
+      if (run) this.#instances.set(name, this.#create(name, record.deployment, { run, record }));
       else await this.#forget(name, record);
     }
     for (const [name, record] of Object.entries(state.leaving ?? {})) {
-      const life = await findLife(record, places.pidFile(name));
-      if (life) this.#finish(name, this.#create(name, record.deployment, { life, record, isLeaving: true }));
-      else await killLeft(record);
+      const run = await findProcessRun(record, paths.pidFile(name));
+      if (run) this.#finish(name, this.#create(name, record.deployment, { run, record, isLeaving: true }));
+      else await killRemainingGroup(record);
     }
     this.#converge({ repair: false }).catch((error) => log.error({ error }, 'application.not_converged'));
   }
@@ -123,34 +123,34 @@ export class Application {
     { signal, heartbeat, healthyWithinMs, startedBeforeMs = 0, page }: DayuControl & DeployOptions,
   ): Promise<Instance[]> {
     const { application, version } = deployment.release;
-    return this.#orders.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
+    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
       heartbeat(`fetching ${application} ${version}`);
-      await ensureRelease(this.#options.pangu, this.places, deployment.release, given);
+      await ensureRelease(this.#options.pangu, this.paths, deployment.release, given);
       const { desired, previous } = this.#state;
       if (!isDeepStrictEqual(desired, deployment)) {
         const left = desired && desired.release.digest !== deployment.release.digest ? desired.release.digest : previous;
-        await this.#want({ desired: deployment, previous: left });
+        await this.#saveDesired({ desired: deployment, previous: left });
       }
       heartbeat(`starting ${application} ${version}`);
       await orAborted(this.#converge({ repair: true, startedBeforeMs }), given);
       heartbeat(`waiting until ${application} ${version} is healthy`);
       await this.#untilServing(healthyWithinMs, given);
-      if (page) await askPages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
+      if (page) await probePages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
       heartbeat(`waiting until the instances of ${application} before have answered their requests`);
       await orAborted(this.#untilFinished(), given);
-      await keepReleases(this.places, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
+      await keepReleases(this.paths, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
       return this.list();
     });
   }
 
   async remove({ signal, heartbeat }: DayuControl): Promise<void> {
-    return this.#orders.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
+    return this.#requests.run(AbortSignal.any([signal, this.#stopping.signal]), async (given) => {
       heartbeat(`stopping ${this.#options.application}`);
-      if (this.#state.desired) await this.#want({ desired: undefined, previous: undefined });
+      if (this.#state.desired) await this.#saveDesired({ desired: undefined, previous: undefined });
       await orAborted(this.#converge({ repair: false }), given);
       await orAborted(this.#untilFinished(), given);
       // Keep the logs for later investigation.
-      const { releases, run, temporary } = this.places;
+      const { releases, run, temporary } = this.paths;
       for (const path of [releases, run, temporary]) await rm(path, { recursive: true, force: true });
     });
   }
@@ -161,17 +161,17 @@ export class Application {
     heartbeat(`watching ${application}`);
     await this.#converging;
     const all = (): RoleInstance[] => [...this.#instances.values()];
-    const returning = ({ state, ends }: RoleInstance): boolean => state === 'starting' && ends === 0;
+    const returning = ({ state, exitCount: ends }: RoleInstance): boolean => state === 'starting' && ends === 0;
     // Wait for instances that the agent is restarting after its own restart.
-    await changes.until(() => (all().some(returning) ? undefined : true), { signal, withinMs: BROUGHT_BACK_MS });
+    await changes.until(() => (all().some(returning) ? undefined : true), { signal, withinMs: RESUME_GRACE_MS });
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
     const over = new AbortController();
     const watching = AbortSignal.any([signal, over.signal]);
     const judging = watchAnswers(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
     const worse = judging.then((verdicts) => (verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {})));
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
-    const ill = await Promise.race([checking, worse]).finally(() => over.abort());
-    if (ill) throw await ill.failure('Unhealthy');
+    const unhealthy = await Promise.race([checking, worse]).finally(() => over.abort());
+    if (unhealthy) throw await unhealthy.failure('Unhealthy');
     const verdicts = await orAborted(judging, signal);
     const bad = verdicts.find(({ failure }) => failure);
     if (bad)
@@ -186,26 +186,26 @@ export class Application {
 
   /** Stops the instances, but keeps them in the saved state, so that they start again with the agent. */
   async stop(): Promise<void> {
-    await this.#refuseOrders();
+    await this.#refuseRequests();
     await Promise.all([...this.#instances.values()].map((instance) => instance.stop(this.#options.hurry)));
     await this.#untilFinished();
   }
 
   /** Leaves the instances running for the next agent. */
-  async letGo(): Promise<void> {
-    await this.#refuseOrders();
+  async detach(): Promise<void> {
+    await this.#refuseRequests();
     const { hurry, log } = this.#options;
-    const letGo = async (instance: RoleInstance): Promise<void> => {
-      await instance.letGo(hurry).catch((error) => log.warn({ error, name: instance.name }, 'instance.entry_not_left'));
+    const detach = async (instance: RoleInstance): Promise<void> => {
+      await instance.detach(hurry).catch((error) => log.warn({ error, name: instance.name }, 'instance.entry_not_left'));
     };
-    await Promise.all([...[...this.#instances.values()].map(letGo), this.#untilFinished()]);
+    await Promise.all([...[...this.#instances.values()].map(detach), this.#untilFinished()]);
   }
 
   /** Updates the log marks and rotates long logs. Call this every second. */
   async tendLogs(): Promise<void> {
     for (const name of this.#marks.keys()) {
       const end = (await this.marksOf(name)).at(-1)?.end ?? 0;
-      if (end > LOG_BYTES_MAX && (await boundLog(this.places.log(name), LOG_BYTES_MAX))) await this.marksOf(name);
+      if (end > LOG_BYTES_MAX && (await rotateLog(this.paths.log(name), LOG_BYTES_MAX))) await this.marksOf(name);
       if (!this.#instances.has(name) && !this.#leaving.has(name)) {
         const marks = this.#marks.get(name);
         this.#marks.delete(name);
@@ -217,18 +217,18 @@ export class Application {
   /** Returns the marks of an instance's log, up to its current end. */
   async marksOf(name: string): Promise<LogMark[]> {
     const running = [this.#leaving.get(name), this.#instances.get(name)].flatMap((each) => each?.deployment.release.version ?? []);
-    return await (this.#marks.get(name)?.mark(running) ?? readMarks(this.places.log(name)));
+    return await (this.#marks.get(name)?.mark(running) ?? readMarks(this.paths.log(name)));
   }
 
   #noteWriter(name: string, { release }: Deployment): void {
-    if (!this.#marks.has(name)) this.#marks.set(name, new LogMarks(this.places.log(name)));
+    if (!this.#marks.has(name)) this.#marks.set(name, new LogMarks(this.paths.log(name)));
     this.#marks.get(name)!.add(release.version);
   }
 
-  async #refuseOrders(): Promise<void> {
+  async #refuseRequests(): Promise<void> {
     const reason = new Error(`the agent of ${this.#options.node} is stopping`);
     this.#stopping.abort(reason);
-    await this.#orders.abort(reason);
+    await this.#requests.abort(reason);
     await this.#converging;
   }
 
@@ -260,7 +260,7 @@ export class Application {
           this.#instances.delete(name);
         }),
       );
-      if (old.length > 0) this.#options.changes.tell();
+      if (old.length > 0) this.#options.changes.notify();
       if (!desired || this.#stopping.signal.aborted) return;
       for (const name of names) if (!this.#instances.has(name)) this.#instances.set(name, this.#create(name, deployment as Deployment));
     });
@@ -282,12 +282,12 @@ export class Application {
   /** Errors: StartFailed, Unhealthy, the signal's reason. */
   async #untilServing(withinMs: number, signal: AbortSignal): Promise<void> {
     const instances = [...this.#instances.values()];
-    const endsBefore = new Map(instances.map((instance) => [instance, instance.ends]));
-    const ended = (): RoleInstance | undefined => instances.find((instance) => instance.ends > endsBefore.get(instance)!);
+    const endsBefore = new Map(instances.map((instance) => [instance, instance.exitCount]));
+    const ended = (): RoleInstance | undefined => instances.find((instance) => instance.exitCount > endsBefore.get(instance)!);
     const all = (): true | undefined => (instances.every((instance) => instance.isServing) ? true : undefined);
     const outcome = await this.#options.changes.until(() => ended() ?? all(), { signal, withinMs });
     if (outcome === true) {
-      await Promise.all(instances.map(({ writtenDown }) => writtenDown));
+      await Promise.all(instances.map(({ saved: writtenDown }) => writtenDown));
       return;
     }
     if (outcome) throw await outcome.failure('StartFailed');
@@ -302,7 +302,7 @@ export class Application {
     this.#restarts.set(name, record.restarts + 1);
     this.#noteWriter(name, record.deployment);
     await this.#options.removeEntry(name);
-    await killLeft(record);
+    await killRemainingGroup(record);
   }
 
   #create(name: string, deployment: Deployment, adopted?: Adopted): RoleInstance {
@@ -320,7 +320,7 @@ export class Application {
     return instance;
   }
 
-  async #want(wanted: Pick<ApplicationState, 'desired' | 'previous'>): Promise<void> {
+  async #saveDesired(wanted: Pick<ApplicationState, 'desired' | 'previous'>): Promise<void> {
     const before = this.#state;
     this.#state = { ...before, ...wanted };
     try {
@@ -333,7 +333,7 @@ export class Application {
 }
 
 /** Kills what is left of the process group of an instance that has ended. */
-async function killLeft({ pid, startTime }: InstanceRecord): Promise<void> {
+async function killRemainingGroup({ pid, startTime }: InstanceRecord): Promise<void> {
   if (pid !== undefined && startTime !== undefined) await killProcessGroup(pid, startTime);
 }
 

@@ -2,13 +2,13 @@
 export class Changes {
   readonly #listeners = new Set<() => void>();
 
-  tell(): void {
-    for (const look of [...this.#listeners]) look();
+  notify(): void {
+    for (const check of [...this.#listeners]) check();
   }
 
-  listen(look: () => void): () => void {
-    this.#listeners.add(look);
-    return () => this.#listeners.delete(look);
+  listen(check: () => void): () => void {
+    this.#listeners.add(check);
+    return () => this.#listeners.delete(check);
   }
 
   /**
@@ -16,7 +16,7 @@ export class Changes {
    *
    * @returns undefined if `withinMs` has passed.
    */
-  until<T>(look: () => T | undefined, { signal, withinMs }: { signal: AbortSignal; withinMs: number }): Promise<T | undefined> {
+  until<T>(check: () => T | undefined, { signal, withinMs }: { signal: AbortSignal; withinMs: number }): Promise<T | undefined> {
     return new Promise((resolve, reject) => {
       const finish = (settle: () => void): void => {
         stopListening();
@@ -25,19 +25,19 @@ export class Changes {
         settle();
       };
       const abort = (): void => finish(() => reject(signal.reason));
-      const lookAgain = (): void => {
+      const recheck = (): void => {
         try {
-          const found = look();
+          const found = check();
           if (found !== undefined) finish(() => resolve(found));
         } catch (error) {
           finish(() => reject(error));
         }
       };
-      const stopListening = this.listen(lookAgain);
+      const stopListening = this.listen(recheck);
       const timer = setTimeout(() => finish(() => resolve(undefined)), withinMs);
       signal.addEventListener('abort', abort);
       if (signal.aborted) abort();
-      else lookAgain();
+      else recheck();
     });
   }
 }

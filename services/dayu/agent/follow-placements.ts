@@ -14,9 +14,9 @@ import type { Application, Deployment, dayuMasterService } from '../contract.ts'
 import { withoutInstances } from '../core/instances.ts';
 import type { Agent } from './agent.ts';
 
-const LOOK_EVERY_MS = 5_000;
+const POLL_MS = 5_000;
 /** Applications that cannot move are polled only at startup and then rarely, because each poll costs the master several queries. */
-const LOOK_AT_ALL_EVERY_MS = 60_000;
+const FULL_POLL_MS = 60_000;
 const END_MS = 60_000;
 
 type Master = Pick<ServiceClient<typeof dayuMasterService>, 'application'>;
@@ -27,7 +27,7 @@ export function followPlacements(
   log: Logger,
   clock = systemClock,
 ): Loop {
-  let lookAtAllAtMs = 0;
+  let fullPollAtMs = 0;
   const follow = async (deployment: Deployment, signal: AbortSignal): Promise<void> => {
     const { application } = deployment.release;
     const { deployCount } = agent;
@@ -46,11 +46,11 @@ export function followPlacements(
   };
   const round = async (signal: AbortSignal): Promise<void> => {
     const nowMs = clock.monotonicMs();
-    const looksAtAll = nowMs >= lookAtAllAtMs;
-    for (const deployment of agent.deployments()) if (looksAtAll || mayMove(deployment)) await follow(deployment, signal);
-    if (looksAtAll) lookAtAllAtMs = nowMs + LOOK_AT_ALL_EVERY_MS;
+    const isFullPoll = nowMs >= fullPollAtMs;
+    for (const deployment of agent.deployments()) if (isFullPoll || mayMove(deployment)) await follow(deployment, signal);
+    if (isFullPoll) fullPollAtMs = nowMs + FULL_POLL_MS;
   };
-  return startLoop({ name: 'placements', intervalMs: LOOK_EVERY_MS, firstMs: 0, clock, log, round });
+  return startLoop({ name: 'placements', intervalMs: POLL_MS, firstMs: 0, clock, log, round });
 }
 
 const mayMove = ({ instances, release }: Deployment): boolean =>

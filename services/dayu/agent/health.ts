@@ -25,15 +25,15 @@ export async function checkHealth(
   giveUp: AbortSignal,
 ): Promise<string | undefined> {
   const { http, tcp, command, timeoutMs } = health;
-  const late = AbortSignal.timeout(timeoutMs);
-  const signal = AbortSignal.any([giveUp, late]);
+  const timeout = AbortSignal.timeout(timeoutMs);
+  const signal = AbortSignal.any([giveUp, timeout]);
   try {
     if (http) return await checkHttp(http, context, signal);
     if (tcp) return await checkTcp(context.ports[tcp.port]!, signal);
     if (command) return await checkCommand(command, context, signal);
     return undefined;
   } catch (error) {
-    return late.aborted ? `its health check did not answer within ${timeoutMs} ms` : `its health check failed: ${messageOf(error)}`;
+    return timeout.aborted ? `its health check did not answer within ${timeoutMs} ms` : `its health check failed: ${messageOf(error)}`;
   }
 }
 
@@ -42,17 +42,17 @@ async function checkHttp(
   context: HealthContext,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const { statusCode: status = 0, headers } = await ask({ port: context.ports[port]!, path, signal });
+  const { statusCode: status = 0, headers } = await httpGet({ port: context.ports[port]!, path, signal });
   context.killAfterMs = Number(headers[KILL_AFTER_HEADER]) || 0;
   return status >= 200 && status <= 299 ? undefined : `GET ${path} answered ${status}`;
 }
 
 type Request = Pick<RequestOptions, 'port' | 'path' | 'headers' | 'signal'>;
 
-export const statusOf = async (options: Request): Promise<number> => (await ask(options)).statusCode!;
+export const statusOf = async (options: Request): Promise<number> => (await httpGet(options)).statusCode!;
 
 /** Uses a new connection each time, so that a hanging server is noticed and no connection stays open. */
-function ask(options: Request): Promise<IncomingMessage> {
+function httpGet(options: Request): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const request = get({ ...options, host: HOST, agent: false }, (response) => {
       response.on('error', reject).resume();

@@ -6,18 +6,18 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import { persist } from '../../base/persist.ts';
+import { retryUntilSuccess } from '../../base/retry-until-success.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { copiesDirectory, volumeSetId, volumeSetPath } from '../core/volumes.ts';
 import type { Volumes } from '../data-contract.ts';
 import { storageFailure } from '../storage-failure.ts';
 import { readCopy } from './last-copy.ts';
-import { waitFor } from './patience.ts';
 import { restoreVolume } from './restore-volume.ts';
 import { VolumeCopier } from './volume-copier.ts';
 import { VolumeDirectories } from './volume-directories.ts';
 import { HeldSet, readSet, takeVolumeSet } from './volume-sets.ts';
+import { waitFor } from './wait-for.ts';
 
 /** If a volume was taken over while this node was away, its instances are usually stopped within this time. */
 const MOVED_MS = 15_000;
@@ -58,7 +58,7 @@ export class InstanceVolumes {
   async open(signal: AbortSignal): Promise<number> {
     if (this.#held && !this.#held.lost.aborted) return this.#held.number;
     await this.#stopCopying();
-    await this.#leaveOutdated(signal);
+    await this.#discardOutdated(signal);
     const { nuwa, application, role, node, instance, onWait, log } = this.#options;
     const marks = await this.#directories.list();
     const { held, isHere } = await takeVolumeSet({
@@ -92,7 +92,7 @@ export class InstanceVolumes {
       if (set) this.#hold(new HeldSet({ nuwa, path, role, node, instance, log }, number, { generation, copies: set.copies }));
       else await this.open(signal);
     };
-    await persist(take, { signal, onFailure: (error) => log.warn({ error, volume: number }, 'volume.not_resumed') });
+    await retryUntilSuccess(take, { signal, onFailure: (error) => log.warn({ error, volume: number }, 'volume.not_resumed') });
   }
 
   /** Set when another node has taken over the volumes, or they were removed. */
@@ -139,7 +139,7 @@ export class InstanceVolumes {
   }
 
   /** Deletes or sets aside local directories whose set has since been used on another node, or was removed. */
-  async #leaveOutdated(signal: AbortSignal): Promise<void> {
+  async #discardOutdated(signal: AbortSignal): Promise<void> {
     const { nuwa, application, role, node, onWait, log } = this.#options;
     let movedTo: string | undefined;
     for (const [number, mark] of await this.#directories.list()) {

@@ -20,15 +20,15 @@ import { storageFailure } from '../storage-failure.ts';
 import { instanceEnvironment, type NodeFacts } from './environment.ts';
 import { checkHealth } from './health.ts';
 import { InstanceVolumes } from './instance-volumes.ts';
-import { type Life, startLife } from './life.ts';
 import { fileBytes, logTail } from './log-file.ts';
 import { memoryOfGroups } from './memory-use.ts';
 import { untilAnswered } from './open-requests.ts';
-import { waitFor } from './patience.ts';
-import type { Places } from './places.ts';
+import type { ApplicationPaths } from './paths.ts';
 import { choosePorts } from './ports.ts';
+import { type ProcessRun, startProcessRun } from './process-run.ts';
 import type { ServiceEntry } from './service-entry.ts';
 import type { InstanceRecord } from './state-file.ts';
+import { waitFor } from './wait-for.ts';
 
 /** Checks are more frequent during a start, because a rollout waits for it. */
 const STARTING_INTERVAL_MS = 100;
@@ -36,7 +36,7 @@ const MEMORY_INTERVAL_MS = 500;
 /** Delays before restarts after a crash: short at first, because the crash may be a single event, then longer. */
 const RESTART = { firstMs: 500, maxMs: 30_000 };
 /** After this run time a crash does not count as a failed start, and the restart delays begin again with the shortest. */
-const LIVED_MS = 60_000;
+const STABLE_RUN_MS = 60_000;
 /** Limit for removing an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
 const LEAVE_MS = 5_000;
 /** Minimum time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies wait no longer. */
@@ -46,7 +46,7 @@ const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 
 export interface InstanceServices {
   facts: NodeFacts & { rack: string /** Host name or address of the node's instances. */; host: string };
-  places: Places;
+  paths: ApplicationPaths;
   nuwa: NuwaClient;
   pangu: PanguClient;
   /** Absent for roles without ports, because nothing can call them. */
@@ -66,7 +66,7 @@ export interface InstanceName {
 }
 
 export interface Adopted {
-  life: Life;
+  run: ProcessRun;
   /** The record of the instance, as it was saved. */
   record: InstanceRecord;
   /** The instance is deregistered from Nuwa and only drains its requests. */
@@ -74,14 +74,14 @@ export interface Adopted {
 }
 
 /** State of an instance inherited from the previous agent. */
-export interface Past {
+export interface InheritedState {
   /** A process that still runs. */
   adopted?: Adopted | undefined;
   /** If the process has ended: the restart count, including this restart. */
   restarts: number;
 }
 
-export interface Surroundings {
+export interface ExecContext {
   cwd: string;
   env: Record<string, string>;
 }
@@ -93,7 +93,7 @@ export class RoleInstance {
   readonly deployment: Deployment;
   readonly descriptor: RoleDescriptor;
   /** Number of times that the process has exited unasked under this agent. */
-  ends = 0;
+  exitCount = 0;
   readonly #services: InstanceServices;
   readonly #ending = new AbortController();
   readonly #volumes: InstanceVolumes | undefined;
@@ -101,19 +101,24 @@ export class RoleInstance {
   #health: InstanceHealth;
   #isPrimary = false;
   #tail = '';
-  #life: Life | undefined;
+  #run: ProcessRun | undefined;
   /** Pending while a process is being started. */
   #beginning: Promise<unknown> = Promise.resolve();
   #left: Promise<void> | undefined;
   /** Whether the instance was registered in Nuwa when its stop began, so that callers need time to notice. */
-  #wasFound = false;
+  #wasRegistered = false;
   /** Whether routers may still have requests in flight to the stopping instance, and can report them through Nuwa. */
   #mayHaveRequests = false;
   #writing: Promise<void> = Promise.resolve();
   readonly #supervision: Promise<void>;
   #stopped: Promise<void> | undefined;
 
-  constructor({ name, role, tmp }: InstanceName, deployment: Deployment, services: InstanceServices, { adopted, restarts }: Past) {
+  constructor(
+    { name, role, tmp }: InstanceName,
+    deployment: Deployment,
+    services: InstanceServices,
+    { adopted, restarts }: InheritedState,
+  ) {
     this.name = name;
     this.role = role;
     this.deployment = deployment;
@@ -131,10 +136,10 @@ export class RoleInstance {
     };
     this.#health = STARTING;
     this.#volumes = this.#createVolumes();
-    this.#life = adopted?.life;
+    this.#run = adopted?.run;
     if (adopted?.isLeaving) this.#mayHaveRequests = true;
     else if (adopted?.record.healthy) this.#step({ kind: 'well' });
-    this.#supervision = this.#supervise(adopted?.life);
+    this.#supervision = this.#supervise(adopted?.run);
   }
 
   get resources(): RoleDescriptor['resources'] {
@@ -166,7 +171,7 @@ export class RoleInstance {
 
   /** Healthy and, if it has ports, registered in Nuwa. */
   get isServing(): boolean {
-    return this.state === 'healthy' && (this.#services.entry?.isIn ?? true);
+    return this.state === 'healthy' && (this.#services.entry?.isRegistered ?? true);
   }
 
   /** Whether the instance has failed, is unhealthy or has crashed while starting, so that a redeploy should restart it. */
@@ -175,7 +180,7 @@ export class RoleInstance {
   }
 
   /** Resolves when the current state is saved, so that it survives a restart of the agent. */
-  get writtenDown(): Promise<void> {
+  get saved(): Promise<void> {
     return this.#writing;
   }
 
@@ -190,7 +195,7 @@ export class RoleInstance {
       node: this.#services.facts.node,
       version: release.version,
       state: this.state,
-      ...(this.#life ? { pid: this.#life.pid } : {}),
+      ...(this.#run ? { pid: this.#run.pid } : {}),
       ports: this.#record.ports,
       startedAtMs: this.#record.startedAtMs,
       restarts: this.#record.restarts,
@@ -199,8 +204,8 @@ export class RoleInstance {
   }
 
   /** The working directory and environment of the process, for running other commands beside it. Errors: those of `openSecrets`. */
-  async surroundings(): Promise<Surroundings> {
-    return { cwd: this.#services.places.release(this.deployment.release.digest), env: await this.#environment() };
+  async execContext(): Promise<ExecContext> {
+    return { cwd: this.#services.paths.release(this.deployment.release.digest), env: await this.#environment() };
   }
 
   /** Creates an error such as `Unhealthy: web of hello 1.2.0 on node-1: GET /healthz answered 503`, followed by the end of the log. */
@@ -228,19 +233,19 @@ export class RoleInstance {
   }
 
   /** Leaves the process running, and registered in Nuwa if it is healthy, so that the next agent can adopt it. */
-  async letGo(hurry: AbortSignal): Promise<void> {
+  async detach(hurry: AbortSignal): Promise<void> {
     this.#ending.abort();
     await this.#beginning;
     await this.#writing;
     const { entry } = this.#services;
-    if (entry) await waitFor(entry.leaveBehind(), { ms: LEAVE_MS, hurry, hurriedMs: LEAVE_MS });
+    if (entry) await waitFor(entry.detach(), { ms: LEAVE_MS, hurry, hurriedMs: LEAVE_MS });
   }
 
   async #leave(hurry: AbortSignal): Promise<void> {
     const { entry } = this.#services;
     // Copy the volumes while the instance still serves, so that the downtime covers only the copy of later changes.
     if (this.state === 'healthy' && !hurry.aborted) await this.#volumes?.copy(hurry);
-    this.#wasFound = entry?.isIn ?? false;
+    this.#wasRegistered = entry?.isRegistered ?? false;
     this.#mayHaveRequests ||= this.canOverlap;
     this.#step({ kind: 'stop' });
     this.#ending.abort();
@@ -253,49 +258,49 @@ export class RoleInstance {
   async #stop(hurry: AbortSignal): Promise<void> {
     const { log } = this.#services;
     await this.leave(hurry);
-    const life = this.#life;
-    if (life) {
+    const run = this.#run;
+    if (run) {
       const { drainMs, stopGraceMs } = this.descriptor;
-      if (this.#wasFound) await waitFor(life.ended, { ms: drainMs, hurry, hurriedMs: HURRIED.drainMs });
-      if (this.#mayHaveRequests && !hurry.aborted) await this.#finishRequests(life, hurry);
-      await life.signal('SIGTERM');
-      if (!(await waitFor(life.ended, { ms: stopGraceMs, hurry, hurriedMs: HURRIED.graceMs }))) {
-        log.warn({ pid: life.pid, stopGraceMs }, 'instance.killed_after_grace');
-        await life.signal('SIGKILL');
+      if (this.#wasRegistered) await waitFor(run.ended, { ms: drainMs, hurry, hurriedMs: HURRIED.drainMs });
+      if (this.#mayHaveRequests && !hurry.aborted) await this.#finishRequests(run, hurry);
+      await run.signal('SIGTERM');
+      if (!(await waitFor(run.ended, { ms: stopGraceMs, hurry, hurriedMs: HURRIED.graceMs }))) {
+        log.warn({ pid: run.pid, stopGraceMs }, 'instance.killed_after_grace');
+        await run.signal('SIGKILL');
       }
-      await life.ended;
+      await run.ended;
     }
     await this.#supervision;
     await this.#volumes?.close(hurry);
     await this.#write(undefined);
-    log.info({ pid: life?.pid }, 'instance.stopped');
+    log.info({ pid: run?.pid }, 'instance.stopped');
   }
 
   /** Waits for requests that routers have sent, up to a limit. */
-  async #finishRequests(life: Life, hurry: AbortSignal): Promise<void> {
+  async #finishRequests(run: ProcessRun, hurry: AbortSignal): Promise<void> {
     const { nuwa, facts, log } = this.#services;
-    const { pid } = life;
+    const { pid } = run;
     const ms = Math.max(this.descriptor.stopGraceMs, REQUESTS_MS_MIN);
     const over = new AbortController();
     const address = { host: facts.host, port: Object.values(this.#record.ports)[0]! };
     const answered = untilAnswered(nuwa, address, over.signal).catch((error) => log.warn({ error, pid }, 'instance.requests_unknown'));
-    if (!(await waitFor(Promise.race([answered, life.ended]), { ms, hurry, hurriedMs: 0 }))) log.warn({ pid, ms }, 'instance.requests_cut');
+    if (!(await waitFor(Promise.race([answered, run.ended]), { ms, hurry, hurriedMs: 0 }))) log.warn({ pid, ms }, 'instance.requests_cut');
     over.abort();
   }
 
-  async #supervise(adopted: Life | undefined): Promise<void> {
+  async #supervise(adopted: ProcessRun | undefined): Promise<void> {
     const ending = this.#ending.signal;
-    let life = adopted;
+    let run = adopted;
     for (let failures = 0; !ending.aborted; ) {
       const beganMs = performance.now();
-      const how = life ? await this.#live(life) : await this.#begin();
+      const how = run ? await this.#watch(run) : await this.#begin();
       if (ending.aborted) return;
       if (typeof how !== 'string') {
-        life = how;
+        run = how;
         continue;
       }
-      life = undefined;
-      failures = performance.now() - beganMs > LIVED_MS ? 1 : failures + 1;
+      run = undefined;
+      failures = performance.now() - beganMs > STABLE_RUN_MS ? 1 : failures + 1;
       await this.#becomeFailed(how);
       await pause(backoffMs(failures, systemRandom, RESTART), ending);
       if (ending.aborted) return;
@@ -306,16 +311,16 @@ export class RoleInstance {
   }
 
   /** @returns the new process, or why it could not be started. */
-  async #begin(): Promise<Life | string> {
+  async #begin(): Promise<ProcessRun | string> {
     const beginning = this.#start().catch((error) => `could not be started: ${messageOf(error)}`);
     this.#beginning = beginning;
     return await beginning;
   }
 
-  async #start(): Promise<Life | string> {
-    const { places, log } = this.#services;
+  async #start(): Promise<ProcessRun | string> {
+    const { paths, log } = this.#services;
     const { name, deployment } = this;
-    const [tmp, file, pidFile] = [places.tmp(this.tmp), places.log(name), places.pidFile(name)];
+    const [tmp, file, pidFile] = [paths.tmp(this.tmp), paths.log(name), paths.pidFile(name)];
     const volume = await this.#volumes?.open(this.#ending.signal);
     const ports = await choosePorts(this.descriptor.ports);
     const { restarts } = this.#record;
@@ -331,38 +336,38 @@ export class RoleInstance {
     if (this.#ending.signal.aborted) return 'was stopped';
     const command = [...((this.descriptor.builtIn && this.#services.facts.builtIn?.command) || []), ...this.descriptor.command];
     this.#isPrimary = false;
-    const life = await startLife({ command, cwd: places.release(deployment.release.digest), env, log: file, pidFile });
-    this.#life = life;
+    const run = await startProcessRun({ command, cwd: paths.release(deployment.release.digest), env, log: file, pidFile });
+    this.#run = run;
     this.#endWithoutVolumes();
-    this.#record = { ...this.#record, pid: life.pid, startTime: life.startTime };
-    log.info({ pid: life.pid, ports, restarts }, 'instance.started');
+    this.#record = { ...this.#record, pid: run.pid, startTime: run.startTime };
+    log.info({ pid: run.pid, ports, restarts }, 'instance.started');
     await this.#write(this.#record);
     this.#services.onChange();
-    return life;
+    return run;
   }
 
   /** Checks the process until it ends. @returns how it ended. */
-  async #live(life: Life): Promise<string> {
+  async #watch(run: ProcessRun): Promise<string> {
     const over = new AbortController();
     const given = AbortSignal.any([over.signal, this.#ending.signal]);
-    const checking = this.#check(life, given);
-    const limiting = this.#limitMemory(life, given);
+    const checking = this.#check(run, given);
+    const limiting = this.#limitMemory(run, given);
     const { volume } = this.#record;
     const resuming = volume === undefined ? undefined : this.#volumes?.resume(volume, given);
-    const how = await life.ended;
+    const how = await run.ended;
     over.abort();
-    const [tooMuch, tooSilent] = await Promise.all([limiting, checking, resuming]);
-    this.#life = undefined;
-    return this.#volumes?.lostWhy ?? tooMuch ?? tooSilent ?? how;
+    const [memoryKill, healthKill] = await Promise.all([limiting, checking, resuming]);
+    this.#run = undefined;
+    return this.#volumes?.lostWhy ?? memoryKill ?? healthKill ?? how;
   }
 
   /** Kills the process if it uses more than `memoryMaxMiB`. @returns the reason, if it was killed */
-  async #limitMemory(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
+  async #limitMemory(run: ProcessRun, giveUp: AbortSignal): Promise<string | undefined> {
     const { memoryMaxMiB } = this.descriptor.resources;
     while (memoryMaxMiB !== undefined && !giveUp.aborted) {
-      const usedMiB = (await memoryOfGroups([life.pid])).get(life.pid)!;
+      const usedMiB = (await memoryOfGroups([run.pid])).get(run.pid)!;
       if (usedMiB > memoryMaxMiB) {
-        await life.signal('SIGKILL');
+        await run.signal('SIGKILL');
         return `was killed, because it used ${Math.round(usedMiB)} MiB, and "resources.memoryMaxMiB" is ${memoryMaxMiB}`;
       }
       await pause(MEMORY_INTERVAL_MS, giveUp);
@@ -373,32 +378,32 @@ export class RoleInstance {
   #createVolumes(): InstanceVolumes | undefined {
     const { volumes = {} } = this.descriptor;
     if (Object.keys(volumes).length === 0) return undefined;
-    const { facts, places, nuwa, pangu, log } = this.#services;
+    const { facts, paths, nuwa, pangu, log } = this.#services;
     const { application } = this.deployment.release;
     const onWait = (why: string): void => {
       const message = `waits for ${why}`;
       if (this.state === 'starting' && this.#health.message !== message) this.#step({ kind: 'ill', why: message });
     };
     const onLost = (): void => this.#endWithoutVolumes();
-    const own = { application, role: this.role, instance: this.name, node: facts.node, root: places.volumes(this.role) };
+    const own = { application, role: this.role, instance: this.name, node: facts.node, root: paths.volumes(this.role) };
     return new InstanceVolumes({ ...own, volumes, nuwa, pangu, onWait, onLost, log });
   }
 
   /** Kills the process at once if its volumes were lost, because further writes would vanish without its callers knowing. */
   #endWithoutVolumes(): void {
-    if (this.#volumes?.lostWhy !== undefined) void this.#life?.signal('SIGKILL');
+    if (this.#volumes?.lostWhy !== undefined) void this.#run?.signal('SIGKILL');
   }
 
   /** Runs the health checks. @returns the reason, if the process was killed because of `health.killAfterMs` */
-  async #check(life: Life, giveUp: AbortSignal): Promise<string | undefined> {
+  async #check(run: ProcessRun, giveUp: AbortSignal): Promise<string | undefined> {
     const { health, primary } = this.descriptor;
-    const cwd = this.#services.places.release(this.deployment.release.digest);
+    const cwd = this.#services.paths.release(this.deployment.release.digest);
     const context = { ports: this.#record.ports, cwd, env: () => this.#environment(), killAfterMs: 0 };
-    const asked = health.http ?? health.tcp ?? health.command;
-    let wellAtMs = this.state === 'healthy' ? performance.now() : undefined;
+    const hasCheck = health.http ?? health.tcp ?? health.command;
+    let healthyAtMs = this.state === 'healthy' ? performance.now() : undefined;
     for (let first = true; !giveUp.aborted; first = false) {
       // Without a health check, a process counts as healthy if it did not crash within the first interval.
-      if (!first || !asked) await pause(this.#intervalMs(asked !== undefined), giveUp);
+      if (!first || !hasCheck) await pause(this.#intervalMs(hasCheck !== undefined), giveUp);
       if (giveUp.aborted) return;
       const why = await checkHealth(health, context, giveUp);
       if (primary && why === undefined) {
@@ -408,24 +413,24 @@ export class RoleInstance {
       }
       if (giveUp.aborted) return;
       this.#step(why === undefined ? { kind: 'well' } : { kind: 'ill', why });
-      if (!asked && !primary) return;
+      if (!hasCheck && !primary) return;
       const killAfterMs = Math.max(health.killAfterMs ?? Number.POSITIVE_INFINITY, context.killAfterMs);
-      if (why === undefined) wellAtMs = performance.now();
-      else if (wellAtMs !== undefined && performance.now() - wellAtMs > killAfterMs) {
-        await life.signal('SIGKILL');
+      if (why === undefined) healthyAtMs = performance.now();
+      else if (healthyAtMs !== undefined && performance.now() - healthyAtMs > killAfterMs) {
+        await run.signal('SIGKILL');
         return `was killed, because it passed no health check for ${killAfterMs} ms: ${why}`;
       }
     }
   }
 
-  #intervalMs(asked: boolean): number {
+  #intervalMs(hasCheck: boolean): number {
     const { intervalMs } = this.descriptor.health;
-    return asked && this.state === 'starting' ? Math.min(STARTING_INTERVAL_MS, intervalMs) : intervalMs;
+    return hasCheck && this.state === 'starting' ? Math.min(STARTING_INTERVAL_MS, intervalMs) : intervalMs;
   }
 
   async #becomeFailed(how: string): Promise<void> {
     this.#tail = await this.#readTail();
-    this.ends++;
+    this.exitCount++;
     if (!this.#ending.signal.aborted) this.#step({ kind: 'ended', how });
   }
 
@@ -435,7 +440,7 @@ export class RoleInstance {
     const { state, message } = this.#health;
     if (state !== before.state) {
       const { entry, log } = this.#services;
-      log.info({ pid: this.#life?.pid, from: before.state, why: message }, `instance.${state}`);
+      log.info({ pid: this.#run?.pid, from: before.state, why: message }, `instance.${state}`);
       void (state === 'healthy' ? entry?.enter(this.#serviceInfo()) : entry?.leave({ isEnding: state === 'stopping' }));
       if (state === 'unhealthy') void this.#readTail().then((tail) => (this.#tail = tail));
       const healthy = state === 'healthy';
@@ -449,7 +454,7 @@ export class RoleInstance {
 
   #becomePrimary(isPrimary: boolean): void {
     this.#isPrimary = isPrimary;
-    this.#services.log.info({ pid: this.#life?.pid, isPrimary }, 'instance.primary');
+    this.#services.log.info({ pid: this.#run?.pid, isPrimary }, 'instance.primary');
     if (this.state === 'healthy') void this.#services.entry?.enter(this.#serviceInfo());
   }
 
@@ -462,22 +467,22 @@ export class RoleInstance {
       address: `tcp://${host}:${Object.values(ports)[0]}`,
       node,
       rack,
-      ...(this.#life ? { pid: this.#life.pid } : {}),
+      ...(this.#run ? { pid: this.#run.pid } : {}),
       attributes: { application, role: this.role, version, ...(this.descriptor.primary ? { primary: this.#isPrimary } : {}), ...named },
     };
   }
 
   async #environment(): Promise<Record<string, string>> {
-    const { places, facts, nuwa } = this.#services;
+    const { paths, facts, nuwa } = this.#services;
     const { role, deployment } = this;
     const { id, ports, volume } = this.#record;
     const volumes = volume === undefined ? {} : (this.#volumes?.variables(volume) ?? {});
-    const secrets = await openSecrets(deployment, { nuwa, keyFile: places.secretKeyFile });
-    return instanceEnvironment({ id, role, deployment, ports, tmp: places.tmp(this.tmp), secrets, volumes }, facts);
+    const secrets = await openSecrets(deployment, { nuwa, keyFile: paths.secretKeyFile });
+    return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, facts);
   }
 
   #readTail(): Promise<string> {
-    return logTail(this.#services.places.log(this.name), this.#record.logFrom);
+    return logTail(this.#services.paths.log(this.name), this.#record.logFrom);
   }
 
   /** Only logs errors, because missing facts can be recovered from the pid file or the next health checks. */

@@ -4,8 +4,8 @@
  */
 import { readdir } from 'node:fs/promises';
 import type { ProcessIdentity } from '../../base/process.ts';
-import { findProcess } from './life.ts';
-import { placesOf, servicesDirectory } from './places.ts';
+import { applicationPaths, servicesDirectory } from './paths.ts';
+import { findProcess } from './process-run.ts';
 import { readState } from './state-file.ts';
 
 export async function findInstances(tuboDataDir: string): Promise<ProcessIdentity[]> {
@@ -16,13 +16,13 @@ export async function findInstances(tuboDataDir: string): Promise<ProcessIdentit
 }
 
 async function instancesOf(directory: string, application: string): Promise<ProcessIdentity[]> {
-  const places = placesOf(directory, application);
-  const state = await readState(places.stateFile).catch(() => undefined);
+  const paths = applicationPaths(directory, application);
+  const state = await readState(paths.stateFile).catch(() => undefined);
   const records = [...Object.entries(state?.instances ?? {}), ...Object.entries(state?.leaving ?? {})];
   const found = await Promise.all(
     records.map(async ([role, record]) => {
       const { pid, startTime } = record;
-      return pid !== undefined && startTime !== undefined ? { pid, startTime } : await findProcess(record, places.pidFile(role));
+      return pid !== undefined && startTime !== undefined ? { pid, startTime } : await findProcess(record, paths.pidFile(role));
     }),
   );
   return found.filter((identity) => identity !== undefined);

@@ -37,7 +37,7 @@ export async function readBytes(file: string, offset: number, length: number): P
  * Rotates a log that is too long: copies its content to `<file>.1`, replacing the previous copy, and truncates it. It can't be renamed, because the process
  * holds the file open. Lines that are written between copying and truncating are lost. If the disk is full, the copy is lost too.
  */
-export async function boundLog(file: string, bytesMax: number): Promise<boolean> {
+export async function rotateLog(file: string, bytesMax: number): Promise<boolean> {
   if ((await fileBytes(file)) <= bytesMax) return false;
   await copyFile(file, `${file}.1`).catch(() => {});
   await truncate(file, 0);

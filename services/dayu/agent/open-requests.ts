@@ -1,9 +1,9 @@
 import { hasCode } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import { REQUESTS_PATH, requestsOf } from '../requests-contract.ts';
+import { REQUESTS_PATH, requestsPrefixOf } from '../requests-contract.ts';
 
-const LOOK_EVERY_MS = 250;
+const POLL_MS = 250;
 
 /** Waits until no router has a request in flight to a deregistered instance. Errors: those of Nuwa. */
 export async function untilAnswered(
@@ -11,7 +11,7 @@ export async function untilAnswered(
   instance: { host: string; port: number },
   signal: AbortSignal,
 ): Promise<void> {
-  while (!signal.aborted && (await hasRequests(nuwa, requestsOf(instance)))) await pause(LOOK_EVERY_MS, signal);
+  while (!signal.aborted && (await hasRequests(nuwa, requestsPrefixOf(instance)))) await pause(POLL_MS, signal);
 }
 
 async function hasRequests(nuwa: Pick<NuwaClient, 'list'>, prefix: string): Promise<boolean> {

@@ -18,27 +18,27 @@ import { DayuError, DESCRIPTOR_FILE, type Deployment, packagePath } from '../con
 import { parseDescriptor } from '../core/descriptor.ts';
 import { unpackPackage } from '../package/unpack.ts';
 import { storageFailure } from '../storage-failure.ts';
-import type { Places } from './places.ts';
+import type { ApplicationPaths } from './paths.ts';
 
 /** About 20 s in total, which is longer than a master or chunk server of Pangu needs to restart. */
 const FETCH_TRIES_MAX = 8;
 const RETRY = { firstMs: 200, maxMs: 5_000 };
 /** Errors of a server that is temporarily unreachable. */
-const AWAY = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'EIO'];
+const TRANSIENT_CODES = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'EIO'];
 
 /** Resolves when the release is unpacked. Errors: BadPackage, StorageFailed, the signal's reason. */
 export async function ensureRelease(
   pangu: PanguClient,
-  places: Places,
+  paths: ApplicationPaths,
   release: Deployment['release'],
   signal: AbortSignal,
 ): Promise<void> {
   const { digest } = release;
-  const into = places.release(digest);
+  const into = paths.release(digest);
   if (await stat(into).catch(() => undefined)) return;
-  const file = join(places.releases, `${digest}.${newId()}.tgz`);
+  const file = join(paths.releases, `${digest}.${newId()}.tgz`);
   try {
-    await mkdir(places.releases, { recursive: true });
+    await mkdir(paths.releases, { recursive: true });
     await fetch(pangu, release, file, signal);
     await unpackPackage(file, into, digest);
     await checkDescriptor(into, release);
@@ -65,7 +65,7 @@ async function fetch(
         throw new DayuError('BadPackage', `the package of ${application} ${version} is not in Pangu: ${messageOf(error)}`, {
           cause: error,
         });
-      if (!hasCode(error, ...AWAY) || tries === FETCH_TRIES_MAX) throw error;
+      if (!hasCode(error, ...TRANSIENT_CODES) || tries === FETCH_TRIES_MAX) throw error;
       await pause(backoffMs(tries, systemRandom, RETRY), signal);
     }
   }
@@ -90,8 +90,8 @@ function parseJson(bytes: Uint8Array): unknown {
 }
 
 /** Removes all other releases, and partly fetched or unpacked files of an agent that died. */
-export async function keepReleases(places: Places, digests: readonly string[]): Promise<void> {
-  const names = await readdir(places.releases).catch(() => []);
+export async function keepReleases(paths: ApplicationPaths, digests: readonly string[]): Promise<void> {
+  const names = await readdir(paths.releases).catch(() => []);
   const old = names.filter((name) => !digests.includes(name));
-  await Promise.all(old.map((name) => rm(join(places.releases, name), { recursive: true, force: true, maxRetries: 3 })));
+  await Promise.all(old.map((name) => rm(join(paths.releases, name), { recursive: true, force: true, maxRetries: 3 })));
 }

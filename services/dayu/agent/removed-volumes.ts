@@ -6,23 +6,23 @@ import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { volumeSetsPath } from '../core/volumes.ts';
-import { placesOf } from './places.ts';
+import { applicationPaths } from './paths.ts';
 import { VolumeDirectories } from './volume-directories.ts';
 import { childrenOf, parseSet } from './volume-sets.ts';
 
-const LOOK_EVERY_MS = 60_000;
+const POLL_MS = 60_000;
 
 type Nuwa = Pick<NuwaClient, 'list'>;
 
 export function deleteRemovedVolumes(directory: string, nuwa: Nuwa, log: Logger): Loop {
   const round = (): Promise<void> => deleteRemovedOnce(directory, nuwa, log);
-  return startLoop({ name: 'removed-volumes', intervalMs: LOOK_EVERY_MS, clock: systemClock, log, round });
+  return startLoop({ name: 'removed-volumes', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
 export async function deleteRemovedOnce(directory: string, nuwa: Nuwa, log: Logger): Promise<void> {
   for (const application of await namesIn(directory))
-    for (const role of await namesIn(placesOf(directory, application).volumes(''))) {
-      const directories = new VolumeDirectories(placesOf(directory, application).volumes(role));
+    for (const role of await namesIn(applicationPaths(directory, application).volumes(''))) {
+      const directories = new VolumeDirectories(applicationPaths(directory, application).volumes(role));
       for (const { path, value } of await childrenOf(nuwa, join(volumeSetsPath(application), role))) {
         const { node, generation } = parseSet(value);
         const number = Number(basename(path));

@@ -1,4 +1,4 @@
-import { createMetrics, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
 import type { Instance } from '../contract.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { memoryOfGroups } from './memory-use.ts';
@@ -9,12 +9,12 @@ export function reportUse(list: () => readonly Instance[]): () => void {
   const metrics = createMetrics(DAYU_AGENT_METRICS);
   const labelsOf = ({ application, role, number = 1 }: Instance) => ({ application, service: role, number });
   const stops = [
-    tellWhenAsked(metrics.processorSeconds, async () =>
+    collectOnScrape(metrics.processorSeconds, async () =>
       (await withProcessorTime(list())).flatMap((instance) =>
         instance.processorSeconds === undefined ? [] : [{ labels: labelsOf(instance), value: instance.processorSeconds }],
       ),
     ),
-    tellWhenAsked(metrics.memoryBytes, async () => {
+    collectOnScrape(metrics.memoryBytes, async () => {
       const running = list().flatMap((instance) => (instance.pid === undefined ? [] : [{ labels: labelsOf(instance), pid: instance.pid }]));
       const used = await memoryOfGroups(running.map(({ pid }) => pid));
       return running.map(({ labels, pid }) => ({ labels, value: used.get(pid)! * 2 ** 20 }));

@@ -16,7 +16,7 @@ export async function restoreVolume(options: {
   signal: AbortSignal;
 }): Promise<void> {
   const { pangu, from, manifest, directory, signal } = options;
-  const going = (): boolean => !signal.aborted;
+  const isActive = (): boolean => !signal.aborted;
   const packs = new Map<string, Promise<PanguFile>>();
   const packOf = (name: string): Promise<PanguFile> => {
     const opened = packs.get(name) ?? pangu.open(`${from}/${name}.pack`, 'r');
@@ -27,7 +27,7 @@ export async function restoreVolume(options: {
   const directories = manifest.entries.filter((entry) => entry.kind === 'directory');
   const files = manifest.entries.filter((entry) => entry.kind === 'file');
   for (const { path } of directories) await mkdir(join(directory, path));
-  await inParallel(files, AT_ONCE, going, ({ path }) => writeFile(join(directory, path), '', { flag: 'wx', mode: 0o600 }));
+  await inParallel(files, AT_ONCE, isActive, ({ path }) => writeFile(join(directory, path), '', { flag: 'wx', mode: 0o600 }));
 
   const pieces = files.flatMap(({ path, blocks }) => {
     let position = 0;
@@ -38,7 +38,7 @@ export async function restoreVolume(options: {
     });
   });
   try {
-    await inParallel(pieces, AT_ONCE, going, async ({ path, block, position }) => {
+    await inParallel(pieces, AT_ONCE, isActive, async ({ path, block, position }) => {
       const bytes = await (await packOf(block.pack)).read(block.offset, block.bytes);
       if (bytes.length !== block.bytes) throw new Error(`${from}/${block.pack}.pack is too short`);
       const file = await open(join(directory, path), 'r+');
@@ -47,7 +47,7 @@ export async function restoreVolume(options: {
   } finally {
     for (const pack of packs.values()) await pack.then((file) => file.close()).catch(() => {});
   }
-  await inParallel(files, AT_ONCE, going, async ({ path, mode, modifiedAtMs }) => {
+  await inParallel(files, AT_ONCE, isActive, async ({ path, mode, modifiedAtMs }) => {
     // Add half a millisecond, so that floating-point rounding cannot give the previous millisecond.
     const seconds = (modifiedAtMs + 0.5) / 1_000;
     await utimes(join(directory, path), seconds, seconds);

@@ -1,19 +1,19 @@
 /** Dayu's agent. It runs in the same process as Tubo and starts before it, but joins the cluster separately, and provides the service `dayu-agent` for users. */
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig } from '../../roles/config-contract.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, type DayuAgent, dayuAgentService, dayuMasterService } from '../contract.ts';
 import { Agent, type AgentOptions } from './agent.ts';
 import { builtInOf } from './built-in.ts';
+import { detachNodeEntry, reclaimEntry } from './detached-entries.ts';
 import { followPlacements } from './follow-placements.ts';
-import { leaveNodeEntry, takeEntryBack } from './left-entries.ts';
 import { createExec } from './ops/exec.ts';
 import { createInstances } from './ops/instances.ts';
 import { createLog, createLogs } from './ops/logs.ts';
-import { servicesDirectory } from './places.ts';
+import { servicesDirectory } from './paths.ts';
 import { deleteRemovedVolumes } from './removed-volumes.ts';
 
 export interface RunningAgent extends DayuAgent {
@@ -22,7 +22,7 @@ export interface RunningAgent extends DayuAgent {
   /** Stops the instances, which start again with the agent, then unregisters and closes. Safe to call twice. */
   stop(): Promise<void>;
   /** Like `stop`, but leaves the instances running for the next agent to adopt. */
-  letGo(): Promise<void>;
+  detach(): Promise<void>;
 }
 
 export async function startDayuAgent(
@@ -51,19 +51,19 @@ export async function startDayuAgent(
       };
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;
-      await takeEntryBack(nuwa, tuboEntry);
+      await reclaimEntry(nuwa, tuboEntry);
       const agent = new Agent({ directory, facts, nuwa, pangu: await openPangu(), ...(onUse ? { onUse } : {}), log });
       await agent.start();
       let end = (): Promise<unknown> => agent.stop();
       const leaveInstances = (): void => {
-        const leaveEntry = () => leaveNodeEntry(nuwa, tuboEntry).catch((error) => log.warn({ error }, 'node.entry_not_left'));
-        end = () => Promise.all([agent.letGo(), leaveEntry()]);
+        const detachTuboEntry = () => detachNodeEntry(nuwa, tuboEntry).catch((error) => log.warn({ error }, 'node.entry_not_left'));
+        end = () => Promise.all([agent.detach(), detachTuboEntry()]);
       };
       const handlers = {
         instances: createInstances(agent),
         logs: createLogs(directory),
         log: createLog(directory, agent),
-        exec: createExec((...of) => agent.surroundings(...of)),
+        exec: createExec((...of) => agent.execContext(...of)),
       };
       return {
         implementations: [implement(dayuAgentService, handlers)],
@@ -84,7 +84,7 @@ export async function startDayuAgent(
     remove: (application, control) => agent.remove(application, control),
     observe: (application, control) => agent.observe(application, control),
     stop,
-    letGo() {
+    detach() {
       leaveInstances();
       return stop();
     },

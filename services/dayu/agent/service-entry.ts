@@ -8,7 +8,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import { type NuwaClient, type Registration, SERVICES_PATH, type ServiceInfo } from '../../nuwa/contract.ts';
-import { leaveEntry, takeEntryBack } from './left-entries.ts';
+import { detachEntry, reclaimEntry } from './detached-entries.ts';
 
 export interface EntryOptions {
   nuwa: Pick<NuwaClient, 'register' | 'get' | 'transact'>;
@@ -32,7 +32,7 @@ export class ServiceEntry {
   }
 
   /** Whether the entry in Nuwa matches the desired state. */
-  get isIn(): boolean {
+  get isRegistered(): boolean {
     return this.#held !== undefined && this.#held.info === this.#wanted;
   }
 
@@ -50,21 +50,21 @@ export class ServiceEntry {
   }
 
   /** Keeps the instance registered for a while after the agent has exited. Errors: those of Nuwa. */
-  async leaveBehind(): Promise<void> {
-    if (!this.#held || !this.isIn) return;
+  async detach(): Promise<void> {
+    if (!this.#held || !this.isRegistered) return;
     const { registration } = this.#held;
-    await leaveEntry(this.#options.nuwa, registration.path);
+    await detachEntry(this.#options.nuwa, registration.path);
     // This only drops the claim to the path: the registration's own entry has already been replaced.
     await registration.unregister();
   }
 
   #work(): Promise<void> {
     if (this.#held?.info === this.#wanted || this.#options.closing.aborted) return Promise.resolve();
-    this.#working ??= this.#makeTrue();
+    this.#working ??= this.#reconcile();
     return this.#working;
   }
 
-  async #makeTrue(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const { service, onChange, closing, log } = this.#options;
     for (let failures = 0; this.#held?.info !== this.#wanted && !closing.aborted; ) {
       try {
@@ -98,7 +98,7 @@ export class ServiceEntry {
       return await nuwa.register(service, name, info);
     } catch (error) {
       if (!hasCode(error, 'NodeExists')) throw error;
-      await takeEntryBack(nuwa, `${SERVICES_PATH}/${service}/${name}`); // left by the previous agent
+      await reclaimEntry(nuwa, `${SERVICES_PATH}/${service}/${name}`); // left by the previous agent
       return await nuwa.register(service, name, info);
     }
   }

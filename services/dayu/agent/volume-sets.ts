@@ -18,7 +18,7 @@ import {
   volumeSetsPath,
 } from '../core/volumes.ts';
 
-const LOOK_EVERY_MS = 200;
+const POLL_MS = 200;
 const TUBOS_PATH = `${SERVICES_PATH}/${TUBO_SERVICE}`;
 
 export interface TakeOptions {
@@ -38,14 +38,14 @@ export interface TakeOptions {
 /** `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
 export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldSet; isHere: boolean }> {
   const { nuwa, application, role, node, signal, onWait } = options;
-  const look = observer(options);
+  const readFacts = observer(options);
   for (;;) {
     signal.throwIfAborted();
-    const { facts, versions } = await look();
+    const { facts, versions } = await readFacts();
     const choice = chooseVolumeSet(facts);
     if (choice.kind === 'wait') {
       onWait(choice.why);
-      await delay(LOOK_EVERY_MS, undefined, { signal });
+      await delay(POLL_MS, undefined, { signal });
       continue;
     }
     const { number } = choice;
@@ -134,7 +134,7 @@ export class HeldSet {
     for (;;) {
       const { value, version } = await nuwa.get(path);
       const set = parseSet(value);
-      this.#look(set);
+      this.#checkGeneration(set);
       this.#lost.signal.throwIfAborted();
       try {
         await nuwa.set(path, encode({ ...change(set), node, instance, generation }), { version });
@@ -157,7 +157,7 @@ export class HeldSet {
   }
 
   /** Ignores older generations, because a Nuwa follower may be stale. Taking over or removing a set always starts a new generation. */
-  #look({ node, generation }: VolumeSet): void {
+  #checkGeneration({ node, generation }: VolumeSet): void {
     if (generation <= this.generation) return;
     const what = node === undefined ? 'was removed' : `was taken over by ${node}`;
     this.#lost.abort(new Error(`its volume ${volumeSetId(this.#options.role, this.number)} ${what}`));
@@ -169,7 +169,7 @@ export class HeldSet {
     try {
       for await (const news of nuwa.follow(path, { signal: this.#over.signal })) {
         const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
-        if (value) this.#look(parseSet(value));
+        if (value) this.#checkGeneration(parseSet(value));
       }
     } catch (error) {
       log.warn({ error: messageOf(error), path }, 'volume.not_followed');

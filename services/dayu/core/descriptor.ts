@@ -12,8 +12,8 @@ export function parseDescriptor(document: unknown): ParsedDescriptor {
   const problems = [
     ...(Object.keys(roles).length === 0 ? [{ path: 'roles', message: 'must hold at least one role' }] : []),
     ...Object.entries(roles).flatMap(([name, role]) => roleProblems(role, `roles.${name}`)),
-    ...portsTwice(roles),
-    ...countsInPart(roles),
+    ...duplicatePorts(roles),
+    ...partialCounts(roles),
   ];
   return problems.length > 0 ? { ok: false, problems } : { ok: true, descriptor: parsed.data };
 }
@@ -24,8 +24,8 @@ function roleProblems({ command, health, primary, ports }: RoleDescriptor, at: s
 
   const kinds = (['http', 'tcp', 'command'] as const).filter((kind) => health[kind] !== undefined);
   if (kinds.length > 1) refuse('health', `has ${kinds.join(' and ')}, but only one is allowed`);
-  for (const [at, asked] of Object.entries({ 'health.http': health.http, 'health.tcp': health.tcp, primary })) {
-    const port = asked?.port;
+  for (const [at, check] of Object.entries({ 'health.http': health.http, 'health.tcp': health.tcp, primary })) {
+    const port = check?.port;
     if (port === undefined || Object.hasOwn(ports, port)) continue;
     const names = Object.keys(ports);
     refuse(`${at}.port`, `there is no port "${port}"; ${names.length > 0 ? `the ports are ${names.join(', ')}` : 'the role has none'}`);
@@ -38,13 +38,13 @@ function roleProblems({ command, health, primary, ports }: RoleDescriptor, at: s
 /** Programs on the host (a name in PATH or an absolute path) are allowed. A relative path must stay inside the package. */
 const isOutside = (program: string): boolean => program.includes('/') && !program.startsWith('/') && leadsOutside(program);
 
-function countsInPart(roles: Descriptor['roles']): Problem[] {
+function partialCounts(roles: Descriptor['roles']): Problem[] {
   const without = Object.entries(roles).filter(([, { instances }]) => instances === undefined);
   if (without.length === 0 || without.length === Object.keys(roles).length) return [];
   return without.map(([role]) => ({ path: `roles.${role}.instances`, message: 'is missing: either all roles have it, or none' }));
 }
 
-function portsTwice(roles: Descriptor['roles']): Problem[] {
+function duplicatePorts(roles: Descriptor['roles']): Problem[] {
   const seen = new Map<number, string>();
   const problems: Problem[] = [];
   for (const [role, { ports }] of Object.entries(roles)) {

@@ -65,10 +65,10 @@ export function foundOf(
   descriptor: Descriptor,
   instances: readonly Instance[],
 ): Placement['found'] {
-  const there = instances.filter(({ state }) => state !== 'failed' && state !== 'stopping');
-  if (there.length === 0) return 'none';
+  const present = instances.filter(({ state }) => state !== 'failed' && state !== 'stopping');
+  if (present.length === 0) return 'none';
   const isWhole = Object.keys(descriptor.roles).every(
-    (role) => there.filter((each) => each.role === role && each.version === version).length >= (counts ? (counts[role] ?? 0) : 1),
+    (role) => present.filter((each) => each.role === role && each.version === version).length >= (counts ? (counts[role] ?? 0) : 1),
   );
   return isWhole ? 'all' : 'some';
 }

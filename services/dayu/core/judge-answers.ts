@@ -12,7 +12,7 @@ const SLOWER = { times: 3, plusMs: 250 };
 type Counts = Pick<InstanceAnswers, 'requests' | 'errors' | 'medianMs'>;
 
 export function judgeAnswers(ofNew: readonly Counts[], ofOld: readonly Counts[]): { isWorse: boolean; text: string } {
-  const [now, before] = [together(ofNew), together(ofOld)];
+  const [now, before] = [combine(ofNew), combine(ofOld)];
   if (now.requests < REQUESTS_MIN) return { isWorse: false, text: `answers not judged: ${now.requests} of ${REQUESTS_MIN} requests came` };
   const isCompared = before.requests >= REQUESTS_MIN;
   const isSlower = isCompared && now.medianMs > SLOWER.times * before.medianMs + SLOWER.plusMs;
@@ -29,7 +29,7 @@ function failsMore(now: Counts, before: Counts | undefined): boolean {
 }
 
 /** Combines the counts of several instances. The median is the request-weighted median of their medians. */
-function together(all: readonly Counts[]): Counts {
+function combine(all: readonly Counts[]): Counts {
   const requests = all.reduce((sum, each) => sum + each.requests, 0);
   let passed = 0;
   const middle = all.toSorted((a, b) => a.medianMs - b.medianMs).find((each) => (passed += each.requests) >= requests / 2);

@@ -81,11 +81,11 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
 
 /** Plans a stop. Nothing starts, so a whole rack changes at once. A node that is down is skipped; it starts its instances when it is back. */
 function planStop({ application, version }: Rollout, { nodes, placements }: PlanFacts): RolloutPlan {
-  const there = placements.flatMap((placement) => {
+  const nodesUp = placements.flatMap((placement) => {
     const node = nodes.find(({ id }) => id === placement.node);
     return node ? [{ ...node, placement }] : [];
   });
-  const running = there.filter(({ placement }) => placement.found !== 'none');
+  const running = nodesUp.filter(({ placement }) => placement.found !== 'none');
   return {
     application,
     version,
@@ -95,7 +95,7 @@ function planStop({ application, version }: Rollout, { nodes, placements }: Plan
       steps: members.map(({ id, placement }) => ({ node: id, from: placement.version, to: NO_VERSION })),
       because: 'all instances are to end',
     })),
-    unchanged: there.filter((each) => !running.includes(each)).map(({ id }) => id),
+    unchanged: nodesUp.filter((each) => !running.includes(each)).map(({ id }) => id),
     maxUnavailable: Math.max(1, running.length),
   };
 }
@@ -126,7 +126,7 @@ function isDeepEqual(a: Instances | undefined, b: Instances | undefined): boolea
 
 /** The targets in the order in which they are changed: by rack, and by name within a rack. */
 function targetsOf({ application, targets }: Rollout, { nodes, placements }: PlanFacts): Node[] {
-  const there = new Map(nodes.map((node) => [node.id, node]));
+  const nodesUp = new Map(nodes.map((node) => [node.id, node]));
   const racks = new Set(nodes.map(({ rack }) => rack));
   const known = nodes.map(({ id }) => id).sort(compareNames);
   const unknown = (message: string): DayuError =>
@@ -143,7 +143,7 @@ function targetsOf({ application, targets }: Rollout, { nodes, placements }: Pla
     for (const { node } of placements) wanted.add(node);
     if (wanted.size === 0) for (const { id } of nodes) wanted.add(id);
   }
-  const missing = [...wanted].filter((id) => !there.has(id)).sort(compareNames);
+  const missing = [...wanted].filter((id) => !nodesUp.has(id)).sort(compareNames);
   if (missing.length > 0)
     throw unknown(
       targets
@@ -151,7 +151,7 @@ function targetsOf({ application, targets }: Rollout, { nodes, placements }: Pla
         : `${application} runs on ${missing.join(', ')}, but ${list(missing)} not up: name the target nodes, or start ${missing.length > 1 ? 'them' : 'it'} again`,
     );
   if (wanted.size === 0) throw unknown('there is no node to run it on');
-  return sorted([...wanted].map((id) => there.get(id)!));
+  return sorted([...wanted].map((id) => nodesUp.get(id)!));
 }
 
 const sorted = (nodes: Node[]): Node[] => nodes.sort((a, b) => compareNames(a.rack, b.rack) || compareNames(a.id, b.id));

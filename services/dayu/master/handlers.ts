@@ -1,4 +1,4 @@
-import { isDatabaseAway } from '../../base/database.ts';
+import { isDatabaseUnavailable } from '../../base/database.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { unavailableWhile } from '../../kuafu/server.ts';
 import type { dayuMasterService } from '../contract.ts';
@@ -22,7 +22,7 @@ export function masterHandlers(
   context: MasterContext,
   { onRule = () => {}, onChange = () => {} } = {},
 ): ServiceHandlers<typeof dayuMasterService> {
-  const guard = unavailableWhile(isDatabaseAway, 'Postgres');
+  const guard = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const handle = <Request, Reply>(op: (context: MasterContext, request: Request) => Promise<Reply>) =>
     guard((request: Request) => op(context, request));
   return {

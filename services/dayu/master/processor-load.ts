@@ -5,11 +5,11 @@ const MEASURE_MS_MIN = 1_500;
 
 /** Measures the CPU load of one role from the CPU times that the agents report for its instances. */
 export class ProcessorLoad {
-  readonly #ask: (node: string) => Promise<Instance[]>;
+  readonly #instancesOn: (node: string) => Promise<Instance[]>;
   #last: { atMs: number; seconds: Map<string, number>; load: number | undefined } | undefined;
 
-  constructor(ask: (node: string) => Promise<Instance[]>) {
-    this.#ask = ask;
+  constructor(instancesOn: (node: string) => Promise<Instance[]>) {
+    this.#instancesOn = instancesOn;
   }
 
   /** The total load of all instances, in percent of one instance's `resources.cpu`. Undefined at first, or if an agent does not report. */
@@ -19,7 +19,7 @@ export class ProcessorLoad {
     this.#last = undefined;
     const release = releases.find(({ version }) => version === placements[0]?.version);
     const cpu = release?.descriptor.roles[role]?.resources.cpu;
-    const instances = await Promise.all(placements.map(({ node }) => this.#ask(node))).catch(() => undefined);
+    const instances = await Promise.all(placements.map(({ node }) => this.#instancesOn(node))).catch(() => undefined);
     if (!instances || !cpu) return undefined;
     const seconds = new Map<string, number>();
     for (const each of instances.flat()) {

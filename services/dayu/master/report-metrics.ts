@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Database } from '../../base/database.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import { createMetrics, processRegistry, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics, processRegistry } from '../../base/metrics.ts';
 import { DAYU_MASTER_METRICS } from '../metrics.ts';
 import { placements, rollouts } from '../tables.ts';
 
@@ -24,14 +24,14 @@ export function reportMetrics(from: { db: Database; clock: Clock; log: Logger; r
       return [];
     });
   const stops = [
-    tellWhenAsked(
+    collectOnScrape(
       metrics.placements,
       reading(async () => {
         const { application, version, node } = placements;
         return (await db.select({ application, version, node }).from(placements)).map((labels) => ({ labels, value: 1 }));
       }),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.rolloutSeconds,
       reading(async () => {
         const running = await db.select().from(rollouts).where(eq(rollouts.state, 'running'));

@@ -63,8 +63,8 @@ export class Routes {
     const path = `${ROUTES_PATH}/${application}/${what}`;
     if (!data) return void (await this.#nuwa.delete(path).catch(unless('NoNode')));
     const value = Buffer.from(JSON.stringify(data));
-    const isThere = await this.#nuwa.set(path, value).then(() => true, unless('NoNode'));
+    const exists = await this.#nuwa.set(path, value).then(() => true, unless('NoNode'));
     // If another master creates the node concurrently, its write counts as the later one.
-    if (!isThere) await this.#nuwa.create(path, value, { parents: true }).catch(unless('NodeExists'));
+    if (!exists) await this.#nuwa.create(path, value, { parents: true }).catch(unless('NodeExists'));
   }
 }

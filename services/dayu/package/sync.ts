@@ -8,7 +8,7 @@ import { syncDirectory } from '../../base/replace-file.ts';
 const AT_ONCE = 16;
 
 /** Above this many files, syncing the whole file system is faster than syncing each file. */
-const FEW = 200;
+const FILES_SYNCED_SINGLY_MAX = 200;
 
 /** Syncs a directory with everything below it to disk. After that, a rename makes only complete data visible. */
 export async function syncTree(directory: string): Promise<void> {
@@ -16,7 +16,7 @@ export async function syncTree(directory: string): Promise<void> {
   const below = (wanted: 'isFile' | 'isDirectory'): string[] =>
     entries.filter((entry) => entry[wanted]()).map((entry) => join(entry.parentPath, entry.name));
   const files = below('isFile');
-  if (files.length > FEW && (await syncFileSystem(directory))) return;
+  if (files.length > FILES_SYNCED_SINGLY_MAX && (await syncFileSystem(directory))) return;
   await inParallel(files, AT_ONCE, () => true, syncPath);
   await inParallel([directory, ...below('isDirectory')], AT_ONCE, () => true, syncDirectory);
 }

@@ -7,7 +7,7 @@
 import { readFile } from 'node:fs/promises';
 import { runProgram } from '../../base/run-program.ts';
 import { EcsError } from '../contract.ts';
-import { BRIDGE_MTU, contains, isLoopback, MACHINE_NETWORK, macOf } from '../core/addresses.ts';
+import { BRIDGE_MTU, contains, GUEST_NETWORK, isLoopback, macOf } from '../core/addresses.ts';
 import { isRoot, Sandbox, TOOLS_PATH } from '../keeper/sandbox.ts';
 
 /** Name of the Linux bridge device in the sandbox. */
@@ -15,7 +15,7 @@ export const SWITCH = 'switch';
 const DEVICE = 'feitian';
 const VXLAN = 'vxlan id 1099 dstport 4789';
 /** VXLAN floods frames with an unknown destination to every peer listed under this MAC address. */
-const EVERYBODY = '00:00:00:00:00:00';
+const FLOOD_MAC = '00:00:00:00:00:00';
 
 /** Runs `ip` in the host's network namespace. */
 export async function ip(command: string): Promise<string> {
@@ -36,13 +36,13 @@ export class Bridge {
     if (await hasRoute()) throw new EcsError('NotPossible', 'this host already has an ECS bridge, perhaps of another cluster');
     const sandbox = await Sandbox.open();
     try {
-      const [there, length] = [`netns ${sandbox.pid}`, MACHINE_NETWORK.split('/')[1]];
-      await ip(`link add name ${DEVICE} address ${macOf(address)} mtu ${BRIDGE_MTU} type veth peer name computer ${there}`);
+      const [netns, prefixLength] = [`netns ${sandbox.pid}`, GUEST_NETWORK.split('/')[1]];
+      await ip(`link add name ${DEVICE} address ${macOf(address)} mtu ${BRIDGE_MTU} type veth peer name computer ${netns}`);
       // The tunnel's UDP socket stays in the network namespace in which the device is created.
-      if (!isLoopback(host)) await ip(`link add name tunnel ${there} mtu ${BRIDGE_MTU} type ${VXLAN} local ${host}`);
+      if (!isLoopback(host)) await ip(`link add name tunnel ${netns} mtu ${BRIDGE_MTU} type ${VXLAN} local ${host}`);
       const ports = ['computer', ...(isLoopback(host) ? [] : ['tunnel'])].map((port) => `link set ${port} master ${SWITCH} up\n`);
       await sandbox.run(['ip', '-batch', '-'], `link add name ${SWITCH} up type bridge\n${ports.join('')}`);
-      await ip(`address add ${address}/${length} dev ${DEVICE}`);
+      await ip(`address add ${address}/${prefixLength} dev ${DEVICE}`);
       await ip(`link set ${DEVICE} up`);
       return new Bridge(sandbox);
     } catch (error) {
@@ -54,7 +54,7 @@ export class Bridge {
   /** Sets the VXLAN peers to the hosts of the other bridges. Calls must not overlap. */
   async connect(hosts: readonly string[]): Promise<void> {
     const change = (verb: string, these: readonly string[], without: readonly string[]): string[] =>
-      these.filter((host) => !without.includes(host)).map((host) => `fdb ${verb} ${EVERYBODY} dev tunnel dst ${host}\n`);
+      these.filter((host) => !without.includes(host)).map((host) => `fdb ${verb} ${FLOOD_MAC} dev tunnel dst ${host}\n`);
     const commands = [...change('append', hosts, this.#peers), ...change('delete', this.#peers, hosts)];
     if (commands.length > 0) await this.sandbox.run(['bridge', '-batch', '-'], commands.join(''));
     this.#peers = hosts;
@@ -76,11 +76,11 @@ export async function hasRoute(): Promise<boolean> {
 export async function assertCanBridge(): Promise<void> {
   if (!isRoot || process.platform !== 'linux') throw new EcsError('NotPossible', 'the ECS bridge needs root, on Linux');
   const routes: { dst: string; dev?: string }[] = JSON.parse(await ip('-4 -json route show table all'));
-  const overlaps = (dst: string): boolean => dst !== 'default' && (contains(dst, MACHINE_NETWORK) || contains(MACHINE_NETWORK, dst));
+  const overlaps = (dst: string): boolean => dst !== 'default' && (contains(dst, GUEST_NETWORK) || contains(GUEST_NETWORK, dst));
   const route = routes.find(({ dst, dev }) => dev !== DEVICE && overlaps(dst));
   if (route)
     throw new EcsError(
       'NotPossible',
-      `this host has a route to ${route.dst}, which a bridge to ${MACHINE_NETWORK} would hide; do without the bridge, and reach guests through the router`,
+      `this host has a route to ${route.dst}, which a bridge to ${GUEST_NETWORK} would hide; do without the bridge, and reach guests through the router`,
     );
 }

@@ -15,9 +15,9 @@ export interface BridgeEntry {
 }
 
 /** A string that is equal for processes that share a kernel, a network namespace and a pid namespace. */
-export async function thisComputer(): Promise<string> {
-  const spaces = ['net', 'pid'].map((space) => readlink(`/proc/self/ns/${space}`));
-  return (await Promise.all([readFile('/proc/sys/kernel/random/boot_id', 'utf8'), ...spaces])).map((each) => each.trim()).join(' ');
+export async function hostIdentity(): Promise<string> {
+  const namespaces = ['net', 'pid'].map((space) => readlink(`/proc/self/ns/${space}`));
+  return (await Promise.all([readFile('/proc/sys/kernel/random/boot_id', 'utf8'), ...namespaces])).map((each) => each.trim()).join(' ');
 }
 
 /** Calls `take` with all running bridges whenever the list changes. */

@@ -4,16 +4,16 @@ import { systemClock } from '../../base/clock.ts';
 import { messageOf, unless } from '../../base/errors.ts';
 import { createLogger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
-import type { StartRole } from '../../roles/config-contract.ts';
 import { childrenOf } from '../../dayu/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
+import type { StartRole } from '../../roles/config-contract.ts';
 import { BRIDGES_PATH } from '../contract.ts';
 import { freeBridgeAddress } from '../core/addresses.ts';
 import { Bridge, hasRoute } from './bridge.ts';
-import { BRIDGE_SERVICE, type BridgeEntry, followBridges, thisComputer } from './registry.ts';
+import { BRIDGE_SERVICE, type BridgeEntry, followBridges, hostIdentity } from './registry.ts';
 
-const LOOK_MS = 5_000;
+const CHECK_MS = 5_000;
 
 export const start: StartRole = async (config) => {
   const log = createLogger({ role: BRIDGE_SERVICE });
@@ -38,10 +38,10 @@ export const start: StartRole = async (config) => {
     void ended.then(() => fail('the other bridges cannot be followed'));
     void bridge.sandbox.ended.then(() => fail('the namespaces of the bridge have ended'));
     const round = async (): Promise<void> => void ((await hasRoute()) || fail('the device or the route of the bridge was removed'));
-    startLoop({ name: 'bridge.look', intervalMs: LOOK_MS, signal, clock: systemClock, log, round });
+    startLoop({ name: 'bridge.look', intervalMs: CHECK_MS, signal, clock: systemClock, log, round });
     return {
       implementations: [],
-      registration: { attributes: { computer: await thisComputer(), sandbox: bridge.sandbox.pid } },
+      registration: { attributes: { computer: await hostIdentity(), sandbox: bridge.sandbox.pid } },
       begin: () => ({ over }),
     };
   });

@@ -1,9 +1,9 @@
 /** Each guest has a /30 subnet of 10.99.0.0/16: the second address is its gateway, the third its own. The end of the range is for bridges. */
 import { EcsError } from '../contract.ts';
 
-export const MACHINE_NETWORK = '10.99.0.0/16';
+export const GUEST_NETWORK = '10.99.0.0/16';
 export const PREFIX_LENGTH = 30;
-const MACHINES_MAX = 15_360;
+const GUESTS_MAX = 15_360;
 export const BRIDGE_NETWORK = '10.99.240.0/20';
 const BRIDGES_MAX = 4_094;
 /** Leaves space for the VXLAN header, even in clouds with an MTU of 1,460 bytes. */
@@ -18,11 +18,11 @@ export const GATEWAY_MAC = '52:54:00:99:00:01';
 
 /** Errors: NoRoom. */
 export function freeAddress(taken: ReadonlySet<string>): string {
-  for (let i = 0; i < MACHINES_MAX; i++) {
+  for (let i = 0; i < GUESTS_MAX; i++) {
     const address = `10.99.${i >> 6}.${(i % 64) * 4 + 2}`;
     if (!taken.has(address)) return address;
   }
-  throw new EcsError('NoRoom', `a cluster can have ${MACHINES_MAX} guests`);
+  throw new EcsError('NoRoom', `a cluster can have ${GUESTS_MAX} guests`);
 }
 
 /** Errors: NoRoom. */

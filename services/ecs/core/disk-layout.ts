@@ -47,17 +47,17 @@ export function* inspectDisk(size: number): Reading<DiskLayout> {
   if (entries.length === 0) {
     const root = yield* ext4At(0, size);
     if (!root) throw new EcsError('BadImage', 'it is no disk: it has neither a partition table nor an ext4 file system');
-    return { isBootable: false, root: whole(root, size, 'its file system') };
+    return { isBootable: false, root: assertWithin(root, size, 'its file system') };
   }
   const partitions = entries.some(({ type }) => type === GPT_TYPE) ? yield* gptPartitions(size) : yield* mbrPartitions(entries, size);
-  for (const partition of partitions) whole(partition, size, 'a partition');
+  for (const partition of partitions) assertWithin(partition, size, 'a partition');
   const isBootable = !isZero(first, 0, BOOT_CODE_BYTES);
   const found = yield* findRoot(
     partitions.sort((a, b) => b.bytes - a.bytes),
     size,
   );
   // A kernel does not mount a file system that is larger than its partition.
-  if (found) return { isBootable: isBootable && !found.hasGrown, root: whole(found.root, size, 'its file system') };
+  if (found) return { isBootable: isBootable && !found.hasGrown, root: assertWithin(found.root, size, 'its file system') };
   if (isBootable) return { isBootable };
   throw new EcsError(
     'BadImage',
@@ -96,9 +96,9 @@ type MbrEntry = Range & { type: number };
 
 /** The used entries, or none if the sector has no partition table. */
 function mbrEntries(sector: DataView): MbrEntry[] {
-  const places = [0, 1, 2, 3].map((index) => MBR.tableAt + 16 * index);
-  const hasTable = sector.getUint16(MBR.signatureAt, true) === MBR.signature && places.every((at) => (sector.getUint8(at) & 0x7f) === 0);
-  return (hasTable ? places : [])
+  const offsets = [0, 1, 2, 3].map((index) => MBR.tableAt + 16 * index);
+  const hasTable = sector.getUint16(MBR.signatureAt, true) === MBR.signature && offsets.every((at) => (sector.getUint8(at) & 0x7f) === 0);
+  return (hasTable ? offsets : [])
     .map((at) => ({
       type: sector.getUint8(at + 4),
       offset: sector.getUint32(at + 8, true) * SECTOR_BYTES,
@@ -114,7 +114,7 @@ function* mbrPartitions(entries: MbrEntry[], size: number): Reading<Range[]> {
   const partitions: Range[] = entries.filter((entry) => !isExtended(entry));
   const extended = entries.find(isExtended);
   if (!extended) return partitions;
-  let tableAt = whole(extended, size, 'a partition').offset;
+  let tableAt = assertWithin(extended, size, 'a partition').offset;
   for (let count = 0; count < PARTITIONS_MAX; count++) {
     const table = mbrEntries(yield* read({ offset: tableAt, bytes: SECTOR_BYTES }, size));
     const [logical, next] = [table.find((entry) => !isExtended(entry)), table.find(isExtended)];
@@ -148,12 +148,12 @@ function* ext4At(offset: number, size: number): Reading<Range | undefined> {
 }
 
 function* read(range: Range, size: number): Reading<DataView> {
-  const bytes = yield whole(range, size, 'its partition table');
+  const bytes = yield assertWithin(range, size, 'its partition table');
   if (bytes.length < range.bytes) throw new EcsError('BadImage', `it is cut off at byte ${range.offset + bytes.length}; copy it again`);
   return viewOf(bytes);
 }
 
-function whole(range: Range, size: number, what: string): Range {
+function assertWithin(range: Range, size: number, what: string): Range {
   const end = range.offset + range.bytes;
   if (end > size) throw new EcsError('BadImage', `it is cut off: it has ${size} bytes, but ${what} ends at byte ${end}; copy it again`);
   return range;

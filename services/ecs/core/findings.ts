@@ -1,15 +1,15 @@
 /** Derives a guest's displayed state and its problems. */
-import type { Machine } from '../contract.ts';
+import type { Guest } from '../contract.ts';
 import type { KeeperStatus } from '../keeper-contract.ts';
 
 /** `unknown`: the keeper does not answer, so the guest may or may not be running. */
-export type MachineState = 'creating' | 'starting' | 'running' | 'migrating' | 'stopping' | 'stopped' | 'failed' | 'unknown' | 'removing';
+export type GuestState = 'creating' | 'starting' | 'running' | 'migrating' | 'stopping' | 'stopped' | 'failed' | 'unknown' | 'removing';
 
 /** Shorter disk stalls are not reported: Pangu replaces a failed server within this time. */
 const DISK_WAIT_MS_MIN = 5_000;
 
 /** `keeper`: the status of the keeper on the record's node, if it answers. */
-export function stateOf({ phase, wanted, node }: Machine, keeper: KeeperStatus | undefined): MachineState {
+export function stateOf({ phase, wanted, node }: Guest, keeper: KeeperStatus | undefined): GuestState {
   if (phase) return phase;
   if (node === undefined) return wanted === 'stopped' ? 'stopped' : 'failed';
   if (!keeper) return 'unknown';
@@ -20,16 +20,15 @@ export function stateOf({ phase, wanted, node }: Machine, keeper: KeeperStatus |
 }
 
 /** Message for a guest that still has a `phase` although no workflow is creating or removing it. */
-export const halfMade = ({ name, phase }: Machine): string =>
+export const unfinishedMessage = ({ name, phase }: Guest): string =>
   `${name} is only half ${phase === 'creating' ? 'made' : 'removed'}; this removes it: feitian ecs remove ${name}`;
 
-export function problemsOf(machine: Machine, keeper: KeeperStatus | undefined, nowMs: number): string[] {
-  const { node, stuck } = machine;
+export function problemsOf(guest: Guest, keeper: KeeperStatus | undefined, nowMs: number): string[] {
+  const { node, stuck } = guest;
   const { diskWait, problem, unbridged } = keeper ?? {};
   const waitMs = diskWait ? nowMs - diskWait.sinceMs : 0;
   return [
-    stateOf(machine, keeper) === 'unknown' &&
-      `its keeper on ${node} does not answer; after a restore, run: feitian ecs start ${machine.name}`,
+    stateOf(guest, keeper) === 'unknown' && `its keeper on ${node} does not answer; after a restore, run: feitian ecs start ${guest.name}`,
     stuck,
     problem,
     unbridged && `the nodes do not reach it: ${unbridged}`,

@@ -4,12 +4,12 @@
  *
  * The guest may connect to public addresses, and to what rules allow. Every packet is checked, so removing a rule also ends its connections.
  */
-import type { Machine } from '../contract.ts';
-import { BRIDGE_NETWORK, isLoopback, MACHINE_NETWORK, SLIRP } from './addresses.ts';
+import type { Guest } from '../contract.ts';
+import { BRIDGE_NETWORK, GUEST_NETWORK, isLoopback, SLIRP } from './addresses.ts';
 import { bridgedPorts } from './rules.ts';
 
 /** Private, shared, link-local (with the metadata services of clouds), multicast and reserved addresses. */
-const CLOSED = [
+const BLOCKED_NETWORKS = [
   '0.0.0.0/8',
   '10.0.0.0/8',
   '100.64.0.0/10',
@@ -20,7 +20,7 @@ const CLOSED = [
   '224.0.0.0/3',
 ];
 
-export interface FirewallFacts extends Pick<Machine, 'address' | 'ports' | 'reaches'> {
+export interface FirewallFacts extends Pick<Guest, 'address' | 'ports' | 'reaches'> {
   /** IPv4 addresses of the cluster's hosts. */
   hosts: readonly string[];
   /** Ports of other guests that this one may reach, each with the port on 127.0.0.1 at which the keeper proxies the connections. */
@@ -48,9 +48,9 @@ table inet machine {
     ip daddr ${SLIRP.dns} meta l4proto { tcp, udp } th dport 53 accept
     ${lines(links.map(({ keeperPort }) => `ct status dnat ip daddr ${SLIRP.node} tcp dport ${keeperPort} accept`))}
     ${lines(reaches.filter(({ network }) => isLoopback(network)).map(({ port }) => `ip daddr ${SLIRP.node} tcp dport ${port} accept`))}
-    ip daddr { ${MACHINE_NETWORK}, 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
+    ip daddr { ${GUEST_NETWORK}, 10.0.2.0/24, 127.0.0.0/8, 0.0.0.0/8 } jump refuse
     ${lines(reaches.map(({ network, port }) => `ip daddr ${network} tcp dport ${port} accept`))}
-    ${lines([...CLOSED, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}
+    ${lines([...BLOCKED_NETWORKS, ...hosts].map((network) => `ip daddr ${network} jump refuse`))}
     accept
   }
   chain from_nodes {

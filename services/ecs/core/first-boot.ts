@@ -1,6 +1,6 @@
 /** Configures a new or cloned guest on its first boot: host name, network and ssh keys. */
 import { shellWords } from '../../base/shell-words.ts';
-import type { Machine } from '../contract.ts';
+import type { Guest } from '../contract.ts';
 import { GUEST_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from './addresses.ts';
 
 /** Both keys are in OpenSSH format. */
@@ -10,26 +10,26 @@ export interface KeyPair {
 }
 
 /** `host` is the guest's ssh host key. The keeper and `ecs ssh` use `login` to log in as root. */
-export interface MachineKeys {
+export interface GuestKeys {
   host: KeyPair;
   login: KeyPair;
 }
 
 /** The ssh key comment of login keys. A first boot uses it to remove the login keys inherited from the disk's source. */
 export const LOGIN_KEY_COMMENT = 'feitian-machine';
-const FORGET_LOGINS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
+const REMOVE_LOGIN_KEYS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
 
-type Facts = Pick<Machine, 'name' | 'id' | 'address' | 'keys'>;
+type Facts = Pick<Guest, 'name' | 'id' | 'address' | 'keys'>;
 
 /** The files of a seed disk for cloud-init (NoCloud), by name. They are JSON, which is valid YAML. */
-export function seedOf({ name, id, address, keys }: Facts, { host, login }: MachineKeys): Record<string, string> {
+export function seedOf({ name, id, address, keys }: Facts, { host, login }: GuestKeys): Record<string, string> {
   const config = {
     disable_root: false,
     users: [{ name: 'root', ssh_authorized_keys: [login.public, ...keys] }],
     ssh_keys: { ed25519_private: host.private, ed25519_public: host.public },
     ssh_genkeytypes: ['ed25519'],
     manage_etc_hosts: 'localhost',
-    bootcmd: [['cloud-init-per', 'instance', 'forget-logins', 'sh', '-c', FORGET_LOGINS]],
+    bootcmd: [['cloud-init-per', 'instance', 'forget-logins', 'sh', '-c', REMOVE_LOGIN_KEYS]],
   };
   const device = {
     match: { macaddress: GUEST_MAC },
@@ -46,7 +46,7 @@ export function seedOf({ name, id, address, keys }: Facts, { host, login }: Mach
 }
 
 /** A container's init script prints this line, at which point its network device exists. */
-export const CONTAINER_BEGINS = 'feitian: booting';
+export const CONTAINER_BOOT_LINE = 'feitian: booting';
 /** Exit code of the init script if it cannot write its files. */
 export const SETUP_FAILED_CODE = 99;
 
@@ -54,11 +54,11 @@ export const SETUP_FAILED_CODE = 99;
  * The init script of a container. It replaces cloud-init, which takes seconds and is missing from most container images. It runs inside the
  * container, so symlinks on the disk cannot lead out of it.
  */
-export function containerScriptOf({ name, id, keys }: Facts, { host, login }: MachineKeys): string {
+export function containerScriptOf({ name, id, keys }: Facts, { host, login }: GuestKeys): string {
   const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);
   return `set -e
 trap 'exit ${SETUP_FAILED_CODE}' EXIT
-echo ${CONTAINER_BEGINS}
+echo ${CONTAINER_BOOT_LINE}
 mkdir -p /run/systemd/network
 ${print('[Match]', 'Name=host0', '[Link]', 'Unmanaged=yes')} >/run/systemd/network/00-feitian.network
 if [ "$(cat /etc/feitian-machine 2>/dev/null)" != ${id} ]; then
@@ -73,7 +73,7 @@ if [ "$(cat /etc/feitian-machine 2>/dev/null)" != ${id} ]; then
   mkdir -p /root/.ssh /etc/ssh
   ${print(host.private.trim())} >/etc/ssh/ssh_host_ed25519_key
   ${print(host.public)} >/etc/ssh/ssh_host_ed25519_key.pub
-  ${FORGET_LOGINS}
+  ${REMOVE_LOGIN_KEYS}
   ${print('', login.public, ...keys)} >>/root/.ssh/authorized_keys
   umask 022
   ${print(id)} >/etc/feitian-machine

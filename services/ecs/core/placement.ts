@@ -1,7 +1,7 @@
 /** Chooses the engine and the nodes for guests. */
 import { formatBytes } from '../../base/units.ts';
 import { EcsError, ENGINES, type Engine, type Kind, kindOf, MIB } from '../contract.ts';
-import type { NodeAbilities } from '../keeper-contract.ts';
+import type { NodeCapabilities } from '../keeper-contract.ts';
 import { V3_MODEL_SUFFIX } from './qemu-arguments.ts';
 import { OVERHEAD_MIB } from './service.ts';
 
@@ -15,9 +15,9 @@ export interface Candidate {
   /** Why the node accepts no new work. */
   problem?: string | undefined;
 }
-export type ProbedNode = Candidate & NodeAbilities;
+export type ProbedNode = Candidate & NodeCapabilities;
 
-export interface Wanted {
+export interface PlacementRequest {
   /** Acceptable engines, in order of preference. */
   engines: readonly Engine[];
   count: number;
@@ -49,14 +49,14 @@ const ENGINE_TEXT: Record<Engine, string> = { kvm: 'a vm with KVM', container: '
  * Picks the best engine that any node supports, even if those nodes are full: lack of capacity is no reason for a slower guest. Then picks the
  * emptiest racks and nodes. Errors: ProgramMissing, NoRoom.
  */
-export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: Engine; nodes: string[] } {
+export function placeGuests(nodes: readonly ProbedNode[], wanted: PlacementRequest): { engine: Engine; nodes: string[] } {
   const { engines, count, cpu, memoryMiB, model, siblings } = wanted;
   if (nodes.length === 0) throw new EcsError('NoRoom', 'no node is up that it could go to; see: feitian fuxi nodes');
   const engine = engines.find((each) => nodes.some(({ lacks }) => lacks[each] === undefined));
   if (!engine) throw new EcsError('ProgramMissing', `no node can run it. ${whatIsMissing(nodes, engines)}`);
   const fits = (offered: string | undefined): boolean => model === undefined || offered === model || offered === model + V3_MODEL_SUFFIX;
-  const able = nodes.filter(({ lacks, models }) => lacks[engine] === undefined && fits(models[engine]));
-  if (able.length === 0)
+  const eligible = nodes.filter(({ lacks, models }) => lacks[engine] === undefined && fits(models[engine]));
+  if (eligible.length === 0)
     throw new EcsError('NoRoom', 'a running vm moves only to a node with the same QEMU and processor, and there is none');
 
   const taken = [...siblings];
@@ -64,13 +64,13 @@ export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: E
   const inRack = ({ rack }: Candidate): number => taken.filter((each) => each.rack === rack).length;
   const onNode = ({ id }: Candidate): number => taken.filter(({ node }) => node === id).length;
   while (chosen.length < count) {
-    const [best] = able
+    const [best] = eligible
       .filter(({ id, room }) => chosen.filter((each) => each === id).length < room)
       .sort((a, b) => inRack(a) - inRack(b) || onNode(a) - onNode(b) || a.usedMiB - b.usedMiB || (a.id < b.id ? -1 : 1));
     if (!best) {
       const size = `${cpu} cpu and ${formatBytes((memoryMiB + OVERHEAD_MIB) * MIB)} of memory`;
       const found = count > 1 ? `there is capacity for ${chosen.length} of ${count} guests` : 'there is no capacity for a guest';
-      const where = able.map(({ id, problem }) => (problem ? `${id} (${problem})` : id)).join(', ');
+      const where = eligible.map(({ id, problem }) => (problem ? `${id} (${problem})` : id)).join(', ');
       throw new EcsError('NoRoom', `${found} with ${size} on ${where}; see: feitian fuxi nodes`);
     }
     chosen.push(best.id);
@@ -83,8 +83,8 @@ export function place(nodes: readonly ProbedNode[], wanted: Wanted): { engine: E
 export function whatIsMissing(nodes: readonly ProbedNode[], engines: readonly Engine[]): string {
   const sentence = (engine: Engine): string => {
     const reasons = [...new Set(nodes.map(({ lacks }) => lacks[engine]))];
-    const who = (reason: string | undefined): string[] => nodes.filter(({ lacks }) => lacks[engine] === reason).map(({ id }) => id);
-    const each = reasons.length === 1 ? reasons : reasons.map((reason) => `on ${who(reason).slice(0, 5).join(', ')}, ${reason}`);
+    const nodesWith = (reason: string | undefined): string[] => nodes.filter(({ lacks }) => lacks[engine] === reason).map(({ id }) => id);
+    const each = reasons.length === 1 ? reasons : reasons.map((reason) => `on ${nodesWith(reason).slice(0, 5).join(', ')}, ${reason}`);
     return `For ${ENGINE_TEXT[engine]}: ${each.join('; ')}.`;
   };
   return engines.map(sentence).join(' ');

@@ -1,22 +1,22 @@
 /** Firewall rules: which guest may reach which port. */
-import { EcsError, type Machine, NODES, OUTSIDE } from '../contract.ts';
+import { EcsError, type Guest, NODES, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
 import { contains } from './addresses.ts';
 
-type Member = Pick<Machine, 'name' | 'group'>;
-type Rules = Pick<Machine, 'ports' | 'reaches'>;
+type Member = Pick<Guest, 'name' | 'group'>;
+type Rules = Pick<Guest, 'ports' | 'reaches'>;
 
 /** Whether `name` is the name of this guest or of its group. */
-export const isCalled = (machine: Member, name: string): boolean => machine.name === name || machine.group === name;
+export const hasNameOrGroup = (guest: Member, name: string): boolean => guest.name === name || guest.group === name;
 
-export const mayReach = (from: Member, { ports }: Pick<Machine, 'ports'>, port: number): boolean =>
-  ports.some((open) => open.port === port && open.from.some((name) => isCalled(from, name)));
+export const mayReach = (from: Member, { ports }: Pick<Guest, 'ports'>, port: number): boolean =>
+  ports.some((open) => open.port === port && open.from.some((name) => hasNameOrGroup(from, name)));
 
-export const bridgedPorts = ({ ports }: Pick<Machine, 'ports'>): number[] =>
+export const bridgedPorts = ({ ports }: Pick<Guest, 'ports'>): number[] =>
   ports.filter(({ from }) => from.includes(NODES)).map(({ port }) => port);
 
 /** The ports of other guests that a guest may reach. */
-export function linksOf(from: Machine, all: readonly Machine[]): { to: Machine; port: number }[] {
+export function linksOf(from: Guest, all: readonly Guest[]): { to: Guest; port: number }[] {
   return all
     .filter(({ id }) => id !== from.id)
     .flatMap((to) => to.ports.filter(({ port }) => mayReach(from, to, port)).map(({ port }) => ({ to, port })));
@@ -31,15 +31,15 @@ export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule
 }
 
 /** The other rules that allow some or all of the same traffic, each as `<from> <to:port>`. `all`: the cluster's guests. */
-export function rulesBeside(machine: Machine, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly Member[]): string[] {
+export function overlappingRules(guest: Guest, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly Member[]): string[] {
   if (from === undefined)
-    return machine.reaches
+    return guest.reaches
       .filter((each) => each.port === port && each.network !== to && (contains(each.network, to!) || contains(to!, each.network)))
-      .map(({ network }) => `${machine.name} ${network}:${port}`);
-  const sources = all.filter((each) => isCalled(each, from));
-  return (machine.ports.find((each) => each.port === port)?.from ?? [])
-    .filter((name) => name !== from && sources.some((each) => isCalled(each, name)))
-    .map((name) => `${name} ${machine.name}:${port}`);
+      .map(({ network }) => `${guest.name} ${network}:${port}`);
+  const sources = all.filter((each) => hasNameOrGroup(each, from));
+  return (guest.ports.find((each) => each.port === port)?.from ?? [])
+    .filter((name) => name !== from && sources.some((each) => hasNameOrGroup(each, name)))
+    .map((name) => `${name} ${guest.name}:${port}`);
 }
 
 const RULES_MAX = 100;
@@ -62,8 +62,8 @@ export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' |
 }
 
 /** Removes names from the rules, so that a later guest with the name of a removed one does not inherit its access. */
-export function withoutNames(ports: Machine['ports'], names: readonly string[]): Machine['ports'] {
+export function withoutNames(ports: Guest['ports'], names: readonly string[]): Guest['ports'] {
   return ports.map((open) => ({ ...open, from: open.from.filter((name) => !names.includes(name)) })).filter(isOpen);
 }
 
-const isOpen = ({ from, routerPort }: Machine['ports'][number]): boolean => from.length > 0 || routerPort !== undefined;
+const isOpen = ({ from, routerPort }: Guest['ports'][number]): boolean => from.length > 0 || routerPort !== undefined;

@@ -1,5 +1,5 @@
 /** Describes a guest as a Dayu service, and its routes at the routers. */
-import { applicationOf, type Machine, SSH_PORT } from '../contract.ts';
+import { applicationOf, type Guest, SSH_PORT } from '../contract.ts';
 
 export const KEEPER_ROLE = 'machine';
 /** Memory that the keeper and QEMU need on top of the guest's. */
@@ -9,7 +9,7 @@ export const SHUTDOWN_MS_MAX = 120_000;
 /** Health check timeout. A hung keeper stalls the guest's disk, but killing the keeper kills the guest, so the timeout is long. */
 const SILENT_MS_MAX = 60_000;
 
-export function descriptorOf({ name, id, cpu, memoryMiB }: Machine) {
+export function descriptorOf({ name, id, cpu, memoryMiB }: Guest) {
   return {
     name: applicationOf(name),
     version: `${id}-${cpu}cpu-${memoryMiB}MiB`,
@@ -30,10 +30,10 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Machine) {
 /** The routers forward one of their ports to the keeper that has registered under this role name. */
 export const routeOf = (port: number): string => `tcp${port}`;
 
-export const routesOf = ({ ports }: Pick<Machine, 'ports'>): Record<string, number> =>
+export const routesOf = ({ ports }: Pick<Guest, 'ports'>): Record<string, number> =>
   Object.fromEntries(ports.flatMap(({ port, routerPort }) => (routerPort === undefined ? [] : [[routeOf(port), routerPort]])));
 
-export const sshPortOf = (machine: Pick<Machine, 'ports'>): number | undefined => routesOf(machine)[routeOf(SSH_PORT)];
+export const sshPortOf = (guest: Pick<Guest, 'ports'>): number | undefined => routesOf(guest)[routeOf(SSH_PORT)];
 
 /** Router ports for guests. The range lies below that of the databases. */
 const PORTS = { first: 10_000, count: 5_000 };

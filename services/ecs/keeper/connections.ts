@@ -11,13 +11,13 @@ import { ServiceEntry } from '../../dayu/client.ts';
 import { serviceName } from '../../dayu/contract.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import { applicationOf, EcsError, type Machine } from '../contract.ts';
+import { applicationOf, EcsError, type Guest } from '../contract.ts';
 import type { FirewallFacts } from '../core/firewall.ts';
 import { linkName, linksOf, mayReach } from '../core/rules.ts';
 import { routeOf } from '../core/service.ts';
 import { callStream } from '../join-stream.ts';
 import { Keepers } from '../keepers.ts';
-import { cut, Doors } from './doors.ts';
+import { Listeners, resetSocket } from './listeners.ts';
 
 export interface ConnectionServices {
   nuwa: NuwaClient;
@@ -34,39 +34,39 @@ export interface ConnectionServices {
 export class Connections {
   links: (FirewallFacts['links'][number] & { name: string })[] = [];
   readonly #services: ConnectionServices;
-  readonly #inward: Doors;
-  readonly #outward = new Doors('127.0.0.1');
+  readonly #inbound: Listeners;
+  readonly #outbound = new Listeners('127.0.0.1');
   readonly #entries = new Map<number, ServiceEntry>();
   readonly #linked = new Map<Socket, { from: string; port: number }>();
   #routed: readonly number[] = [];
-  #machine: Machine | undefined;
-  #all: readonly Machine[] = [];
+  #record: Guest | undefined;
+  #all: readonly Guest[] = [];
 
   constructor(services: ConnectionServices) {
     this.#services = services;
-    this.#inward = new Doors(services.host);
+    this.#inbound = new Listeners(services.host);
   }
 
   /** Applies the current rules. `isHere`: the guest runs on this node, so routers should forward here. Calls must not overlap. */
-  async update(machine: Machine, all: readonly Machine[], isHere: boolean): Promise<void> {
-    [this.#machine, this.#all] = [machine, all];
-    for (const [socket, { from, port }] of this.#linked) if (!this.#allows(from, port)) cut(socket);
+  async update(record: Guest, all: readonly Guest[], isHere: boolean): Promise<void> {
+    [this.#record, this.#all] = [record, all];
+    for (const [socket, { from, port }] of this.#linked) if (!this.#allows(from, port)) resetSocket(socket);
 
-    const links = linksOf(machine, all).map((link) => ({ ...link, listener: `${link.to.id}:${link.port}` }));
-    await this.#outward.set(new Map(links.map(({ listener, to, port }) => [listener, (socket) => this.#callOther(socket, to.id, port)])));
+    const links = linksOf(record, all).map((link) => ({ ...link, listener: `${link.to.id}:${link.port}` }));
+    await this.#outbound.set(new Map(links.map(({ listener, to, port }) => [listener, (socket) => this.#callOther(socket, to.id, port)])));
     this.links = links.map((link) => ({
       ...{ name: linkName(link), address: link.to.address, port: link.port },
-      keeperPort: this.#outward.get(link.listener)!.port,
+      keeperPort: this.#outbound.get(link.listener)!.port,
     }));
 
-    const routed = isHere ? machine.ports.filter(({ routerPort }) => routerPort !== undefined).map(({ port }) => port) : [];
-    const lead = async (socket: Socket, port: number): Promise<void> => {
+    const routed = isHere ? record.ports.filter(({ routerPort }) => routerPort !== undefined).map(({ port }) => port) : [];
+    const forwardToGuest = async (socket: Socket, port: number): Promise<void> => {
       const guest = await this.#services.connect(port);
       if (socket.destroyed) guest.destroy();
-      else joinSockets(socket, guest, cut);
+      else joinSockets(socket, guest, resetSocket);
     };
-    await this.#inward.set(new Map(routed.map((port) => [routeOf(port), (socket) => lead(socket, port)])));
-    this.#register(machine, routed);
+    await this.#inbound.set(new Map(routed.map((port) => [routeOf(port), (socket) => forwardToGuest(socket, port)])));
+    this.#register(record, routed);
   }
 
   /** Connects another guest to this one, for as long as a rule allows it. Errors: NotPossible. */
@@ -82,18 +82,18 @@ export class Connections {
 
   #allows(from: string, port: number): boolean {
     const other = this.#all.find(({ id }) => id === from);
-    return other !== undefined && mayReach(other, this.#machine!, port);
+    return other !== undefined && mayReach(other, this.#record!, port);
   }
 
   async #callOther(socket: Socket, id: string, port: number): Promise<void> {
     const to = this.#all.find((each) => each.id === id)!;
     const keeper = await new Keepers(this.#services).of(to);
     if (!keeper) throw new EcsError('NotPossible', `${to.name} does not run`);
-    await callStream(socket, keeper.link({ machine: to.name, from: this.#machine!.id, port }));
+    await callStream(socket, keeper.link({ machine: to.name, from: this.#record!.id, port }));
   }
 
   /** Registers the routed ports in Nuwa, without waiting for the result. */
-  #register({ name }: Machine, ports: readonly number[]): void {
+  #register({ name }: Guest, ports: readonly number[]): void {
     const { nuwa, node, closing, log } = this.#services;
     const application = applicationOf(name);
     for (const port of this.#routed) if (!ports.includes(port)) void this.#entries.get(port)!.leave();
@@ -105,7 +105,7 @@ export class Connections {
       this.#entries.set(port, entry);
       // `primary` makes the routers close their connections to the previous node.
       const info = {
-        address: `tcp://${this.#inward.get(role)!.address}`,
+        address: `tcp://${this.#inbound.get(role)!.address}`,
         node,
         pid: process.pid,
         attributes: { application, role, primary: true },

@@ -3,7 +3,7 @@ import { Duplex, type Readable, type Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 
 /** Scrollback sent to a client that attaches. */
-const TAIL_BYTES = 4_096;
+const SCROLLBACK_BYTES = 4_096;
 const LINE_LENGTH_MAX = 2_000;
 /** A client that falls further behind is disconnected, because the guest must not wait for it. */
 const BACKLOG_BYTES_MAX = 1024 * 1024;
@@ -13,7 +13,7 @@ const LOGGED_PER_MINUTE_MAX = 1024 * 1024;
 export class GuestConsole {
   readonly #write: (line: string) => void;
   readonly #viewers = new Set<Duplex>();
-  #tail: Buffer = Buffer.alloc(0);
+  #scrollback: Buffer = Buffer.alloc(0);
   #logged = { minute: 0, length: 0 };
 
   constructor(write: (line: string) => void) {
@@ -24,7 +24,7 @@ export class GuestConsole {
     const decoder = new TextDecoder();
     let line = '';
     output.on('data', (chunk: Buffer) => {
-      this.#tail = Buffer.concat([this.#tail, chunk]).subarray(-TAIL_BYTES);
+      this.#scrollback = Buffer.concat([this.#scrollback, chunk]).subarray(-SCROLLBACK_BYTES);
       for (const viewer of this.#viewers) {
         if (viewer.readableLength > BACKLOG_BYTES_MAX) viewer.destroy(new Error('the console prints faster than it is read'));
         else viewer.push(chunk);
@@ -47,7 +47,7 @@ export class GuestConsole {
         done();
       },
     });
-    viewer.push(this.#tail.subarray(this.#tail.length === TAIL_BYTES ? this.#tail.indexOf('\n') + 1 : 0));
+    viewer.push(this.#scrollback.subarray(this.#scrollback.length === SCROLLBACK_BYTES ? this.#scrollback.indexOf('\n') + 1 : 0));
     this.#viewers.add(viewer.once('close', () => this.#viewers.delete(viewer)));
     return viewer;
   }

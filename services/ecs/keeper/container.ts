@@ -9,10 +9,10 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { DISK_BYTES_MAX, EcsError, MIB } from '../contract.ts';
 import { gatewayOf, PREFIX_LENGTH } from '../core/addresses.ts';
-import { CONTAINER_BEGINS, containerScriptOf, SETUP_FAILED_CODE } from '../core/first-boot.ts';
+import { CONTAINER_BOOT_LINE, containerScriptOf, SETUP_FAILED_CODE } from '../core/first-boot.ts';
 import { findLayout } from '../images.ts';
 import { makeControlGroup } from './control-group.ts';
-import type { Guest, GuestEnd, GuestParts } from './guest.ts';
+import type { GuestEnd, GuestStartOptions, RunningGuest } from './guest.ts';
 import { BRIDGE } from './network.ts';
 import { childOf, startProgram, whileAlive } from './sandbox.ts';
 
@@ -45,7 +45,15 @@ sync -f "$root"; exit $code`;
 /** Online resize. The kernel allows it only with the capability CAP_SYS_RESOURCE. */
 const GROW_MOUNTED = 'resize2fs "$(findmnt -no SOURCE "$1")" "$2"';
 
-export async function startContainer({ machine, keys, boot, sandbox, disk, show, serveDisk }: GuestParts): Promise<Guest> {
+export async function startContainer({
+  machine: record,
+  keys,
+  boot,
+  sandbox,
+  disk,
+  show,
+  serveDisk,
+}: GuestStartOptions): Promise<RunningGuest> {
   const [root, file, script] = [sandbox.at('root'), sandbox.at('device'), sandbox.at('first-boot')];
   const [layout, group, socket] = await Promise.all([
     findLayout((position, length) => disk.read(position, length), boot.diskBytes),
@@ -53,7 +61,7 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
     serveDisk(() => DISK_BYTES_MAX),
     mkdir(root),
     writeFile(file, ''),
-    writeFile(script, containerScriptOf(machine, keys), { mode: 0o600 }),
+    writeFile(script, containerScriptOf(record, keys), { mode: 0o600 }),
   ]);
   if (!layout.root) throw new EcsError('BadImage', 'its disk has no root file system of ext4');
   const { offset, bytes } = layout.root;
@@ -79,16 +87,16 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
       ...group.directories,
       '--',
     ],
-    ...['systemd-nspawn', '--quiet', `--directory=${root}`, `--machine=${machine.id}`, `--hostname=${machine.name}`],
+    ...['systemd-nspawn', '--quiet', `--directory=${root}`, `--machine=${record.id}`, `--hostname=${record.name}`],
     ...['--register=no', '--keep-unit', '--settings=no', '--link-journal=no', '--resolv-conf=off', '--timezone=off'],
     ...['--private-users=pick', '--private-users-ownership=map', `--network-bridge=${BRIDGE}`, '--console=interactive'],
     ...['--setenv=TERM=vt220', `--load-credential=first-boot:${script}`, '/bin/sh', '/run/host/credentials/first-boot'],
   ]);
   show(nspawn.process.stdout);
-  await whileAlive(nspawn, 'the container could not be started', untilPrinted(nspawn.process.stdout, CONTAINER_BEGINS));
+  await whileAlive(nspawn, 'the container could not be started', untilPrinted(nspawn.process.stdout, CONTAINER_BOOT_LINE));
   const supervisor = await childOf(await childOf(nspawn.process.pid!));
   const init = await initOf(supervisor);
-  await setAddress(init, machine.address);
+  await setAddress(init, record.address);
 
   const endOf = (code: number | null): GuestEnd => {
     if (code === 0) return 'poweroff';
@@ -108,13 +116,13 @@ export async function startContainer({ machine, keys, boot, sandbox, disk, show,
 function untilPrinted(output: NodeJS.ReadableStream, line: string): Promise<void> {
   return new Promise((resolve) => {
     let printed = '';
-    const look = (chunk: Buffer): void => {
+    const onData = (chunk: Buffer): void => {
       printed = printed.slice(-line.length) + chunk;
       if (!printed.includes(line)) return;
-      output.off('data', look);
+      output.off('data', onData);
       resolve();
     };
-    output.on('data', look);
+    output.on('data', onData);
   });
 }
 

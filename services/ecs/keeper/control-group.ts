@@ -4,13 +4,13 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { enableControllers, LEAF_GROUP } from '../../base/enable-controllers.ts';
 import { MIB } from '../contract.ts';
-import type { Guest } from './guest.ts';
+import type { RunningGuest } from './guest.ts';
 import type { Sandbox } from './sandbox.ts';
 
 const PERIOD_US = 100_000;
 const PROCESSES_MAX = 16_384;
 
-export interface ControlGroup extends Pick<Guest, 'use'> {
+export interface ControlGroup extends Pick<RunningGuest, 'use'> {
   /** One cgroup directory per hierarchy. A process must join all of them. */
   directories: string[];
 }
@@ -41,9 +41,9 @@ export async function makeControlGroup(
     : { 'memory.limit_in_bytes': memoryMiB * MIB, 'cpu.cfs_period_us': PERIOD_US, 'cpu.cfs_quota_us': quotaUs };
   for (const [file, value] of Object.entries({ ...limits, 'pids.max': PROCESSES_MAX })) await writeFile(pathOf(file), String(value));
 
-  const use = async () => ({
+  const usage = async () => ({
     cpuSeconds: isV2 ? Number(/usage_usec (\d+)/.exec(await read('cpu.stat'))![1]) / 1e6 : Number(await read('cpuacct.usage')) / 1e9,
     memoryBytes: Number(await read(isV2 ? 'memory.current' : 'memory.usage_in_bytes')),
   });
-  return { directories, use };
+  return { directories, use: usage };
 }

@@ -29,7 +29,7 @@ export interface DiskOptions {
   log: Logger;
 }
 
-interface Opening {
+interface OpenAttempt {
   pangu: PanguClient;
   file: Promise<PanguFile>;
 }
@@ -43,7 +43,7 @@ export class Disk {
   wait: { sinceMs: number; why: string } | undefined;
   readonly #options: DiskOptions;
   readonly #ending = new AbortController();
-  #opening: Opening | undefined;
+  #opening: OpenAttempt | undefined;
   #closed: Promise<unknown> = Promise.resolve();
   #isWriter = false;
   #failing = 0;
@@ -60,14 +60,14 @@ export class Disk {
   /** Makes the disk writable; until then it is read-only. Resolves when the file is open for writing. */
   async acquire(): Promise<void> {
     this.#isWriter = true;
-    this.#drop();
-    await this.#use(async () => {});
+    this.#closeHandle();
+    await this.#withRetries(async () => {});
   }
 
   /** Lets another keeper open the file. The guest must be paused. */
   async release(): Promise<void> {
     this.#isWriter = false;
-    this.#drop();
+    this.#closeHandle();
     await this.#closed;
   }
 
@@ -79,21 +79,21 @@ export class Disk {
   /** Bytes past the end are zeros. */
   async read(position: number, length: number): Promise<Buffer> {
     const beganMs = performance.now();
-    const data = await this.#use((file) => file.read(position, length));
+    const data = await this.#withRetries((file) => file.read(position, length));
     this.#options.onRequest('read', length, performance.now() - beganMs);
     return data.length === length ? data : Buffer.concat([data], length);
   }
 
   async write(position: number, data: Buffer): Promise<void> {
     const beganMs = performance.now();
-    await this.#use((file) => file.pwrite(position, data));
+    await this.#withRetries((file) => file.pwrite(position, data));
     this.#options.onRequest('write', data.length, performance.now() - beganMs);
   }
 
   /** Frees the whole chunks within the range, and zeroes the rest of it, because a loop device also uses trim to write zeros. */
   trim(position: number, length: number): Promise<void> {
     const end = position + length;
-    return this.#use(async (file) => {
+    return this.#withRetries(async (file) => {
       // Pangu masters of the released version cannot discard.
       const isDiscarded = await file.discard(position, length).then(() => true, unless('Unimplemented'));
       const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
@@ -105,7 +105,7 @@ export class Disk {
 
   /** Never shrinks the disk, because a restored disk can be newer than its record. @returns the resulting size */
   growTo(bytes: number): Promise<number> {
-    return this.#use(async (file, pangu) => {
+    return this.#withRetries(async (file, pangu) => {
       const { size } = await pangu.stat(this.#options.path);
       if (size < bytes) await file.truncate(bytes);
       return Math.max(size, bytes);
@@ -114,13 +114,13 @@ export class Disk {
 
   /** The clone contains all acknowledged writes. Does nothing if `to` exists. Errors: those of Pangu. */
   async cloneTo(to: string): Promise<void> {
-    const { pangu, file } = await this.#use(async (file, pangu) => ({ pangu, file }));
+    const { pangu, file } = await this.#withRetries(async (file, pangu) => ({ pangu, file }));
     await pangu.clone(file, to, { parents: true }).catch((error) => {
       if (!hasCode(error, 'EEXIST')) throw error;
     });
   }
 
-  async #use<T>(work: (file: PanguFile, pangu: PanguClient) => Promise<T>): Promise<T> {
+  async #withRetries<T>(work: (file: PanguFile, pangu: PanguClient) => Promise<T>): Promise<T> {
     let failures = 0;
     try {
       for (;;) {
@@ -135,7 +135,7 @@ export class Disk {
           if (why !== this.wait?.why) this.#options.log.warn({ why }, 'disk.waits');
           this.wait = { sinceMs: this.wait?.sinceMs ?? Date.now(), why };
           // An out-of-space error leaves the handle usable.
-          if (this.#opening === opening && !hasCode(error, 'ENOSPC', 'EDQUOT')) this.#drop();
+          if (this.#opening === opening && !hasCode(error, 'ENOSPC', 'EDQUOT')) this.#closeHandle();
           await pause(backoffMs(failures, systemRandom, RETRY), this.ended);
         }
       }
@@ -144,7 +144,7 @@ export class Disk {
     }
   }
 
-  #open(): Opening {
+  #open(): OpenAttempt {
     const { path, connect, isOwner } = this.#options;
     const [pangu, isWriter, closed] = [connect(), this.#isWriter, this.#closed];
     const assertOwner = async (): Promise<void> => {
@@ -162,13 +162,13 @@ export class Disk {
     return { pangu, file: open() };
   }
 
-  #drop(): void {
+  #closeHandle(): void {
     if (!this.#opening) return;
     const { pangu, file } = this.#opening;
     this.#opening = undefined;
     const closed = file.then((open) => open.close()).catch(() => {});
-    const late = pause(CLOSE_MS_MAX, new AbortController().signal, { ref: false });
-    this.#closed = Promise.race([closed, late]).then(() => {
+    const timeout = pause(CLOSE_MS_MAX, new AbortController().signal, { ref: false });
+    this.#closed = Promise.race([closed, timeout]).then(() => {
       // Not awaited, because closing may wait for Nuwa. Closed twice, because an open that is still in flight registers in Nuwa only later.
       void pangu.close();
       void closed.then(() => pangu.close());

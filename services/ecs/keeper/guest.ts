@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
-import type { Machine } from '../contract.ts';
-import type { MachineKeys } from '../core/first-boot.ts';
+import type { Guest } from '../contract.ts';
+import type { GuestKeys } from '../core/first-boot.ts';
 import type { Boot } from '../keeper-contract.ts';
 import type { Disk } from './disk.ts';
 import type { Login } from './login.ts';
@@ -10,7 +10,7 @@ import type { Sandbox } from './sandbox.ts';
 export type GuestEnd = 'poweroff' | 'reboot' | Error;
 
 /** A started VM or container. It is killed with its sandbox. */
-export interface Guest {
+export interface RunningGuest {
   readonly ended: Promise<GuestEnd>;
   /** Input of the text console. */
   readonly keyboard: Writable;
@@ -21,9 +21,9 @@ export interface Guest {
   use(): Promise<{ cpuSeconds: number; memoryBytes: number }>;
 }
 
-export interface GuestParts {
-  machine: Machine;
-  keys: MachineKeys;
+export interface GuestStartOptions {
+  machine: Guest;
+  keys: GuestKeys;
   boot: Boot;
   sandbox: Sandbox;
   disk: Disk;

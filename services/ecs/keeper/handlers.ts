@@ -13,34 +13,34 @@ const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.t
 /** The RPC handlers of a keeper. `machine` in a request is the guest's name. */
 export function keeperCalls(keeper: Keeper, console: GuestConsole) {
   /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */
-  const named = (machine: string): Keeper => {
-    if (machine !== keeper.machine.name) throw new EcsError('UnknownMachine', `this is not the keeper of ${machine}`);
+  const keeperFor = (machine: string): Keeper => {
+    if (machine !== keeper.record.name) throw new EcsError('UnknownMachine', `this is not the keeper of ${machine}`);
     return keeper;
   };
   return implement(keeperService, {
-    status: async ({ machine }) => named(machine).status,
+    status: async ({ machine }) => keeperFor(machine).status,
     async cutPower({ machine }) {
-      if ((await named(machine).refresh()).wanted === 'stopped') keeper.run?.kill('its power was cut');
+      if ((await keeperFor(machine).refresh()).wanted === 'stopped') keeper.run?.kill('its power was cut');
       return {};
     },
-    rest: ({ machine }) => named(machine).rest().then(done),
+    rest: ({ machine }) => keeperFor(machine).rest().then(done),
     async cloneDisk({ machine, to }) {
-      const run = named(machine).running();
+      const run = keeperFor(machine).running();
       run.running();
       const synced = await problemOf(run.sync());
       await run.disk.cloneTo(to);
       return synced;
     },
     async growDisk({ machine }) {
-      const { diskBytes } = await named(machine).refresh();
+      const { diskBytes } = await keeperFor(machine).refresh();
       const run = keeper.running();
       const { guest, login } = run.running();
       run.boot.diskBytes = await run.disk.growTo(diskBytes);
       return await problemOf(guest.growDisk(run.boot.diskBytes, login));
     },
-    move: ({ machine }) => named(machine).move().then(done),
+    move: ({ machine }) => keeperFor(machine).move().then(done),
     async attach({ machine, to }, stream) {
-      named(machine);
+      keeperFor(machine);
       if (to === 'console')
         return await answerStream(
           console.attach(() => keeper.run?.parts?.guest.keyboard),
@@ -50,7 +50,8 @@ export function keeperCalls(keeper: Keeper, console: GuestConsole) {
       if (!vm) throw new EcsError('NotPossible', 'a container has no screen');
       return await answerStream(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(done);
     },
-    link: async ({ machine, from, port }, stream) => answerStream(await named(machine).connections.accept(from, port), stream).then(done),
-    receive: async ({ machine, boot }, stream) => ({ owner: await named(machine).receive(boot, stream) }),
+    link: async ({ machine, from, port }, stream) =>
+      answerStream(await keeperFor(machine).connections.accept(from, port), stream).then(done),
+    receive: async ({ machine, boot }, stream) => ({ owner: await keeperFor(machine).receive(boot, stream) }),
   });
 }

@@ -12,18 +12,18 @@ import { pause } from '../../base/pause.ts';
 import type { StreamContext } from '../../kuafu/contract.ts';
 import { EcsError, GIB, MIB } from '../contract.ts';
 import { answerStream, callStream } from '../join-stream.ts';
-import type { Piece } from '../keeper-contract.ts';
+import type { TunnelMessage } from '../keeper-contract.ts';
 import type { KeeperClient } from '../keepers.ts';
 import type { Qmp } from './qmp.ts';
 import type { Run } from './run.ts';
 import { QEMU_DIRECTORY } from './vm.ts';
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 /** QEMU throttles a guest that dirties memory faster than it is sent. The migration still fails after sending this many times the guest's memory. */
 const MEMORY_ROUNDS_MAX = 20;
 const STALLED_MS_MAX = 60_000;
 
-export interface Departure {
+export interface OutgoingMigration {
   machine: string;
   target: KeeperClient;
   /** Aborts when the migration is no longer wanted. */
@@ -34,12 +34,12 @@ export interface Departure {
 }
 
 /** Errors: GuestFailed, in which case the guest keeps running here. */
-export async function sendGuest(run: Run, departure: Departure): Promise<void> {
+export async function sendGuest(run: Run, migration: OutgoingMigration): Promise<void> {
   run.state = 'leaving';
   try {
-    const owner = await sendMemory(run, departure);
+    const owner = await sendMemory(run, migration);
     await run.disk.release();
-    if (!(await departure.handOver(owner))) throw new Error('it was cancelled');
+    if (!(await migration.handOver(owner))) throw new Error('it was cancelled');
   } catch (error) {
     if (!run.disk.ended.aborted) await run.resume().catch((cause) => run.kill(`it could not go on after a migration: ${reasonOf(cause)}`));
     throw new EcsError('GuestFailed', `the migration has failed: ${reasonOf(error)}`);
@@ -47,7 +47,7 @@ export async function sendGuest(run: Run, departure: Departure): Promise<void> {
 }
 
 /** When this settles, QEMU's migration has ended too. @returns the target's owner token */
-async function sendMemory(run: Run, { machine, target, signal, onProgress }: Departure): Promise<string> {
+async function sendMemory(run: Run, { machine, target, signal, onProgress }: OutgoingMigration): Promise<string> {
   const { sandbox, vm } = run.running();
   const { qmp } = vm!;
   const over = new AbortController();
@@ -57,7 +57,7 @@ async function sendMemory(run: Run, { machine, target, signal, onProgress }: Dep
     callStream(socket as Socket, target.receive({ machine, boot: run.boot }, { signal: stopping })),
   );
   const watch = async (): Promise<never> => {
-    for (let [sent, sentAtMs] = [0, performance.now()]; ; await pause(LOOK_MS, stopping)) {
+    for (let [sent, sentAtMs] = [0, performance.now()]; ; await pause(POLL_MS, stopping)) {
       stopping.throwIfAborted();
       const { transferred = sent } = (await qmp.call<{ ram?: { transferred: number } }>('query-migrate')).ram ?? {};
       if (transferred > sent) [sent, sentAtMs] = [transferred, performance.now()];
@@ -85,7 +85,7 @@ async function sendMemory(run: Run, { machine, target, signal, onProgress }: Dep
 }
 
 /** Resolves when the guest is loaded. It stays paused. Errors: GuestFailed. */
-export async function receiveGuest(run: Run, stream: StreamContext<Piece, Piece>): Promise<void> {
+export async function receiveGuest(run: Run, stream: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
   try {
     const { sandbox, vm } = await run.started;
     const path = sandbox.at(`${QEMU_DIRECTORY}/arrival`);

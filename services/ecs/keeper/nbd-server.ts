@@ -23,7 +23,7 @@ const OPTION_BYTES_MAX = 64 * 1024;
 /** The maximum that the protocol lets clients assume. A trim carries no data, and may be longer. */
 const REQUEST_BYTES_MAX = 32 * 1024 * 1024;
 /** Backpressure: no further requests are read while this many bytes are in flight. Small requests count as 64 KiB. */
-const OPEN_BYTES_MAX = 16 * 1024 * 1024;
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 const REQUEST_COST_MIN = 64 * 1024;
 
 /** Resolves when the client disconnects. Rejects, and closes the connection, if the client violates the protocol or the device fails. */
@@ -32,7 +32,7 @@ export async function serveNbd(socket: Socket, device: BlockDevice): Promise<voi
   try {
     if (await negotiate(socket, input, device.bytes)) await transmit(socket, input, device);
   } catch (error) {
-    if (!(error instanceof Ended)) throw error;
+    if (!(error instanceof ConnectionEnded)) throw error;
   } finally {
     socket.destroy();
   }
@@ -65,7 +65,7 @@ async function negotiate(socket: Socket, input: ExactReader, bytes: number): Pro
 }
 
 async function transmit(socket: Socket, input: ExactReader, device: BlockDevice): Promise<void> {
-  let openBytes = 0;
+  let inFlightBytes = 0;
   let onDone = (): void => {};
   const oneDone = (): Promise<void> => new Promise((resolve) => (onDone = resolve));
   const answer = async (request: Buffer, data: Buffer | undefined): Promise<void> => {
@@ -88,7 +88,7 @@ async function transmit(socket: Socket, input: ExactReader, device: BlockDevice)
     });
   };
   for (;;) {
-    while (openBytes >= OPEN_BYTES_MAX) await oneDone();
+    while (inFlightBytes >= IN_FLIGHT_BYTES_MAX) await oneDone();
     const request = await input.read(28);
     const [command, length] = [request.readUInt16BE(6), request.readUInt32BE(24)];
     const dataBytes = command === COMMAND.trim ? 0 : length;
@@ -97,18 +97,18 @@ async function transmit(socket: Socket, input: ExactReader, device: BlockDevice)
     if (command === COMMAND.disconnect) break;
     const data = command === COMMAND.write ? await input.read(length) : undefined;
     const cost = Math.max(dataBytes, REQUEST_COST_MIN);
-    openBytes += cost;
+    inFlightBytes += cost;
     void answer(request, data)
       .catch((error) => socket.destroy(error))
       .then(() => {
-        openBytes -= cost;
+        inFlightBytes -= cost;
         onDone();
       });
   }
-  while (openBytes > 0) await oneDone();
+  while (inFlightBytes > 0) await oneDone();
 }
 
-class Ended extends Error {}
+class ConnectionEnded extends Error {}
 
 class ExactReader {
   readonly #chunks: AsyncIterator<Buffer>;
@@ -123,7 +123,7 @@ class ExactReader {
       const parts = this.#rest.length > 0 ? [this.#rest] : [];
       for (let have = this.#rest.length; have < length; have += parts.at(-1)!.length) {
         const { done, value } = await this.#chunks.next();
-        if (done) throw new Ended();
+        if (done) throw new ConnectionEnded();
         parts.push(value);
       }
       this.#rest = parts.length === 1 ? parts[0]! : Buffer.concat(parts);

@@ -38,13 +38,13 @@ export class Network {
     await Promise.all([
       whileAlive(slirp, 'slirp4netns has failed', once(slirp.process.stdout, 'data')),
       sandbox.run(['sh', '-ec', 'echo 1 >/proc/sys/net/ipv4/ip_forward; exec ip -batch -'], bridge),
-      network.filter(facts),
+      network.applyFirewall(facts),
     ]);
     return network;
   }
 
   /** Applies the firewall rules. Calls must not overlap. */
-  async filter(facts: FirewallFacts): Promise<void> {
+  async applyFirewall(facts: FirewallFacts): Promise<void> {
     const rules = firewallOf(facts);
     if (rules !== this.#rules) await this.#sandbox.run(['nft', '-f', '/dev/stdin'], rules);
     this.#rules = rules;

@@ -1,10 +1,10 @@
-import { createMetrics, type Sample, tellWhenAsked } from '../../base/metrics.ts';
-import { MACHINE_METRICS } from '../metrics.ts';
+import { collectOnScrape, createMetrics, type Sample } from '../../base/metrics.ts';
+import { GUEST_METRICS } from '../metrics.ts';
 import type { Keeper, KeeperServices } from './keeper.ts';
 
 /** Registers the guest's metrics. @returns the callbacks through which the keeper counts boots and disk requests */
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
-  const metrics = createMetrics(MACHINE_METRICS);
+  const metrics = createMetrics(GUEST_METRICS);
   const one = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
   // Both readings fail for a guest that has just ended.
   const use = async () =>
@@ -16,18 +16,18 @@ export function reportMetrics(machine: string, keeper: () => Keeper): Pick<Keepe
       .run?.parts?.network.traffic()
       .catch(() => undefined);
 
-  tellWhenAsked(metrics.running, () => one(Number(keeper().run?.wasUp ?? false)));
-  tellWhenAsked(metrics.diskWaitSeconds, () => one((Date.now() - (keeper().run?.disk.wait?.sinceMs ?? Date.now())) / 1_000));
-  tellWhenAsked(metrics.cpuSeconds, async () => one((await use())?.cpuSeconds));
-  tellWhenAsked(metrics.memoryBytes, async () => one((await use())?.memoryBytes));
-  tellWhenAsked(metrics.networkBytes, async () =>
+  collectOnScrape(metrics.running, () => one(Number(keeper().run?.wasUp ?? false)));
+  collectOnScrape(metrics.diskWaitSeconds, () => one((Date.now() - (keeper().run?.disk.wait?.sinceMs ?? Date.now())) / 1_000));
+  collectOnScrape(metrics.cpuSeconds, async () => one((await use())?.cpuSeconds));
+  collectOnScrape(metrics.memoryBytes, async () => one((await use())?.memoryBytes));
+  collectOnScrape(metrics.networkBytes, async () =>
     Object.entries((await traffic()) ?? {}).map(([direction, value]) => ({ labels: { machine, direction }, value })),
   );
 
   // Plain numbers instead of counters, because there can be thousands of requests per second.
   const disk = { read: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 }, write: { diskRequests: 0, diskBytes: 0, diskSeconds: 0 } };
   for (const name of ['diskRequests', 'diskBytes', 'diskSeconds'] as const)
-    tellWhenAsked(metrics[name], () =>
+    collectOnScrape(metrics[name], () =>
       Object.entries(disk).map(([operation, sums]) => ({ labels: { machine, operation }, value: sums[name] })),
     );
   metrics.boots.inc({ machine }, 0);

@@ -5,17 +5,17 @@ import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import { diskPath, EcsError, type Machine } from '../contract.ts';
+import { diskPath, EcsError, type Guest } from '../contract.ts';
 import type { FirewallFacts } from '../core/firewall.ts';
 import { SHUTDOWN_MS_MAX } from '../core/service.ts';
 import type { Boot, KeeperStatus } from '../keeper-contract.ts';
 import { modelOf } from '../probe-node.ts';
-import { Machines } from '../records.ts';
+import { Guests } from '../records.ts';
 import { ensureKeys, sshOptions } from '../ssh.ts';
 import type { GuestConsole } from './console.ts';
 import { startContainer } from './container.ts';
 import { Disk, type DiskOptions } from './disk.ts';
-import type { Guest, GuestEnd } from './guest.ts';
+import type { GuestEnd, RunningGuest } from './guest.ts';
 import { isRefusal, Login } from './login.ts';
 import { serveNbd } from './nbd-server.ts';
 import { Network } from './network.ts';
@@ -35,7 +35,7 @@ export interface Started {
   sandbox: Sandbox;
   network: Network;
   login: Login;
-  guest: Guest;
+  guest: RunningGuest;
   /** The same object as `guest`, if it is a VM. */
   vm: Vm | undefined;
 }
@@ -65,21 +65,21 @@ export class Run {
   /** Resolves when the guest's processes have exited and its disk is closed. */
   readonly ended: Promise<GuestEnd>;
   readonly #services: RunServices;
-  #filtering: Promise<unknown> = Promise.resolve();
+  #applyingFirewall: Promise<unknown> = Promise.resolve();
 
   /** `arriving`: the boot of a guest that is migrating here. That guest stays paused until `resume`. */
-  constructor(services: RunServices, machine: Machine, owner: string, arriving?: Boot) {
-    const { engine, cpu, memoryMiB, diskBytes } = machine;
+  constructor(services: RunServices, record: Guest, owner: string, arriving?: Boot) {
+    const { engine, cpu, memoryMiB, diskBytes } = record;
     this.#services = services;
     this.owner = owner;
     this.state = arriving ? 'arriving' : 'starting';
     this.boot = arriving ?? { id: newId(), atMs: Date.now(), engine, cpu, memoryMiB, diskBytes, trim: true };
-    const isOwner = async (): Promise<boolean> => (await new Machines(services.nuwa).find(machine.name))?.owner === owner;
-    this.disk = new Disk({ ...services, path: diskPath(machine), isOwner });
+    const isOwner = async (): Promise<boolean> => (await new Guests(services.nuwa).find(record.name))?.owner === owner;
+    this.disk = new Disk({ ...services, path: diskPath(record), isOwner });
     const sandbox = Sandbox.open();
-    this.started = sandbox.then(async (open) => (this.parts = await this.#start(machine, open, arriving !== undefined)));
-    this.ended = this.#live(sandbox);
-    if (!arriving) this.started.then(({ login }) => this.#awaitLogin(login, machine.phase === 'creating')).catch(() => {});
+    this.started = sandbox.then(async (open) => (this.parts = await this.#start(record, open, arriving !== undefined)));
+    this.ended = this.#awaitEnd(sandbox);
+    if (!arriving) this.started.then(({ login }) => this.#awaitLogin(login, record.phase === 'creating')).catch(() => {});
   }
 
   /** Kills the guest, like a power cut. */
@@ -122,26 +122,26 @@ export class Run {
   }
 
   /** Applies the current firewall rules. Kills the guest on failure, because it must not keep running with revoked rules. */
-  async filter(): Promise<void> {
-    this.#filtering = Promise.all([this.started, this.#filtering])
+  async applyFirewall(): Promise<void> {
+    this.#applyingFirewall = Promise.all([this.started, this.#applyingFirewall])
       .then(async ([{ network }]) => {
         const facts = this.#services.firewall();
-        await network.filter(facts);
+        await network.applyFirewall(facts);
         this.unbridged = await this.#plug(network, facts.address).then(() => undefined, reasonOf);
       })
       .catch((error) => this.kill(`its firewall could not be changed: ${reasonOf(error)}`));
-    if (this.parts) await this.#filtering;
+    if (this.parts) await this.#applyingFirewall;
   }
 
   async #plug(network: Network, address: string): Promise<void> {
     await network.plug(address, this.#services.bridge());
   }
 
-  async #start(machine: Machine, sandbox: Sandbox, isArriving: boolean): Promise<Started> {
+  async #start(record: Guest, sandbox: Sandbox, isArriving: boolean): Promise<Started> {
     const { nuwa, console, firewall, log } = this.#services;
     const { boot, disk } = this;
     const [keys, network] = await Promise.all([
-      ensureKeys(nuwa, machine.id, sandbox.directory),
+      ensureKeys(nuwa, record.id, sandbox.directory),
       Network.open(sandbox, firewall()),
       isArriving || disk.acquire().then(async () => (boot.diskBytes = await disk.growTo(boot.diskBytes))),
     ]);
@@ -152,7 +152,7 @@ export class Run {
       });
       return sandbox.at('disk');
     };
-    const parts = { machine, keys, boot, sandbox, disk, serveDisk, show: console.show.bind(console) };
+    const parts = { machine: record, keys, boot, sandbox, disk, serveDisk, show: console.show.bind(console) };
     const login = new Login(network, await sshOptions(keys, sandbox.directory));
     if (boot.engine === 'container') return { sandbox, network, login, guest: await startContainer(parts), vm: undefined };
     const [vm, model] = await Promise.all([startVm(parts, isArriving), modelOf(boot.engine)]);
@@ -161,7 +161,7 @@ export class Run {
     return { sandbox, network, login, guest: vm, vm };
   }
 
-  async #live(sandbox: Promise<Sandbox>): Promise<GuestEnd> {
+  async #awaitEnd(sandbox: Promise<Sandbox>): Promise<GuestEnd> {
     const { ended } = this.disk;
     const end = await Promise.race([
       once(ended, 'abort').then(() => ended.reason as Error),

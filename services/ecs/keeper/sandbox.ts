@@ -39,17 +39,17 @@ export interface Program {
 export function startProgram([command, ...args]: readonly string[]): Program {
   const env = { PATH: TOOLS_PATH, LC_ALL: 'C', FEITIAN_LAUNCH_ID: process.env.FEITIAN_LAUNCH_ID };
   const child = spawn(command!, args, { env, cwd: '/', detached: true });
-  let said = '';
+  let stderr = '';
   child.stdin.on('error', () => {}); // the program has exited
-  child.stderr.on('data', (chunk) => (said = (said + chunk).slice(-2_000)));
+  child.stderr.on('data', (chunk) => (stderr = (stderr + chunk).slice(-2_000)));
   const ended = new Promise<number | null>((resolve) => {
     child.once('close', resolve).once('error', ({ message }) => {
-      said += message;
+      stderr += message;
       resolve(null);
     });
   });
   const failure = (what: string): EcsError => {
-    const how = lastLines(said, 2).replaceAll('\n', ' ') || (child.signalCode ?? `exit code ${child.exitCode}`);
+    const how = lastLines(stderr, 2).replaceAll('\n', ' ') || (child.signalCode ?? `exit code ${child.exitCode}`);
     return new EcsError('GuestFailed', `${what}: ${how}`);
   };
   return { process: child, ended, failure };
@@ -117,15 +117,15 @@ export class Sandbox {
   }
 
   /** Starts a program as a child of the returned `nsenter` process. `targetPid`: the sandbox process whose mounts and network it shares. */
-  start(command: readonly string[], beside = this.pid): Program {
+  start(command: readonly string[], targetPid = this.pid): Program {
     if (this.#isClosed) throw new EcsError('GuestFailed', 'the guest has ended');
     const user = isRoot ? [] : ['--user', '--preserve-credentials'];
-    return startProgram(['nsenter', `--target=${beside}`, ...user, '--net', '--ipc', '--mount', '--pid', '--', ...command]);
+    return startProgram(['nsenter', `--target=${targetPid}`, ...user, '--net', '--ipc', '--mount', '--pid', '--', ...command]);
   }
 
   /** Runs a program to its end. Errors: GuestFailed. */
-  async run(command: readonly string[], input = '', beside?: number): Promise<void> {
-    const program = this.start(command, beside);
+  async run(command: readonly string[], input = '', targetPid?: number): Promise<void> {
+    const program = this.start(command, targetPid);
     program.process.stdout.resume();
     program.process.stdin.end(input);
     if ((await program.ended) !== 0) throw program.failure('a command has failed');

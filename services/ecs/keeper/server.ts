@@ -5,22 +5,22 @@ import { messageOf } from '../../base/errors.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
-import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed } from '../../nuwa/contract.ts';
 import { createPangu } from '../../pangu/client.ts';
 import { runRole } from '../../roles/client.ts';
-import { type BridgeEntry, followBridges, thisComputer } from '../bridge/registry.ts';
-import { EcsError, MACHINES_PATH, type Machine, type Named } from '../contract.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
+import { type BridgeEntry, followBridges, hostIdentity } from '../bridge/registry.ts';
+import { EcsError, GUEST_RECORDS_PATH, type Guest, type GuestRef } from '../contract.ts';
 import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
-import { Machines, parseMachine } from '../records.ts';
+import { Guests, parseGuest } from '../records.ts';
 import { clusterHosts } from './cluster-hosts.ts';
 import { GuestConsole } from './console.ts';
 import { keeperCalls } from './handlers.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
 
-export interface KeeperStart extends Named {
+export interface KeeperStart extends GuestRef {
   /** The environment variables set by Dayu. */
   env: NodeJS.ProcessEnv;
   /** Logs a console line. Must not block on the disk. */
@@ -33,28 +33,28 @@ const HOSTS_EVERY_MS = 60_000;
 export async function startKeeper(config: RoleConfig, { name, id, env, write, log }: KeeperStart): Promise<RunningRole> {
   const node = config.node!.id;
   return await runRole(config, { service: KEEPER_SERVICE, instance: keeperName(id, node), log }, async ({ nuwa, kuafu, closing }) => {
-    const [machine, hosts] = await Promise.all([new Machines(nuwa).get(name), clusterHosts(nuwa, config.nuwa)]);
-    if (machine.id !== id) throw new EcsError('UnknownMachine', `the guest ${name} with the id ${id} was removed`);
+    const [record, hosts] = await Promise.all([new Guests(nuwa).get(name), clusterHosts(nuwa, config.nuwa)]);
+    if (record.id !== id) throw new EcsError('UnknownMachine', `the guest ${name} with the id ${id} was removed`);
     const console = new GuestConsole(write);
     const connect = () => createPangu({ cluster: config.cluster, kuafu, nuwa, node, log });
     const host = new URL(config.listen).hostname;
-    const keeper: Keeper = new Keeper({ nuwa, kuafu, node, host, console, connect, log, ...reportMetrics(name, () => keeper) }, machine);
+    const keeper: Keeper = new Keeper({ nuwa, kuafu, node, host, console, connect, log, ...reportMetrics(name, () => keeper) }, record);
 
     const stopping = new AbortController();
     const { signal } = stopping;
     closing(() => stopping.abort());
-    const records = new Map<string, Machine>();
-    const take = (news: Followed): void => {
-      if (news.kind === 'snapshot') records.clear();
-      for (const { path, value } of news.kind === 'snapshot' ? news.nodes : [news.event]) {
-        if (value) records.set(path, parseMachine(value));
+    const records = new Map<string, Guest>();
+    const take = (update: Followed): void => {
+      if (update.kind === 'snapshot') records.clear();
+      for (const { path, value } of update.kind === 'snapshot' ? update.nodes : [update.event]) {
+        if (value) records.set(path, parseGuest(value));
         else records.delete(path);
       }
       keeper.follow({ all: [...records.values()] });
     };
-    const { ended } = await keepFollowing(nuwa, MACHINES_PATH, { signal, log, take });
+    const { ended } = await keepFollowing(nuwa, GUEST_RECORDS_PATH, { signal, log, take });
     keeper.follow({ hosts });
-    const computer = await thisComputer();
+    const computer = await hostIdentity();
     const takeBridges = (bridges: readonly BridgeEntry[]): void =>
       keeper.follow({ bridge: bridges.find((each) => each.computer === computer)?.sandbox ?? null });
     await followBridges(nuwa, { signal, log, take: takeBridges });
@@ -64,11 +64,11 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
     return {
       implementations: [keeperCalls(keeper, console)],
       async begin() {
-        const kept = keeper.keep();
+        const keeperLoop = keeper.keep();
         // Runs first on shutdown, so that the guest is not considered lost while it shuts down.
         closing(() => {
           keeper.stop();
-          return kept;
+          return keeperLoop;
         });
         // Health endpoint: Dayu's agent kills a keeper that does not answer here.
         await listenAt(
@@ -76,7 +76,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
           `127.0.0.1:${env.PORT_KEEPER}`,
         );
         const over = new Promise<string>((resolve) => {
-          kept.catch((error) => resolve(messageOf(error)));
+          keeperLoop.catch((error) => resolve(messageOf(error)));
           void ended.then(() => signal.aborted || resolve('the records of guests cannot be followed'));
         });
         return { over };

@@ -5,12 +5,12 @@ import type { Socket } from 'node:net';
 import { memoryOfProcess, statFields } from '../../base/process.ts';
 import { seedOf } from '../core/first-boot.ts';
 import { diskNodeOf, nbdNodeOf, QEMU, qemuArguments } from '../core/qemu-arguments.ts';
-import type { Guest, GuestEnd, GuestParts } from './guest.ts';
+import type { GuestEnd, GuestStartOptions, RunningGuest } from './guest.ts';
 import { BRIDGE } from './network.ts';
 import { Qmp } from './qmp.ts';
 import { childOf, type Sandbox, whileAlive } from './sandbox.ts';
 
-export interface Vm extends Guest {
+export interface Vm extends RunningGuest {
   readonly qmp: Qmp;
   /** The socket of its VNC server. */
   readonly screen: string;
@@ -35,7 +35,10 @@ number=/sys/class/block/\${device##*/}/partition
 case $(findmnt -no FSTYPE /) in xfs) xfs_growfs / ;; btrfs) btrfs filesystem resize max / ;; *) resize2fs $device ;; esac`;
 
 /** The guest is paused until QEMU gets `cont`. */
-export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }: GuestParts, isArriving: boolean): Promise<Vm> {
+export async function startVm(
+  { machine: record, keys, boot, sandbox, show, serveDisk }: GuestStartOptions,
+  isArriving: boolean,
+): Promise<Vm> {
   let diskBytes = boot.diskBytes;
   const paths = {
     disk: await serveDisk(() => diskBytes),
@@ -47,14 +50,14 @@ export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }:
     await mkdir(directory);
     await sandbox.share(directory, directory === paths.seed ? 0o750 : 0o770);
   }
-  for (const [name, text] of Object.entries(seedOf(machine, keys))) {
+  for (const [name, text] of Object.entries(seedOf(record, keys))) {
     await writeFile(`${paths.seed}/${name}`, text);
     await sandbox.share(`${paths.seed}/${name}`, 0o640);
   }
   await sandbox.run(['ip', '-batch', '-'], `tuntap add vm mode tap user ${sandbox.user ?? 0}\nlink set vm master ${BRIDGE} up\n`);
 
   const connected = once(await sandbox.listen('control'), 'connection') as Promise<[Socket]>;
-  const qemu = sandbox.start([...(await withoutRights(sandbox)), QEMU, ...qemuArguments(boot, paths, isArriving)]);
+  const qemu = sandbox.start([...(await dropPrivileges(sandbox)), QEMU, ...qemuArguments(boot, paths, isArriving)]);
   show(qemu.process.stdout);
   const qmp = new Qmp((await whileAlive(qemu, 'QEMU could not be started', connected))[0]);
   await qmp.call('qmp_capabilities').catch(() => whileAlive(qemu, 'QEMU could not be started', new Promise(() => {})));
@@ -90,7 +93,7 @@ export async function startVm({ machine, keys, boot, sandbox, show, serveDisk }:
 }
 
 /** @returns a command prefix that drops all privileges */
-async function withoutRights(sandbox: Sandbox): Promise<string[]> {
+async function dropPrivileges(sandbox: Sandbox): Promise<string[]> {
   const { user } = sandbox;
   const drop = ['setpriv', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all'];
   if (user === undefined) return drop;

@@ -2,7 +2,7 @@
  * Combining replaces all records of one key by a single one. It is applied to sorted sequences: to each spill, and to the merge of spills.
  * The program's function is called once per key with the key's values so far, and may later be called again with its own results.
  */
-import { type Cursor, Position } from '../../datasets/core/cursor.ts';
+import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 import { Groups } from './groups.ts';
 
 /** Reads the values of a group and returns the combined value. */
@@ -12,7 +12,7 @@ export function combineCursor(cursor: Cursor, combine: Combine): Cursor {
   return new CombineCursor(cursor, combine);
 }
 
-class CombineCursor extends Position {
+class CombineCursor extends BaseCursor {
   readonly #groups: Groups;
   readonly #combine: Combine;
 

@@ -13,8 +13,8 @@ import { copyBytes } from '../../datasets/core/bytes.ts';
 import { allocate, copied } from '../../datasets/core/memory.ts';
 import type { SortKey, SortOrder } from './sort-options.ts';
 
-const [TAB, SPACE, MINUS, POINT, ZERO, NINE] = [0x09, 0x20, 0x2d, 0x2e, 0x30, 0x39];
-const [NEGATIVE, NOTHING, POSITIVE] = [0, 1, 2];
+const [TAB, SPACE, MINUS, DECIMAL_POINT, ZERO, NINE] = [0x09, 0x20, 0x2d, 0x2e, 0x30, 0x39];
+const [NEGATIVE, ZERO_VALUE, POSITIVE] = [0, 1, 2];
 
 /**
  * If the sort key is simply a prefix of the record, returns its length (Infinity for the whole record). Records are then stored as key and remainder,
@@ -46,8 +46,8 @@ export class KeyMaker {
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i]!;
       this.#find(key, record, start, end);
-      const room = at + 2 * (this.#to - this.#from) + 8;
-      if (room > this.bytes.length) this.bytes = copied(allocate(2 * room), this.bytes);
+      const bytesNeeded = at + 2 * (this.#to - this.#from) + 8;
+      if (bytesNeeded > this.bytes.length) this.bytes = copied(allocate(2 * bytesNeeded), this.bytes);
       const begin = at;
       if (key.numeric) at = writeNumber(record, this.#from, this.#to, this.bytes, at);
       else if (i === keys.length - 1 && !key.descending) at = copyBytes(record, this.#from, this.#to, this.bytes, at);
@@ -98,10 +98,10 @@ function writeNumber(from: Uint8Array, start: number, end: number, to: Uint8Arra
   i = endOfDigits(from, i, end);
   const point = i;
   // Trailing zeros of the fraction are insignificant.
-  let fractionEnd = i < end && from[i] === POINT ? endOfDigits(from, i + 1, end) : point;
+  let fractionEnd = i < end && from[i] === DECIMAL_POINT ? endOfDigits(from, i + 1, end) : point;
   while (fractionEnd > point + 1 && from[fractionEnd - 1] === ZERO) fractionEnd--;
   if (point === whole && fractionEnd <= point + 1) {
-    to[at] = NOTHING;
+    to[at] = ZERO_VALUE;
     return at + 1;
   }
   to[at] = negative ? NEGATIVE : POSITIVE;

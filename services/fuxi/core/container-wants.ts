@@ -11,8 +11,8 @@ export const CONTAINERS_MAX = 200;
 /** Containers that become idle within this time are released in one exchange. */
 const RELEASE_INTERVAL_MS = 1_000;
 /** First delay before an unanswered request is sent again. It doubles up to a minute. */
-const TELL_AGAIN_MS = 10_000;
-const TELL_AGAIN_MS_MAX = 60_000;
+const RESEND_MS = 10_000;
+const RESEND_MS_MAX = 60_000;
 
 export interface WantsView {
   nowMs: number;
@@ -32,16 +32,16 @@ export interface Wants {
 }
 
 export class ContainerWants {
-  #told: { want: number; avoid: string; atMs: number; repeated: number; heard?: boolean } | undefined;
+  #sent: { want: number; avoid: string; atMs: number; repeated: number; acknowledge?: boolean } | undefined;
 
   /** Call when FuxiMaster may have lost our state, so that the next exchange is sent in any case. */
   forget(): void {
-    this.#told = undefined;
+    this.#sent = undefined;
   }
 
   /** Call when FuxiMaster has received the last exchange. It need not be repeated, because FuxiMaster asks again after a restart. */
-  heard(): void {
-    if (this.#told) this.#told.heard = true;
+  acknowledge(): void {
+    if (this.#sent) this.#sent.acknowledge = true;
   }
 
   decide({ nowMs, busy, idle, leaving = [], startable, avoid }: WantsView): Wants {
@@ -52,24 +52,24 @@ export class ContainerWants {
     const release = [...useless, ...idle.filter((container) => !useless.includes(container)).slice(0, excess)];
     const starving = want > held - release.length;
 
-    const told = this.#told;
+    const sent = this.#sent;
     const key = avoid.join();
-    if (!told || leaving.length > 0) return this.#tell({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
-    if (want > told.want || (starving && key !== told.avoid))
-      return this.#tell({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
+    if (!sent || leaving.length > 0) return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
+    if (want > sent.want || (starving && key !== sent.avoid))
+      return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
 
-    const releaseAtMs = told.atMs + RELEASE_INTERVAL_MS;
-    if (release.length > 0 && nowMs >= releaseAtMs) return this.#tell({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
-    const againAtMs = told.atMs + Math.min(TELL_AGAIN_MS_MAX, TELL_AGAIN_MS * 2 ** told.repeated);
-    const waits = starving && !told.heard;
-    if (waits && nowMs >= againAtMs) return this.#tell({ want, avoid: key, atMs: nowMs, repeated: told.repeated + 1 }, release, starving);
+    const releaseAtMs = sent.atMs + RELEASE_INTERVAL_MS;
+    if (release.length > 0 && nowMs >= releaseAtMs) return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
+    const againAtMs = sent.atMs + Math.min(RESEND_MS_MAX, RESEND_MS * 2 ** sent.repeated);
+    const waits = starving && !sent.acknowledge;
+    if (waits && nowMs >= againAtMs) return this.#send({ want, avoid: key, atMs: nowMs, repeated: sent.repeated + 1 }, release, starving);
     if (release.length > 0) return { wakeAtMs: releaseAtMs };
     return waits ? { wakeAtMs: againAtMs } : {};
   }
 
-  #tell(told: { want: number; avoid: string; atMs: number; repeated: number }, release: Container[], starving: boolean): Wants {
-    this.#told = told;
-    const wakeAtMs = told.atMs + Math.min(TELL_AGAIN_MS_MAX, TELL_AGAIN_MS * 2 ** told.repeated);
-    return { tell: { want: told.want, release }, ...(starving ? { wakeAtMs } : {}) };
+  #send(sent: { want: number; avoid: string; atMs: number; repeated: number }, release: Container[], starving: boolean): Wants {
+    this.#sent = sent;
+    const wakeAtMs = sent.atMs + Math.min(RESEND_MS_MAX, RESEND_MS * 2 ** sent.repeated);
+    return { tell: { want: sent.want, release }, ...(starving ? { wakeAtMs } : {}) };
   }
 }

@@ -21,8 +21,8 @@ export function jobDetails(progress: JobProgress, plan: JobPlan | undefined, nam
       ...dagLines(plan),
       '',
       ...taskTable(tasks),
-      ...apart(waitLines(progress.tasks)),
-      ...apart(progress.notes ?? []),
+      ...withBlankLines(waitLines(progress.tasks)),
+      ...withBlankLines(progress.notes ?? []),
       '```',
     );
   else if (progress.notes) lines.push(...codeBlock(progress.notes.join('\n')));
@@ -37,7 +37,7 @@ function linkTo({ workflowId, runId }: EarlierRun, namespace: string): string {
 }
 
 export function taskDetails(task: string, progress: TaskProgress): string {
-  return ['```', ...taskTable([[task, progress]]), ...apart(waitLines({ [task]: progress })), '```'].join('\n');
+  return ['```', ...taskTable([[task, progress]]), ...withBlankLines(waitLines({ [task]: progress })), '```'].join('\n');
 }
 
 /** One line for each task that needs more than any node has. */
@@ -45,7 +45,7 @@ export function waitLines(tasks: JobProgress['tasks']): string[] {
   return Object.entries(tasks).flatMap(([name, { waits }]) => (waits === undefined ? [] : [`${name} waits: ${waits}`]));
 }
 
-const apart = (lines: string[]): string[] => lines.flatMap((line) => ['', line]);
+const withBlankLines = (lines: string[]): string[] => lines.flatMap((line) => ['', line]);
 
 function dagLines(plan: JobPlan): string[] {
   return plan.order.map((name) => {

@@ -11,10 +11,10 @@ import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../dataset
 import { isObject } from '../../datasets/core/object-path.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
 import {
-  FENCED_NODE,
   outputsOf,
   type Program,
   type Resources,
+  SANDBOX_NODE_LABEL,
   SHUFFLES,
   type Shuffle,
   type TableOptions,
@@ -44,7 +44,7 @@ const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 const ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):(input|output)$/;
 /** The access point of a task's input, such as `count:input`. Every name except `output` is an input. */
 const INPUT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
-const INPUT_WANTED = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
+const INPUT_HINT = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
 const PANGU_PATH = /^pangu:\/\/[^/]+\/.*/;
 
 const panguPath = z.string().regex(PANGU_PATH, 'must be a path such as pangu://local/books/*.txt');
@@ -133,7 +133,7 @@ const pipeSchema = z.strictObject({
         format: resultSchema.optional(),
         partitions: z.int().min(1).max(INSTANCES_MAX).optional(),
       }),
-      z.strictObject({ accessPoint: z.string().regex(INPUT, INPUT_WANTED) }),
+      z.strictObject({ accessPoint: z.string().regex(INPUT, INPUT_HINT) }),
     ],
     { error: 'must be { "filePattern", "overwrite"?, "format"? } or { "accessPoint": "<task>:input" }' },
   ),
@@ -183,8 +183,8 @@ type Document = z.output<typeof jobSchema>;
 type Readable = Omit<Document, 'pipes'> & { pipes: (Document['pipes'][number] | undefined)[] };
 
 /** Limits on the reported problems: users read only the first ones, and a Temporal failure has a maximum size. */
-const PROBLEMS_TOLD_MAX = 50;
-const TOLD_TEXT_MAX = 300;
+const REPORTED_PROBLEMS_MAX = 50;
+const PROBLEM_TEXT_MAX = 300;
 
 export interface FileSource {
   filePattern: string;
@@ -264,10 +264,10 @@ export function parseJob(document: unknown): ParsedJob {
 }
 
 function bounded(problems: Problem[]): Problem[] {
-  const short = (text: string): string => (text.length > TOLD_TEXT_MAX ? `${text.slice(0, TOLD_TEXT_MAX)}…` : text);
-  const told = problems.slice(0, PROBLEMS_TOLD_MAX).map(({ path, message }) => ({ path: short(path), message: short(message) }));
-  const more = problems.length - told.length;
-  return more > 0 ? [...told, { path: '', message: `and ${more} more problems` }] : told;
+  const short = (text: string): string => (text.length > PROBLEM_TEXT_MAX ? `${text.slice(0, PROBLEM_TEXT_MAX)}…` : text);
+  const reported = problems.slice(0, REPORTED_PROBLEMS_MAX).map(({ path, message }) => ({ path: short(path), message: short(message) }));
+  const more = problems.length - reported.length;
+  return more > 0 ? [...reported, { path: '', message: `and ${more} more problems` }] : reported;
 }
 
 /** Placeholder date for validation only. The workflow sets the real date before it parses a document. */
@@ -310,8 +310,8 @@ function readJob(document: unknown): ParsedJob {
   if (parsed.success && hidden.length === 0) return connect(parsed.data);
   const problems = [...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => problemsOf(issue, document))), ...hidden];
   const more = connect(readable(document));
-  const told = (path: string): boolean => problems.some((problem) => problem.path === path || problem.path.startsWith(`${path}.`));
-  return { ok: false, problems: [...problems, ...(more.ok ? [] : more.problems.filter(({ path }) => !told(path)))] };
+  const reported = (path: string): boolean => problems.some((problem) => problem.path === path || problem.path.startsWith(`${path}.`));
+  return { ok: false, problems: [...problems, ...(more.ok ? [] : more.problems.filter(({ path }) => !reported(path)))] };
 }
 
 /** Takes the usable parts of a document that has problems, so that the checks on tasks and pipes can report their problems at the same time. */
@@ -372,7 +372,7 @@ function connect(document: Readable): ParsedJob {
   for (const [name, spec] of Object.entries(document.tasks)) {
     if (spec.gang && spec.instances !== 'auto' && spec.instances > INSTANCES_IN_JOB_MAX)
       refuse(`tasks.${name}.instances`, `is ${spec.instances}; at most ${INSTANCES_IN_JOB_MAX} instances of a "gang" can start at once`);
-    if (spec.run.command === undefined) refuseSeparation(spec, `tasks.${name}`, refuse);
+    if (spec.run.command === undefined) refuseIsolation(spec, `tasks.${name}`, refuse);
     tasks[name] = {
       name,
       program: programOf(spec.run, `tasks.${name}.run`, refuse),
@@ -473,11 +473,11 @@ function connect(document: Readable): ParsedJob {
 /** Adds the sandbox node label if the task uses an image or disables the network. */
 function labelsOf({ labels, image, network }: z.output<typeof taskSchema>): { labels?: Record<string, string> } {
   if (image === undefined && network) return labels ? { labels } : {};
-  return { labels: { ...labels, ...FENCED_NODE } };
+  return { labels: { ...labels, ...SANDBOX_NODE_LABEL } };
 }
 
 /** Only a command can be isolated. Other programs run in Feitian's own process, which needs its files and access to Pangu. */
-function refuseSeparation({ image, network }: z.output<typeof taskSchema>, at: string, refuse: Refuse): void {
+function refuseIsolation({ image, network }: z.output<typeof taskSchema>, at: string, refuse: Refuse): void {
   if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
   if (!network) refuse(`${at}.network`, 'only a "command" can run without the network');
 }
@@ -552,8 +552,8 @@ function withFiles(task: Task, name: string, input: FilesInput | undefined, sour
   const unread = whyUnreadable(task.program, format);
   if (unread) refuse(`${at}.source.format`, unread);
   const { table } = source;
-  const misfit = tableProblem(format, table, input ? input.table : 'none');
-  if (misfit) refuse(`${at}.source.table`, misfit);
+  const mismatch = tableProblem(format, table, input ? input.table : 'none');
+  if (mismatch) refuse(`${at}.source.table`, mismatch);
   const added: FileSource = { filePattern: source.filePattern, ...(source.splitBytes ? { splitBytes: source.splitBytes } : {}) };
   if (input && JSON.stringify(input.format) !== JSON.stringify(format))
     refuse(`${at}.source.format`, `${task.name}:${name} already has another format; all files of an input must have the same`);
@@ -622,7 +622,7 @@ function problemsOf(issue: z.core.$ZodIssue, document: unknown): Problem[] {
   if (issue.code === 'invalid_union') {
     const closest = [...issue.errors]
       .filter((errors) => errors.some((error) => error.path.length > 0))
-      .sort((a, b) => strangeness(a) - strangeness(b))[0];
+      .sort((a, b) => mismatchScore(a) - mismatchScore(b))[0];
     const value = at(document, issue.path);
     if (closest && typeof value === 'object' && value !== null)
       return closest.flatMap((error) => problemsOf({ ...error, path: [...issue.path, ...error.path] } as z.core.$ZodIssue, document));
@@ -631,7 +631,7 @@ function problemsOf(issue: z.core.$ZodIssue, document: unknown): Problem[] {
 }
 
 /** How badly an alternative fits. Missing and unknown fields count more than a bad value in a known field. */
-function strangeness(errors: z.core.$ZodIssue[]): number {
+function mismatchScore(errors: z.core.$ZodIssue[]): number {
   return errors.reduce((sum, error) => {
     if (error.code === 'unrecognized_keys') return sum + 10 * error.keys.length;
     return sum + (error.code === 'invalid_type' && error.input === undefined ? 10 : 1);

@@ -1,6 +1,6 @@
 /** Cursors over the records that a map program emitted and that are still in memory, one partition at a time. */
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
-import { type Cursor, Position } from '../../datasets/core/cursor.ts';
+import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { SortBuffer } from './sort-buffer.ts';
 import type { KeyOrder } from './sort-keys.ts';
@@ -17,7 +17,7 @@ export function summedRecords(table: SumTable, sorted: SortedTable, partition: n
 
 type SortedTable = ReturnType<SumTable['sort']>;
 
-class BufferCursor extends Position {
+class BufferCursor extends BaseCursor {
   readonly #buffer: SortBuffer;
   readonly #order: Uint32Array;
   #at: number;
@@ -44,7 +44,7 @@ class BufferCursor extends Position {
   }
 }
 
-class TableCursor extends Position {
+class TableCursor extends BaseCursor {
   readonly #table: SumTable;
   readonly #sorted: SortedTable;
   #at: number;

@@ -30,11 +30,11 @@ const KINDS: Record<FuxiCode, FailureKind> = {
 export const ATTEMPTS_DEFAULT = 4;
 
 /** Whether the program exited with an error message. The same message twice indicates a bug; a signal or bare exit code has many causes. */
-export const isExplained = (code: FuxiCode, message: string): boolean =>
+export const hasErrorMessage = (code: FuxiCode, message: string): boolean =>
   code === 'ProgramFailed' && !/^(killed by|exit code \d+$)/.test(message);
 
 /** Normalizes an error message by removing what differs between attempts: container directories and memory addresses. */
-export const gistOf = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');
+export const normalizeMessage = (message: string): string => message.replace(/\/[^\s"']*\/|\b0x[0-9a-f]{6,}/g, '/');
 
 export const UNCOUNTED_MAX = 20;
 /** How long an instance avoids a node where it failed. If there is no other node, it can still run there. */

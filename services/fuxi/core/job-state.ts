@@ -20,7 +20,7 @@ import { withStages } from './task-stages.ts';
 
 const DECISIONS_MAX = 500;
 
-export interface Steered {
+export interface JobControls {
   paused: boolean;
   pausedTasks: string[];
   priority: number;
@@ -40,7 +40,7 @@ export class JobState {
   #notes: string[] = [];
   readonly #pausedTasks = new Set<string>();
   /** The job as its document defines it. */
-  readonly #written: Job;
+  readonly #declared: Job;
   /** The job with its SQL tasks expanded into stages, once it is planned. */
   #job: Job;
   readonly #startedAtMs: number;
@@ -57,7 +57,7 @@ export class JobState {
   #failure: string | undefined;
 
   constructor(job: Job, nowMs: number) {
-    this.#written = job;
+    this.#declared = job;
     this.#job = job;
     this.#startedAtMs = nowMs;
     this.#begunAtMs = nowMs;
@@ -73,7 +73,7 @@ export class JobState {
 
   planned(planned: PlannedJob, nowMs: number): void {
     this.#plannedAtMs = nowMs;
-    this.#job = withStages(this.#written, planned.stages);
+    this.#job = withStages(this.#declared, planned.stages);
     const tasks: JobPlan['tasks'] = {};
     for (const name of this.#job.order) {
       const { resources } = this.#job.tasks[name]!;
@@ -131,7 +131,7 @@ export class JobState {
   /** The finished tasks that a retry can take over if this run fails. */
   done(): FinishedTasks['done'] {
     // Stages are excluded, because a retry plans the query again and may get different ones.
-    const written = [...this.#winners].filter(([task]) => this.#written.order.includes(task));
+    const written = [...this.#winners].filter(([task]) => this.#declared.order.includes(task));
     return Object.fromEntries(written.map(([task, winners]) => [task, { winners, progress: this.#taskProgress(task) }]));
   }
 
@@ -154,11 +154,11 @@ export class JobState {
     else this.#pausedTasks.delete(task);
   }
 
-  steered(): Steered {
+  steered(): JobControls {
     return { paused: this.paused, pausedTasks: [...this.#pausedTasks], priority: this.priority };
   }
 
-  steer({ paused, pausedTasks, priority }: Steered): void {
+  steer({ paused, pausedTasks, priority }: JobControls): void {
     this.paused = paused;
     this.priority = priority;
     for (const task of pausedTasks) this.#pausedTasks.add(task);
@@ -210,7 +210,7 @@ export class JobState {
   publications(): TaskPublication[] {
     return this.#outputs().map((output) => ({
       ...output,
-      ...(output.overwrite && holdsInput(this.#written, output.directory) ? { useTrash: true } : {}),
+      ...(output.overwrite && holdsInput(this.#declared, output.directory) ? { useTrash: true } : {}),
       winners: this.winners(output.task),
     }));
   }

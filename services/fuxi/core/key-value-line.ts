@@ -5,8 +5,8 @@
  * A `one-to-one` pipe does not group by key, so its lines are *verbatim*: a tab is added only before a value, and a key may contain tabs.
  */
 import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
-import type { Groups } from './groups.ts';
 import { allocate } from '../../datasets/core/memory.ts';
+import type { Groups } from './groups.ts';
 
 const TAB = 0x09;
 const NEWLINE = 0x0a;
@@ -48,10 +48,10 @@ export function* encodeLines(groups: Groups, refuse: () => never, isVerbatim = f
         ? countNewlines(key, keyStart, keyEnd) + countNewlines(value, valueStart, valueEnd) === 0
         : fitsLine(key, keyStart, keyEnd, value, valueStart, valueEnd);
       if (!fits) refuse();
-      const room = keyEnd - keyStart + valueEnd - valueStart + 2;
-      if (room > block.length - used) {
+      const lineBytes = keyEnd - keyStart + valueEnd - valueStart + 2;
+      if (lineBytes > block.length - used) {
         if (used > 0) yield block.subarray(0, used);
-        block = allocate(Math.max(BLOCK_BYTES, room));
+        block = allocate(Math.max(BLOCK_BYTES, lineBytes));
         used = 0;
       }
       used = copyBytes(key, keyStart, keyEnd, block, used);

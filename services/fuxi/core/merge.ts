@@ -6,13 +6,13 @@
  * matches are a single comparison. Equal keys come in the order of the cursors.
  */
 import { compareBytes } from '../../datasets/core/bytes.ts';
-import { type Cursor, Position } from '../../datasets/core/cursor.ts';
+import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 
 export function mergeCursors(cursors: readonly Cursor[]): Cursor {
   return cursors.length === 1 ? cursors[0]! : new MergeCursor(cursors);
 }
 
-class MergeCursor extends Position {
+class MergeCursor extends BaseCursor {
   readonly #cursors: readonly Cursor[];
   /** First bytes of each cursor's key; infinite if the cursor has ended. */
   readonly #prefixes: Float64Array;

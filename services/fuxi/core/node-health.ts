@@ -3,7 +3,7 @@
 /** Consecutive failed attempts that mark a node as unhealthy. They must span several jobs, since a single job may just be broken. */
 const FAILURES_MIN = 10;
 const FAILING_JOBS_MIN = 3;
-const REST_MS = 60_000;
+const COOLDOWN_MS = 60_000;
 /** Small writes normally take a few milliseconds, and a few hundred on a busy disk. */
 const SLOW_WRITE_MS = 5_000;
 const SLOW_WRITES_MIN = 3;
@@ -12,7 +12,7 @@ const FREE_BYTES_MIN = 256 << 20;
 
 export class NodeHealth {
   #failures: string[] = [];
-  #restsUntilMs = 0;
+  #cooldownUntilMs = 0;
   #slowWrites: number[] = [];
   #freeBytes = Number.POSITIVE_INFINITY;
 
@@ -21,7 +21,7 @@ export class NodeHealth {
     if (isOk) this.#failures = [];
     else this.#failures = [...this.#failures, job].slice(-FAILURES_MIN);
     if (this.#failures.length < FAILURES_MIN || new Set(this.#failures).size < FAILING_JOBS_MIN) return;
-    this.#restsUntilMs = nowMs + REST_MS;
+    this.#cooldownUntilMs = nowMs + COOLDOWN_MS;
     this.#failures = [];
   }
 
@@ -33,12 +33,12 @@ export class NodeHealth {
 
   /** Whether the node has a problem other than low disk space. */
   isSick(nowMs: number): boolean {
-    return nowMs < this.#restsUntilMs || this.#slowWrites.length >= SLOW_WRITES_MIN;
+    return nowMs < this.#cooldownUntilMs || this.#slowWrites.length >= SLOW_WRITES_MIN;
   }
 
   /** Explains to operators why the node gets no new work; undefined if it is healthy. */
   problem(nowMs: number): string | undefined {
-    if (nowMs < this.#restsUntilMs) return `the last ${FAILURES_MIN} attempts on it failed, of at least ${FAILING_JOBS_MIN} jobs`;
+    if (nowMs < this.#cooldownUntilMs) return `the last ${FAILURES_MIN} attempts on it failed, of at least ${FAILING_JOBS_MIN} jobs`;
     if (this.#freeBytes < FREE_BYTES_MIN) return `its disk has only ${Math.floor(this.#freeBytes / 2 ** 20)} MiB free`;
     if (this.#slowWrites.length < SLOW_WRITES_MIN) return undefined;
     const fastest = Math.min(...this.#slowWrites);

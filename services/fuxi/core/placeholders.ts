@@ -27,7 +27,7 @@ export interface Values {
   parameters: Readonly<Record<string, string | null>>;
 }
 
-class Mistake extends Error {}
+class PlaceholderError extends Error {}
 
 /** Returns a copy of the document with its placeholders filled in. The document need not be otherwise valid. */
 export function fillDocument(document: object, values: Values): { filled: object; problems: Problem[] } {
@@ -43,7 +43,7 @@ export function fillDocument(document: object, values: Values): { filled: object
       if (path.endsWith('.sql')) assertQuoted(value);
       return fillText(value, values, /\.command\[\d+\]$/.test(path));
     } catch (error) {
-      if (!(error instanceof Mistake)) throw error;
+      if (!(error instanceof PlaceholderError)) throw error;
       problems.push({ path, message: error.message });
       return value;
     }
@@ -57,14 +57,14 @@ const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+
 function assertQuoted(sql: string): void {
   const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*.*?\*\/|\$\$.*?\$\$/g, ' ');
   const [found] = /(?<![${])\{date(?:[+-]\d+\w)?(?::\w+[-/.][^{}]*)?\}/.exec(bare) ?? [];
-  if (found) throw new Mistake(`has ${found} without quotes, which SQL takes for a calculation; write '${found}'`);
+  if (found) throw new PlaceholderError(`has ${found} without quotes, which SQL takes for a calculation; write '${found}'`);
 }
 
 /** `isArgument`: the text is a command argument. An argument that consists only of a placeholder can take any value. */
 function fillText(text: string, values: Values, isArgument: boolean): string {
   const { parameters } = values;
   const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
-  if (spaced) throw new Mistake(`has ${spaced}; write it without spaces, as in {date-1d}`);
+  if (spaced) throw new PlaceholderError(`has ${spaced}; write it without spaces, as in {date-1d}`);
   return text.replace(PLACEHOLDER, (found, escaped?: string, name = '', shift?: string, format?: string) => {
     if (escaped !== undefined) return escaped;
     if (Object.hasOwn(FORMATS, name)) return formatted(shifted(values, shift), format ?? FORMATS[name]!);
@@ -73,13 +73,14 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
     if (!isKnown && format?.search(PART) === -1) return found;
     if (!isKnown) {
       const known = [...Object.keys(FORMATS), ...Object.keys(parameters)].join(', ');
-      throw new Mistake(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
+      throw new PlaceholderError(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
     }
-    if (shift !== undefined || format !== undefined) throw new Mistake(`has ${found}, but only date and hour can be moved or formatted`);
+    if (shift !== undefined || format !== undefined)
+      throw new PlaceholderError(`has ${found}, but only date and hour can be moved or formatted`);
     const value = parameters[name] ?? name;
     if (PLAIN.test(value) || (isArgument && found === text)) return value;
     const variable = variableOf(name);
-    throw new Mistake(
+    throw new PlaceholderError(
       `has ${found}, whose value ${JSON.stringify(value)} could change its meaning; pass it as an argument of its own, or read ${variable}`,
     );
   });
@@ -88,7 +89,8 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
 /** Shifts the date. Days are calendar days, even across clock changes. One month before 31 March is the last day of February. */
 function shifted({ date, timetable }: Values, shift = '+0d'): string {
   const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
-  if (count === undefined) throw new Mistake(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
+  if (count === undefined)
+    throw new PlaceholderError(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
   const localMs = localMsOf(date);
   if (unit === 'h') return dateOf(timetable.addHours(localMs, Number(count)));
   if (unit !== 'M') return dateOf(localMs + Number(count) * UNIT_MS[unit]!);
@@ -100,9 +102,9 @@ function shifted({ date, timetable }: Values, shift = '+0d'): string {
 
 function formatted(date: string, format: string): string {
   if (/[^-_/.: T]/.test(format.replace(PART, '')))
-    throw new Mistake(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
+    throw new PlaceholderError(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
   if (/HH\W?MM/.test(format) || (format.includes('mm') && !format.includes('HH') && format !== 'mm'))
-    throw new Mistake(`has the format ${format}, but MM is the month, and mm the minute`);
+    throw new PlaceholderError(`has the format ${format}, but MM is the month, and mm the minute`);
   return format.replace(PART, (part) => date.slice(...PARTS[part]!));
 }
 

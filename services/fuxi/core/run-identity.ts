@@ -35,7 +35,7 @@ export interface RunStart {
 export const withScheduleFields = (document: unknown, memo: Fields | undefined): unknown =>
   isDated(document) ? { ...(memo?.[SCHEDULE_MEMO] as ScheduleFields | undefined), ...document } : document;
 
-const textOr = (value: unknown, standard: string): string => (typeof value === 'string' && value !== '' ? value : standard);
+const textOr = (value: unknown, fallback: string): string => (typeof value === 'string' && value !== '' ? value : fallback);
 
 /** Derives a run's identity from its document, which need not be valid. */
 export function identityOf(document: unknown, { plannedMs, hasParent, memo }: RunStart): RunIdentity {

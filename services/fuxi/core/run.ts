@@ -2,9 +2,10 @@
  * A run is a sequence of records sorted by key, encoded as bytes. A record is the length of its key and the length of its value, both as varints (7 bits
  * per byte, least significant first), followed by the key and the value. These may contain any bytes.
  */
-import { FuxiError } from '../contract.ts';
+
 import { copyBytes } from '../../datasets/core/bytes.ts';
-import { Position } from '../../datasets/core/cursor.ts';
+import { BaseCursor } from '../../datasets/core/cursor.ts';
+import { FuxiError } from '../contract.ts';
 
 const VARINT_BYTES_MAX = 5;
 export const RECORD_HEADER_BYTES_MAX = 2 * VARINT_BYTES_MAX;
@@ -43,7 +44,7 @@ function writeVarint(value: number, to: Uint8Array, at: number): number {
  */
 export type Refill = (rest: Uint8Array, needed: number) => Uint8Array | undefined;
 
-export class RunCursor extends Position {
+export class RunCursor extends BaseCursor {
   #block: Uint8Array;
   #at: number;
   #end: number;

@@ -48,15 +48,15 @@ export function* encodeShuffle(
     let records = 0;
     while (cursor.next()) {
       const { key, keyStart, keyEnd, value, valueStart, valueEnd } = cursor;
-      const room = RECORD_HEADER_BYTES_MAX + keyEnd - keyStart + valueEnd - valueStart;
+      const bytesNeeded = RECORD_HEADER_BYTES_MAX + keyEnd - keyStart + valueEnd - valueStart;
       if (written + used >= sampleFrom) sampleFrom = sampler!.take(written + used, key, keyStart, keyEnd);
-      if (room > BLOCK_BYTES - used) {
+      if (bytesNeeded > BLOCK_BYTES - used) {
         yield block.subarray(0, used);
         written += used;
         used = 0;
       }
-      if (room > BLOCK_BYTES) {
-        const own = allocate(room);
+      if (bytesNeeded > BLOCK_BYTES) {
+        const own = allocate(bytesNeeded);
         const length = writeRecord(key, keyStart, keyEnd, value, valueStart, valueEnd, own, 0);
         yield own.subarray(0, length);
         written += length;

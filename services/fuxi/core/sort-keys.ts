@@ -29,13 +29,13 @@ export interface KeyOrder {
 
 const KEY_BYTES = 4;
 /** Layout of a code: the upper 32 bits are key bytes. Of the lower 32, 26 are the position, and the 3 above them the byte count. */
-const PLACE_BITS = 26;
-const PLACES = 2 ** PLACE_BITS;
+const POSITION_BITS = 26;
+const POSITIONS = 2 ** POSITION_BITS;
 /** Measured on words: insertion sort is faster than another pass for groups up to this size. */
 const INSERTION_MAX = 12;
 
 export function sortKeys(keys: Keys, partitionCount: number): KeyOrder {
-  assertInvariant(keys.count <= PLACES, `at most ${PLACES} entries can be sorted at once`);
+  assertInvariant(keys.count <= POSITIONS, `at most ${POSITIONS} entries can be sorted at once`);
   const { order, starts } = byPartition(keys, partitionCount);
   const codes = new BigUint64Array(keys.count);
   const scratch = { codes, halves: new Uint32Array(codes.buffer), entries: new Uint32Array(keys.count) };
@@ -83,17 +83,18 @@ function sortGroup(keys: Keys, order: Uint32Array, first: number, past: number, 
       if (left === KEY_BYTES) code = (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
       else for (let byte = 0; byte < left; byte++) code |= bytes[at + byte]! << (24 - 8 * byte);
       halves[2 * i + 1] = code;
-      halves[2 * i] = (left << PLACE_BITS) | (i - from);
+      halves[2 * i] = (left << POSITION_BITS) | (i - from);
       entries[i] = entry;
     }
     codes.subarray(from, to).sort();
     let groupStart = from;
     for (let i = from; i < to; i++) {
-      const place = halves[2 * i]!;
-      order[i] = entries[from + (place & (PLACES - 1))]!;
-      const ends = i + 1 === to || halves[2 * i + 3] !== halves[2 * i + 1] || halves[2 * i + 2]! >>> PLACE_BITS !== place >>> PLACE_BITS;
+      const position = halves[2 * i]!;
+      order[i] = entries[from + (position & (POSITIONS - 1))]!;
+      const ends =
+        i + 1 === to || halves[2 * i + 3] !== halves[2 * i + 1] || halves[2 * i + 2]! >>> POSITION_BITS !== position >>> POSITION_BITS;
       if (!ends) continue;
-      if (i > groupStart && place >>> PLACE_BITS === KEY_BYTES) pending.push(groupStart, i + 1, depth + KEY_BYTES);
+      if (i > groupStart && position >>> POSITION_BITS === KEY_BYTES) pending.push(groupStart, i + 1, depth + KEY_BYTES);
       groupStart = i + 1;
     }
   }
@@ -104,12 +105,12 @@ function insertionSort({ bytes, offsets, lengths }: Keys, order: Uint32Array, fr
     const entry = order[i]!;
     const start = offsets[entry]! + depth;
     const end = offsets[entry]! + lengths[entry]!;
-    let place = i;
-    for (; place > from; place--) {
-      const other = order[place - 1]!;
+    let position = i;
+    for (; position > from; position--) {
+      const other = order[position - 1]!;
       if (compareBytes(bytes, offsets[other]! + depth, offsets[other]! + lengths[other]!, bytes, start, end) <= 0) break;
-      order[place] = other;
+      order[position] = other;
     }
-    order[place] = entry;
+    order[position] = entry;
   }
 }

@@ -103,7 +103,7 @@ function pack(ranges: Range[], files: readonly InputFile[]): Range[][] {
 }
 
 /** A part boundary snaps to a file boundary within this fraction of a part, so that no instance reads just a few bytes of a file. */
-const NEAR = 0.05;
+const SNAP_FRACTION = 0.05;
 
 /** Divides all bytes, one file after the other, into equal parts, one for each instance. */
 function divide(files: readonly InputFile[], instances: number): Range[][] {
@@ -140,7 +140,7 @@ function endOfPart(files: readonly InputFile[], starts: readonly number[], part:
     else high = middle;
   }
   const nearest = wanted - starts[low]! < starts[high]! - wanted ? starts[low]! : starts[high]!;
-  return files[low]!.whole || Math.abs(nearest - wanted) <= NEAR * part ? nearest : Math.round(wanted);
+  return files[low]!.whole || Math.abs(nearest - wanted) <= SNAP_FRACTION * part ? nearest : Math.round(wanted);
 }
 
 /** Binary search for the index of the last chunk that begins at or before `offset`. A large file has many chunks and ranges. */

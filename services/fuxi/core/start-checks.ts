@@ -7,7 +7,7 @@ import type { ScheduleFields } from './run-identity.ts';
 
 const YEAR_MS = 365 * 86_400_000;
 /** Allowed clock skew: a client's clock can be ahead of Temporal's. */
-const CLOCKS_APART_MS = 60_000;
+const CLOCK_SKEW_MS = 60_000;
 
 export const hasUnfilledDate = (document: unknown): boolean => !isDated(document) && mentionsDate(document);
 
@@ -70,7 +70,7 @@ export function scheduleNotes(document: Fields, schedule: ScheduleFields, planne
 export function backfillProblems(job: Fields, dates: readonly string[], nowMs: number): Problem[] {
   const parsed = parseJob({ ...job, date: dates[0] });
   if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));
-  const now = timetableOf({ timezone: job.timezone }).dateAt(nowMs + CLOCKS_APART_MS);
+  const now = timetableOf({ timezone: job.timezone }).dateAt(nowMs + CLOCK_SKEW_MS);
   const times = dates.map(localMsOf);
   const future = times.findIndex((ms) => ms > localMsOf(now));
   const twice = times.findIndex((ms, i) => times.indexOf(ms) < i);

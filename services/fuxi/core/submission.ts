@@ -19,31 +19,31 @@ export interface SubmitterStatement {
 
 /** The text that is signed. It is built from the parsed job with its defaults, so the layout of the document does not matter. */
 export function submissionText(job: Job, workflowId: string, expires: number): string {
-  const { submitter: _, ...meant } = job;
-  return JSON.stringify(['feitian job 1', workflowId, expires, inOrder(meant)]);
+  const { submitter: _, ...signed } = job;
+  return JSON.stringify(['feitian job 1', workflowId, expires, canonical(signed)]);
 }
 
-function inOrder(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(inOrder);
+function canonical(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(canonical);
   if (typeof value !== 'object' || value === null) return value;
   return Object.entries(value)
     .filter(([, each]) => each !== undefined)
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([key, each]) => [key, inOrder(each)]);
+    .map(([key, each]) => [key, canonical(each)]);
 }
 
-export interface Touched {
+export interface FileAccess {
   operation: 'read' | 'write';
   /** `pangu://<cluster>/…` or `file:///…` */
   path: string;
 }
 
 /** All files that the job reads or writes on behalf of its submitter. Its private files belong to the cluster and are not listed. */
-export function touchedBy(job: Job): Touched[] {
-  const touched = Object.values(job.tasks).flatMap(
-    ({ input, sideInputs, output, package: archive, programs, image, program }): Touched[] => [
+export function fileAccessesOf(job: Job): FileAccess[] {
+  const accesses = Object.values(job.tasks).flatMap(
+    ({ input, sideInputs, output, package: archive, programs, image, program }): FileAccess[] => [
       ...[...(input.kind === 'files' ? [input] : []), ...Object.values(sideInputs ?? {})].flatMap(({ sources }) =>
-        sources.map(({ filePattern }) => reads(belowOf(filePattern))),
+        sources.map(({ filePattern }) => reads(baseDirectoryOf(filePattern))),
       ),
       ...outputsOf<OneDestination>(output).flatMap((one) =>
         one.kind === 'files' ? [{ operation: 'write', path: one.directory } as const] : [],
@@ -54,21 +54,21 @@ export function touchedBy(job: Job): Touched[] {
       ...('module' in program && program.module.startsWith('pangu://') ? [reads(program.module.replace(/#[^#]*$/, ''))] : []),
     ],
   );
-  touched.push(...(job.after?.files ?? []).map((pattern) => reads(belowOf(pattern))));
-  return [...new Map(touched.map((each) => [`${each.operation} ${each.path}`, each])).values()];
+  accesses.push(...(job.after?.files ?? []).map((pattern) => reads(baseDirectoryOf(pattern))));
+  return [...new Map(accesses.map((each) => [`${each.operation} ${each.path}`, each])).values()];
 }
 
-const reads = (path: string): Touched => ({ operation: 'read', path });
+const reads = (path: string): FileAccess => ({ operation: 'read', path });
 
 /**
  * Characters that may be part of a pattern in any glob syntax. If a plain name is taken for a pattern, the check asks for more access than necessary, never
  * for less.
  */
-const WILD = /[*?[\]{}()!+@|\\]/;
+const WILDCARD = /[*?[\]{}()!+@|\\]/;
 
 /** The directory that contains all files that match a pattern. A path without wildcards is returned as it is. */
-function belowOf(pattern: string): string {
+function baseDirectoryOf(pattern: string): string {
   const [scheme = '', empty = '', cluster = '', ...segments] = pattern.split('/');
-  const wild = segments.findIndex((segment) => WILD.test(segment));
+  const wild = segments.findIndex((segment) => WILDCARD.test(segment));
   return [scheme, empty, cluster, ...(wild < 0 ? segments : segments.slice(0, wild))].join('/').replace(/^(pangu:\/\/[^/]+)$/, '$1/');
 }

@@ -57,10 +57,10 @@ export class SumTable {
       const found = slots[slot]!;
       if (found === 0) return this.#insert(slot, hash, buffer, start, end, value);
       if ((found & TAG_MASK) === tag) {
-        const place = (found >>> TAG_BITS) - 1;
-        const key = place * 8 + HEADER_BYTES;
-        if (equalBytes(this.records, key, key + this.#words[place * 2 + 2]!, buffer, start, end)) {
-          this.#sums[place]! += value;
+        const position = (found >>> TAG_BITS) - 1;
+        const key = position * 8 + HEADER_BYTES;
+        if (equalBytes(this.records, key, key + this.#words[position * 2 + 2]!, buffer, start, end)) {
+          this.#sums[position]! += value;
           return true;
         }
       }

@@ -21,8 +21,8 @@ import {
   AVOID_NODE_MS,
   type FailureKind,
   failureKind,
-  gistOf,
-  isExplained,
+  hasErrorMessage,
+  normalizeMessage,
   retryDelayMs,
   UNCOUNTED_MAX,
 } from './failure-policy.ts';
@@ -85,7 +85,7 @@ export class TaskMaster {
   #done = 0;
   readonly progress: TaskProgress;
   readonly decisions: Decision[] = [];
-  #news: Decision[] = [];
+  #newDecisions: Decision[] = [];
 
   constructor(options: TaskMasterOptions, nowMs: number) {
     this.#options = options;
@@ -169,8 +169,8 @@ export class TaskMaster {
   }
 
   /** FuxiMaster has received the last exchange. */
-  heard(): void {
-    this.#wants.heard();
+  acknowledge(): void {
+    this.#wants.acknowledge();
   }
 
   /** No node of the cluster is large enough at present. The task waits, because larger nodes may be added. */
@@ -201,8 +201,8 @@ export class TaskMaster {
   }
 
   /** Returns the decisions made since the last call. */
-  takeNews(): Decision[] {
-    return this.#news.splice(0);
+  takeNewDecisions(): Decision[] {
+    return this.#newDecisions.splice(0);
   }
 
   get holding(): Container[] {
@@ -270,7 +270,7 @@ export class TaskMaster {
   }
 
   #startBackups(nowMs: number, start: Batch[], wakes: number[]): void {
-    for (const { batch, instance, limitMs, overdue } of this.#lonely(nowMs)) {
+    for (const { batch, instance, limitMs, overdue } of this.#backupCandidates(nowMs)) {
       if (!overdue) {
         wakes.push(batch.openSinceMs + limitMs);
         continue;
@@ -293,7 +293,7 @@ export class TaskMaster {
   }
 
   /** Attempts that run alone in their batch and have no backup, each with the age at which it counts as a straggler, if that is known. */
-  #lonely(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
+  #backupCandidates(nowMs: number): { batch: RunningBatch; instance: Instance; limitMs: number; overdue: boolean }[] {
     const view = { rule: this.#backup, instances: this.#instances.size, done: this.#done, timings: this.#timings };
     return [...this.#batches.values()].flatMap((batch) => {
       const instance = batch.alone && batch.open[0] ? this.#instances.get(batch.open[0].instance)! : undefined;
@@ -331,7 +331,7 @@ export class TaskMaster {
     const leaving = containers.filter((held) => held.isLeaving && held.batch === undefined).map((held) => held.container);
     const busy = containers.length - idle.length;
     const waiting = [...this.#instances.values()].filter((instance) => instance.state === 'waiting' && instance.notBeforeMs <= nowMs);
-    const stragglers = this.#lonely(nowMs).flatMap(({ batch, overdue }) => (overdue ? [batch.container.node] : []));
+    const stragglers = this.#backupCandidates(nowMs).flatMap(({ batch, overdue }) => (overdue ? [batch.container.node] : []));
     const avoid = this.#uselessNodes(waiting, stragglers, nowMs);
     const startable = held ? 0 : waiting.length + stragglers.length;
     const wants = this.#wants.decide({ nowMs, busy, idle, leaving, startable, avoid });
@@ -411,15 +411,15 @@ export class TaskMaster {
       );
     // A user who raises `maxAttempts` expects transient failures, so the rule does not apply then.
     const isBug =
-      isExplained(result.code, result.message) &&
-      gistOf(result.message) === instance.lastFailure &&
+      hasErrorMessage(result.code, result.message) &&
+      normalizeMessage(result.message) === instance.lastFailure &&
       this.#options.maxAttempts <= ATTEMPTS_DEFAULT;
     if (isBug && this.#options.sameFailureIsFatal?.())
       return this.giveUp(
         result.code,
         `instance ${instance.index} failed twice in the same way, the last time on ${node}: ${result.message}`,
       );
-    if (kind === 'counted') instance.lastFailure = gistOf(result.message);
+    if (kind === 'counted') instance.lastFailure = normalizeMessage(result.message);
     if (instance.uncounted >= UNCOUNTED_MAX)
       return this.giveUp(
         result.code,
@@ -483,7 +483,7 @@ export class TaskMaster {
   #note(atMs: number, rule: string, because: string): void {
     const decision = { atMs, task: this.#options.task, rule, because };
     this.decisions.push(decision);
-    this.#news.push(decision);
+    this.#newDecisions.push(decision);
     if (this.decisions.length > DECISIONS_MAX) this.decisions.shift();
   }
 }

@@ -7,7 +7,7 @@ import type { RunnerServices } from '../runner/parts.ts';
 import { declareFunctions } from './declare-functions.ts';
 import { FunctionProgram, wrongResult } from './function-program.ts';
 import { startProgram } from './start-program.ts';
-import { type ValueForm, valueForms } from './value-forms.ts';
+import { loadValueCodecs, type ValueCodec } from './value-codecs.ts';
 
 export interface CalledFunctions {
   /** Throws the function's own error if that made DuckDB fail. Otherwise rethrows `error`. */
@@ -24,14 +24,14 @@ export async function callFunctions(
   log: AttemptLog,
   directory: string,
 ): Promise<CalledFunctions> {
-  const formOf = await valueForms();
+  const codecOf = await loadValueCodecs();
   const programs = new Map<string, FunctionProgram>();
   let failed: { error: unknown; program: FunctionProgram } | undefined;
-  await declareFunctions(connection, functions, (called, rows, results) => {
-    const program = programs.get(called.name) ?? new FunctionProgram(called, startProgram(called, services, directory));
-    programs.set(called.name, program);
+  await declareFunctions(connection, functions, (udf, rows, results) => {
+    const program = programs.get(udf.name) ?? new FunctionProgram(udf, startProgram(udf, services, directory));
+    programs.set(udf.name, program);
     try {
-      answerRows(program, called, rows, results, formOf);
+      evaluateRows(program, udf, rows, results, codecOf);
     } catch (error) {
       failed = { error, program };
       throw error;
@@ -47,22 +47,22 @@ export async function callFunctions(
   };
 }
 
-function answerRows(
+function evaluateRows(
   program: FunctionProgram,
-  called: SqlFunction,
+  udf: SqlFunction,
   rows: DuckDBDataChunk,
   results: DuckDBVector,
-  formOf: (type: DuckDBType) => ValueForm,
+  codecOf: (type: DuckDBType) => ValueCodec,
 ): void {
-  const columns = called.parameters.map((_, i) => {
+  const columns = udf.parameters.map((_, i) => {
     const vector = rows.getColumnVector(i);
-    const { write } = formOf(vector.type);
+    const { write } = codecOf(vector.type);
     return vector.toArray().map((value) => (value === null ? null : write(value)));
   });
-  const { read } = formOf(results.type);
+  const { read } = codecOf(results.type);
   for (const [i, answer] of program.call(columns, rows.rowCount).entries()) {
     const value: DuckDBValue | undefined = answer === null ? null : read(answer);
-    if (value === undefined) throw wrongResult(called, JSON.stringify(answer));
+    if (value === undefined) throw wrongResult(udf, JSON.stringify(answer));
     results.setItem(i, value);
   }
   results.flush();

@@ -7,10 +7,10 @@ import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
 
 /** Evaluates a function for a batch of rows. An error that it throws becomes the message of DuckDB's error. */
-export type AnswerRows = (called: SqlFunction, rows: DuckDBDataChunk, results: DuckDBVector) => void;
+export type EvaluateRows = (udf: SqlFunction, rows: DuckDBDataChunk, results: DuckDBVector) => void;
 
 /** DuckDB tries to constant-fold calls during planning, and defers them to execution if that throws. */
-const onlyPlans: AnswerRows = () => {
+const refuseToEvaluate: EvaluateRows = () => {
   throw new Error('functions only run in containers');
 };
 
@@ -18,21 +18,21 @@ const onlyPlans: AnswerRows = () => {
 export async function declareFunctions(
   connection: DuckDBConnection,
   functions: readonly SqlFunction[],
-  answer: AnswerRows = onlyPlans,
+  evaluate: EvaluateRows = refuseToEvaluate,
 ): Promise<void> {
   if (functions.length === 0) return;
   const { DuckDBScalarFunction } = await import('@duckdb/node-api'); // already loaded, since there is a connection
-  for (const called of functions) {
-    const [returnType, ...parameterTypes] = await typesOf(connection, called);
+  for (const udf of functions) {
+    const [returnType, ...parameterTypes] = await typesOf(connection, udf);
     const declared = DuckDBScalarFunction.create({
-      name: called.name,
+      name: udf.name,
       returnType: returnType!,
       parameterTypes,
       // Otherwise DuckDB would not call the function for null arguments.
       specialHandling: true,
       mainFunction(info, rows, results) {
         try {
-          answer(called, rows, results);
+          evaluate(udf, rows, results);
         } catch (error) {
           info.setError(messageOf(error));
         }

@@ -13,7 +13,7 @@ import type { StartedProgram } from './start-program.ts';
 
 /** Exit reasons that mean the interpreter is missing on this node. */
 const NOT_FOUND = /ENOENT|EACCES|exit code 12[67]/;
-const NEEDS: Readonly<Record<SqlFunction['language'], string>> = {
+const INTERPRETER_HINTS: Readonly<Record<SqlFunction['language'], string>> = {
   python: 'functions in Python need python3 on each node, and with a sandbox all users must be able to run it',
   typescript: 'functions in TypeScript need a Node.js that all users can run, if there is a sandbox',
 };
@@ -34,8 +34,8 @@ export class FunctionProgram {
   #isLoaded = false;
   #hasEnded = false;
 
-  constructor(called: SqlFunction, program: StartedProgram) {
-    this.#function = called;
+  constructor(udf: SqlFunction, program: StartedProgram) {
+    this.#function = udf;
     this.#program = program;
   }
 
@@ -50,11 +50,11 @@ export class FunctionProgram {
   /** Replaces the error with the subprocess's exit status, if it has exited. The status arrives only after this process stops blocking on the pipe. */
   async explain(error: unknown, log: AttemptLog): Promise<unknown> {
     if (!this.#hasEnded) return error;
-    const how = await this.#program.exited;
+    const exitStatus = await this.#program.exited;
     log.writeOthers();
     const { name, language } = this.#function;
-    if (NOT_FOUND.test(how)) return withStandardError('ProgramNotFound', `${NEEDS[language]}: ${how}`, log.tail);
-    return withStandardError('InvalidJob', `the program of the function ${name} has ended: ${how}`, log.tail);
+    if (NOT_FOUND.test(exitStatus)) return withStandardError('ProgramNotFound', `${INTERPRETER_HINTS[language]}: ${exitStatus}`, log.tail);
+    return withStandardError('InvalidJob', `the program of the function ${name} has ended: ${exitStatus}`, log.tail);
   }
 
   close(): Promise<void> {

@@ -5,8 +5,8 @@ import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
 import { endLeftovers } from '../runner/end-leftovers.ts';
 import { passedEnvironment } from '../runner/environment.ts';
-import { fenced } from '../runner/fence.ts';
 import type { RunnerServices } from '../runner/parts.ts';
+import { sandboxed } from '../runner/sandbox.ts';
 import { openPipe } from './message-pipes.ts';
 
 /** The sandbox user may be unable to read Feitian's directory, so the script is passed as text. */
@@ -36,7 +36,7 @@ export function startProgram(
   const answers = openPipe(join(directory, `${name}.answers`));
   const command = COMMANDS[language]();
   // A function needs only its arguments, so it gets no network.
-  const start = fence ? fenced(command, fence, { workDirectory, tmpDirectory, network: false }) : { command, options: {}, env: {} };
+  const start = fence ? sandboxed(command, fence, { workDirectory, tmpDirectory, network: false }) : { command, options: {}, env: {} };
   const child = spawn(start.command[0]!, start.command.slice(1), {
     ...start.options,
     cwd: workDirectory,

@@ -18,7 +18,7 @@ import { type NuwaClient, type NuwaNode, SERVICES_PATH } from '../../nuwa/contra
 import { FUXI_MASTER_SERVICE } from '../contract.ts';
 
 const EPOCH_PATH = '/fuxi/epoch';
-const ASK_INTERVAL_MS = 500;
+const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
 /**
  * Health checks after which a live leader that is not registered in Nuwa is replaced, because clients can't find it. A leader normally registers
@@ -53,7 +53,7 @@ export async function becomeLeader({
   for (let unregistered = 0; !signal.aborted; ) {
     const node = await currentEpoch(nuwa);
     const leader = addressIn(node);
-    if (leader !== undefined && leader !== address && (await answers(options.kuafu, leader))) {
+    if (leader !== undefined && leader !== address && (await isServing(options.kuafu, leader))) {
       unregistered = (await isRegistered(nuwa, leader)) ? 0 : unregistered + 1;
       if (unregistered < UNREGISTERED_MAX) {
         if (!isStandby) {
@@ -61,7 +61,7 @@ export async function becomeLeader({
           onStandby(leader);
         }
         isStandby = true;
-        await pause(ASK_INTERVAL_MS, signal, { clock });
+        await pause(HEALTH_CHECK_INTERVAL_MS, signal, { clock });
         continue;
       }
     }
@@ -76,8 +76,8 @@ export async function becomeLeader({
 
 /** Resolves when another FuxiMaster leads, or the signal aborts. */
 export async function untilDeposed(nuwa: NuwaClient, epoch: number, signal: AbortSignal): Promise<void> {
-  for await (const news of nuwa.follow(EPOCH_PATH, { signal })) {
-    const version = news.kind === 'snapshot' ? news.nodes[0]?.version : (await currentEpoch(nuwa)).version;
+  for await (const update of nuwa.follow(EPOCH_PATH, { signal })) {
+    const version = update.kind === 'snapshot' ? update.nodes[0]?.version : (await currentEpoch(nuwa)).version;
     if (version !== undefined && version > epoch) return;
   }
 }
@@ -95,7 +95,7 @@ function addressIn({ value }: NuwaNode): string | undefined {
   }
 }
 
-async function answers(kuafu: KuafuClient, address: string): Promise<boolean> {
+async function isServing(kuafu: KuafuClient, address: string): Promise<boolean> {
   return kuafu
     .service(reflectionService, address)
     .health({}, { timeoutMs: ANSWER_MS_MAX })

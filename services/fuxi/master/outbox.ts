@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import { persist } from '../../base/persist.ts';
 import type { Random } from '../../base/random.ts';
+import { retryUntilSuccess } from '../../base/retry-until-success.ts';
 import type { WorkflowPort } from '../contract.ts';
 import { requesterKey, type TaskMasterRun } from '../core/pool/state.ts';
 
@@ -15,7 +15,7 @@ export interface OutboxOptions {
   onGone: (taskMaster: TaskMasterRun) => void;
 }
 
-interface Letter {
+interface PendingSignal {
   name: string;
   payload: unknown;
   settled: () => void;
@@ -27,7 +27,7 @@ const RETRY_BACKOFF = { firstMs: 100, maxMs: 2_000 };
 /** Sends signals to TaskMasters, each in its own queue and in order. Each signal is retried until the engine accepts it or reports that the run has ended. */
 export class Outbox {
   readonly #options: OutboxOptions;
-  readonly #lines = new Map<string, Letter[]>();
+  readonly #queues = new Map<string, PendingSignal[]>();
   readonly #closing = new AbortController();
 
   constructor(options: OutboxOptions) {
@@ -38,14 +38,14 @@ export class Outbox {
   send(to: TaskMasterRun, name: string, payload: unknown): Promise<void> {
     return new Promise((settled) => {
       const key = requesterKey(to);
-      const letter = { name, payload, settled };
-      const line = this.#lines.get(key);
-      if (line) {
-        line.push(letter);
+      const pending = { name, payload, settled };
+      const queue = this.#queues.get(key);
+      if (queue) {
+        queue.push(pending);
         return;
       }
-      const fresh = [letter];
-      this.#lines.set(key, fresh);
+      const fresh = [pending];
+      this.#queues.set(key, fresh);
       void this.#deliver(to, key, fresh);
     });
   }
@@ -55,24 +55,24 @@ export class Outbox {
     this.#closing.abort();
   }
 
-  async #deliver(to: TaskMasterRun, key: string, line: Letter[]): Promise<void> {
-    for (let letter = line[0]; letter; letter = line[0]) {
-      const outcome = await this.#signal(to, letter);
+  async #deliver(to: TaskMasterRun, key: string, queue: PendingSignal[]): Promise<void> {
+    for (let pending = queue[0]; pending; pending = queue[0]) {
+      const outcome = await this.#signal(to, pending);
       if (outcome === 'sent') {
-        line.shift();
-        letter.settled();
+        queue.shift();
+        pending.settled();
         continue;
       }
-      for (const { settled } of line.splice(0)) settled();
+      for (const { settled } of queue.splice(0)) settled();
       if (outcome === 'gone') this.#options.onGone(to);
     }
     // Delete in the same tick in which the queue was found empty, so that a signal sent later starts a new queue.
-    this.#lines.delete(key);
+    this.#queues.delete(key);
   }
 
-  async #signal({ taskWorkflowId, taskRunId }: TaskMasterRun, { name, payload }: Letter): Promise<'sent' | 'gone' | 'closed'> {
+  async #signal({ taskWorkflowId, taskRunId }: TaskMasterRun, { name, payload }: PendingSignal): Promise<'sent' | 'gone' | 'closed'> {
     const { workflows, clock, random, log } = this.#options;
-    const outcome = await persist(() => workflows.signal(taskWorkflowId, taskRunId, name, payload), {
+    const outcome = await retryUntilSuccess(() => workflows.signal(taskWorkflowId, taskRunId, name, payload), {
       ...{ clock, random, signal: this.#closing.signal, backoff: RETRY_BACKOFF },
       onFailure: (error, tries) => log.warn({ to: taskWorkflowId, signal: name, tries, error: messageOf(error) }, 'signal.failed'),
     });

@@ -1,4 +1,4 @@
-import { createMetrics, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
 import { deficitOf } from '../core/pool/lines.ts';
 import { sumOf } from '../core/pool/resources.ts';
 import type { GroupState } from '../groups-contract.ts';
@@ -20,32 +20,32 @@ export function reportFuxiMaster(master: FuxiMaster): { granted(containers: numb
   const deficits = () => [...pool.requesters.values()].map(deficitOf).filter((deficit) => deficit > 0);
   const byGroup = (read: (group: GroupState) => number) => () =>
     groupStates(master).map((group) => ({ labels: { group: group.name }, value: read(group) }));
-  const untell = [
-    tellWhenAsked(
+  const removers = [
+    collectOnScrape(
       metrics.groupShare,
       byGroup(({ share }) => share),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.groupWaiting,
       byGroup(({ waiting }) => waiting),
     ),
-    tellWhenAsked(
+    collectOnScrape(
       metrics.groupWaitingSeconds,
       byGroup(({ waitingMs = 0 }) => waitingMs / 1_000),
     ),
-    tellWhenAsked(metrics.containers, () =>
+    collectOnScrape(metrics.containers, () =>
       [...pool.nodes.values()].map(({ id, containers }) => ({ labels: { node: id }, value: containers.size })),
     ),
-    tellWhenAsked(metrics.cpu, () => usedAndTotal(({ cpu }) => cpu)),
-    tellWhenAsked(metrics.memoryBytes, () => usedAndTotal(({ memoryMiB }) => memoryMiB * BYTES_PER_MIB)),
-    tellWhenAsked(metrics.requestsWaiting, () => [{ value: deficits().length }]),
-    tellWhenAsked(metrics.containersWaiting, () => [{ value: deficits().reduce((sum, deficit) => sum + deficit, 0) }]),
+    collectOnScrape(metrics.cpu, () => usedAndTotal(({ cpu }) => cpu)),
+    collectOnScrape(metrics.memoryBytes, () => usedAndTotal(({ memoryMiB }) => memoryMiB * BYTES_PER_MIB)),
+    collectOnScrape(metrics.requestsWaiting, () => [{ value: deficits().length }]),
+    collectOnScrape(metrics.containersWaiting, () => [{ value: deficits().reduce((sum, deficit) => sum + deficit, 0) }]),
   ];
   return {
     granted: (containers) => metrics.grants.inc(containers),
     lost: (containers) => metrics.containersLost.inc(containers),
     stop: () => {
-      for (const stopTelling of untell) stopTelling();
+      for (const remove of removers) remove();
     },
   };
 }

@@ -3,11 +3,11 @@ import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { FUXI_MASTER_SERVICE, type WorkflowPort } from '../contract.ts';
 import { fuxiMasterService } from '../master-contract.ts';
 import { storedDrains, storedGroups } from '../settings-contract.ts';
@@ -63,7 +63,7 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
       async begin({ address }) {
         const ending = new AbortController();
         const { signal } = ending;
-        const rule = async (settled: () => void): Promise<void> => {
+        const campaign = async (settled: () => void): Promise<void> => {
           const candidate = { nuwa, kuafu, address, clock: systemClock, log, signal, onStandby: settled };
           for (let epoch = await becomeLeader(candidate); epoch !== undefined; epoch = await becomeLeader(candidate)) {
             term = await beginTerm(epoch, address, nuwa, { ...ports, log });
@@ -74,16 +74,16 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
             await ended.end();
           }
         };
-        let ruling = Promise.resolve();
+        let campaigning = Promise.resolve();
         await new Promise<void>((settled, failed) => {
-          ruling = rule(settled);
-          ruling.catch(failed);
+          campaigning = campaign(settled);
+          campaigning.catch(failed);
         });
         closing(async () => {
           ending.abort();
-          await ruling;
+          await campaigning;
         });
-        return { over: ruling.then(() => new Promise<never>(() => {}), messageOf) };
+        return { over: campaigning.then(() => new Promise<never>(() => {}), messageOf) };
       },
     };
   });
@@ -104,8 +104,8 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
   const timing = { clock: systemClock, random: systemRandom };
   const outbox = new Outbox({ workflows, ...timing, log, onGone: (taskMaster) => master.handle({ kind: 'gone', taskMaster }) });
   const master = new FuxiMaster({ epoch, outbox, clock: systemClock, log });
-  const telling = reportFuxiMaster(master);
-  master.onContainers = telling;
+  const reporter = reportFuxiMaster(master);
+  master.onContainers = reporter;
   const watching = { nuwa, log, signal };
   const groups = await watchSettings(storedGroups, (all) => master.handle({ kind: 'groups', groups: all }), watching);
   const drained = await watchSettings(storedDrains, (all) => master.handle({ kind: 'drained', nodes: all }), watching);
@@ -126,7 +126,7 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
       ending.abort();
       master.close();
       outbox.close();
-      telling.stop();
+      reporter.stop();
       await loops;
       log.info({ epoch }, 'fuxi-master.ended');
     },

@@ -15,7 +15,7 @@ export const LOG_BEGINNING_BYTES = 8 * 1024 * 1024;
 export const LOG_PART_BYTES = 4 * 1024 * 1024;
 
 /** Minimum interval between polls for child output. No child starts and prints faster, and a poll costs more than a write. */
-const LOOK_MS = 1;
+const POLL_MS = 1;
 
 export const endPartsDirectory = (logFile: string): string => `${logFile}.end`;
 
@@ -23,13 +23,13 @@ export class AttemptLog {
   readonly #path: string;
   #fd: number | undefined;
   /** Bytes that can still be written to the open file. */
-  #room = 0;
+  #bytesLeft = 0;
   /** The parts in `.log.end`, oldest first. */
   #parts: string[] = [];
   #written = 0;
   #tail: Buffer = Buffer.alloc(0);
   readonly #takeOthers: () => Iterable<Uint8Array>;
-  #lookedAtMs = 0;
+  #polledAtMs = 0;
 
   /** `takeOthers` returns what other processes have printed for this log since the last call. That goes before the next write. */
   constructor(path: string, takeOthers: () => Iterable<Uint8Array> = () => []) {
@@ -38,12 +38,12 @@ export class AttemptLog {
   }
 
   write(bytes: Uint8Array): void {
-    if (performance.now() - this.#lookedAtMs > LOOK_MS) this.writeOthers();
+    if (performance.now() - this.#polledAtMs > POLL_MS) this.writeOthers();
     this.#write(bytes);
   }
 
   writeOthers(): void {
-    this.#lookedAtMs = performance.now();
+    this.#polledAtMs = performance.now();
     for (const bytes of this.#takeOthers()) this.#write(bytes);
   }
 
@@ -52,10 +52,10 @@ export class AttemptLog {
     const kept = bytes.length >= STDERR_TAIL_BYTES ? bytes : Buffer.concat([this.#tail, bytes]);
     this.#tail = Buffer.from(kept.subarray(Math.max(0, kept.length - STDERR_TAIL_BYTES)));
     for (let at = 0; at < bytes.length; ) {
-      if (this.#room === 0) this.#openNext();
-      const written = writeSync(this.#fd!, bytes.subarray(at, at + this.#room));
+      if (this.#bytesLeft === 0) this.#openNext();
+      const written = writeSync(this.#fd!, bytes.subarray(at, at + this.#bytesLeft));
       at += written;
-      this.#room -= written;
+      this.#bytesLeft -= written;
       this.#written += written;
     }
   }
@@ -66,7 +66,7 @@ export class AttemptLog {
     const path = beginning ? this.#path : join(endPartsDirectory(this.#path), String(this.#written));
     mkdirSync(dirname(path), { recursive: true });
     this.#fd = openSync(path, 'a');
-    this.#room = beginning ? LOG_BEGINNING_BYTES : LOG_PART_BYTES;
+    this.#bytesLeft = beginning ? LOG_BEGINNING_BYTES : LOG_PART_BYTES;
     if (beginning) return;
     this.#parts.push(path);
     if (this.#parts.length > 2) rmSync(this.#parts.shift()!, { force: true });
@@ -88,6 +88,6 @@ export class AttemptLog {
   #closeFile(): void {
     if (this.#fd !== undefined) closeSync(this.#fd);
     this.#fd = undefined;
-    this.#room = 0;
+    this.#bytesLeft = 0;
   }
 }

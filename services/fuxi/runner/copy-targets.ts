@@ -4,10 +4,10 @@ import { open, rename, rm, utimes } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
-import type { PanguClient } from '../../pangu/contract.ts';
 import { bytesOfName } from '../../datasets/core/file-names.ts';
-import { partsOf, type SharedFiles } from '../../datasets/files/shared-files.ts';
+import { type SharedFiles, stagingDirectoryOf } from '../../datasets/files/shared-files.ts';
 import { type FoundFile, versionOf } from '../../datasets/files-contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -28,7 +28,7 @@ export interface CopyTarget {
 /** `part` is the private file, whose directory must exist. The job removes that directory at its end, so a late attempt can't write. */
 export function panguTarget(pangu: PanguClient, part: string, node: string): CopyTarget {
   return {
-    stat: (path) => ifThere(pangu.stat(path)),
+    stat: (path) => unlessMissing(pangu.stat(path)),
     read: ({ path }) => pangu.createReadStream(path),
     async write(bytes) {
       const file = await pangu.open(part, 'w', { parents: false, preferNode: node });
@@ -52,9 +52,9 @@ export function panguTarget(pangu: PanguClient, part: string, node: string): Cop
 
 /** A target in a shared directory. `name` is the private file's name, unique among the job's attempts. */
 export async function sharedTarget(shared: SharedFiles, to: string, runId: string, name: string): Promise<CopyTarget> {
-  const part = Buffer.concat([await shared.realPath(partsOf(to, runId)), Buffer.from(`/${name}`)]);
+  const part = Buffer.concat([await shared.realPath(stagingDirectoryOf(to, runId)), Buffer.from(`/${name}`)]);
   return {
-    stat: (path) => ifThere(shared.stat(path)),
+    stat: (path) => unlessMissing(shared.stat(path)),
     read: (file) => shared.createReadStream(file.path, versionOf(file)),
     async write(bytes) {
       await using file = await open(part, 'w');
@@ -73,7 +73,7 @@ export async function sharedTarget(shared: SharedFiles, to: string, runId: strin
   };
 }
 
-async function ifThere(found: Promise<FoundFile>): Promise<FoundFile | undefined> {
+async function unlessMissing(found: Promise<FoundFile>): Promise<FoundFile | undefined> {
   try {
     return await found;
   } catch (error) {

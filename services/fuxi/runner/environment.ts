@@ -36,6 +36,6 @@ export function programEnvironment(order: AttemptOrder, services: RunnerServices
     FEITIAN_ATTEMPT: String(order.attempt),
     FEITIAN_NODE: services.node,
     ...(order.trace === undefined ? {} : { TRACEPARENT: order.trace }),
-    FEITIAN_PROGRAMS_DIR: services.places.package ?? services.places.sent ?? services.places.programs[0] ?? '',
+    FEITIAN_PROGRAMS_DIR: services.directories.package ?? services.directories.sent ?? services.directories.programs[0] ?? '',
   };
 }

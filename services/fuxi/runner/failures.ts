@@ -26,14 +26,14 @@ export function attemptFailure(error: unknown): FuxiError {
   if (code !== undefined && DISK_CODES.includes(code))
     return new FuxiError('StorageFailed', `this host: ${messageOf(error)}`, { cause: error });
   if (error instanceof FeitianError) return storageFailure(error, 'continue');
-  return new FuxiError('ProgramFailed', `${messageOf(error)}${placeOf(error)}`, { cause: error });
+  return new FuxiError('ProgramFailed', `${messageOf(error)}${sourceLocationOf(error)}`, { cause: error });
 }
 
 /** The innermost file and line of a module in the stack, such as ` (map.ts:3)`. */
-function placeOf(error: unknown): string {
+function sourceLocationOf(error: unknown): string {
   const frames = error instanceof Error ? (error.stack ?? '').split('\n').filter((line) => line.trimStart().startsWith('at ')) : [];
-  const place = /([^/\\(\s]+\.[cm]?[jt]sx?):(\d+):\d+\)?$/.exec(frames[0] ?? '');
-  return place ? ` (${place[1]}:${place[2]})` : '';
+  const location = /([^/\\(\s]+\.[cm]?[jt]sx?):(\d+):\d+\)?$/.exec(frames[0] ?? '');
+  return location ? ` (${location[1]}:${location[2]})` : '';
 }
 
 /** The message is `summary: last line`, followed by the whole tail if it has more than one line. */

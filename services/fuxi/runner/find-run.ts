@@ -8,12 +8,12 @@ import { decodeTail, entryPosition, type Run } from '../core/shuffle-file.ts';
 /** Size of the first read from the end of a file. Covers the footer, and an index of 2,700 partitions or most lists of key samples. */
 const TAIL_BYTES = 64 << 10;
 
-export interface Place {
+export interface ByteRange {
   offset: number;
   length: number;
 }
 
-export async function findPartition(pangu: PanguClient, file: PanguFile, partition: number): Promise<Place> {
+export async function findPartition(pangu: PanguClient, file: PanguFile, partition: number): Promise<ByteRange> {
   const [run] = await findPartitions(pangu, file, [partition]);
   return run!;
 }
@@ -34,7 +34,7 @@ export async function findPartitions(pangu: PanguClient, file: PanguFile, partit
   });
 }
 
-export async function findRange(pangu: PanguClient, file: PanguFile, { from, before }: KeyRange): Promise<Place> {
+export async function findRange(pangu: PanguClient, file: PanguFile, { from, before }: KeyRange): Promise<ByteRange> {
   const run = await readSamples(pangu, file);
   const positionIn = async (bound: Uint8Array): Promise<number> => {
     const { offset, length } = partAround(run, bound);

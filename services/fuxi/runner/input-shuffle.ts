@@ -2,22 +2,23 @@
  * Fetches the part of one instance from the winning attempts of all source tasks, and merges it. All runs are fetched first, into memory up to the memory share
  * and then onto the local disk. So the program never waits for the network between two values, and lost inputs are found before it starts.
  */
+
+import type { Cursor } from '../../datasets/core/cursor.ts';
+import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { attemptPath, type ShuffleSource, type TaskInput } from '../contract.ts';
-import type { Cursor } from '../../datasets/core/cursor.ts';
 import { chooseBounds, type KeyRange, rangeOf } from '../core/key-ranges.ts';
-import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import { mergeCursors } from '../core/merge.ts';
 import { RunCursor } from '../core/run.ts';
 import { thinned } from '../core/sampled-file.ts';
 import { winningAttempt } from '../core/winners.ts';
 import { agreeOnRanges } from './agree-on-ranges.ts';
-import { findPartition, findRange, type Place, readSamples, readWhole } from './find-run.ts';
+import { type ByteRange, findPartition, findRange, readSamples, readWhole } from './find-run.ts';
 import { readBytesOf, ScratchFile } from './local-runs.ts';
 import { readSources, type Source } from './read-sources.ts';
 
 /** Timeout for one read. The retry may find another replica. */
-const PATIENCE_MS = 1_500;
+const READ_TIMEOUT_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
 /** Number of key samples that an instance holds in memory to choose the ranges, with at least one per source. */
 const SAMPLES_MAX = 200_000;
@@ -29,29 +30,34 @@ export interface FetchedPart {
   close(): void;
 }
 
-interface SpaceOptions {
+interface RunStorageOptions {
   memoryBytes: number;
   scratch: string;
   /** Use pooled buffers. Not for modules, which may keep references to the values that they get. */
   reuseMemory: boolean;
 }
 
-interface Fetched extends Place {
+interface Fetched extends ByteRange {
   in: 'memory' | 'file';
 }
 
-export async function fetchPart(pangu: PanguClient, input: ShuffleInput, instance: number, options: SpaceOptions): Promise<FetchedPart> {
+export async function fetchPart(
+  pangu: PanguClient,
+  input: ShuffleInput,
+  instance: number,
+  options: RunStorageOptions,
+): Promise<FetchedPart> {
   const range = await findKeyRange(pangu, input, instance);
-  const find = (file: PanguFile, by: ShuffleSource['by']): Promise<Place> =>
+  const find = (file: PanguFile, by: ShuffleSource['by']): Promise<ByteRange> =>
     by === 'range' ? findRange(pangu, file, range) : findPartition(pangu, file, by === undefined || by === 'hash' ? instance : 0);
   const sources = input.from.flatMap((source) => listSources(source, instance));
-  const space = new Space(options);
+  const space = new RunStorage(options);
   try {
     const runs = await readSources(sources, ({ path, by }, answered) =>
       withFile(pangu, path, async (file) => {
-        const place = await find(file, by);
+        const byteRange = await find(file, by);
         answered();
-        return fetchRun(file, place, space);
+        return fetchRun(file, byteRange, space);
       }),
     );
     const readBytes = readBytesOf(runs.length, options.memoryBytes);
@@ -92,7 +98,7 @@ async function findKeyRange(pangu: PanguClient, { from, ranges }: ShuffleInput, 
 }
 
 export async function withFile<T>(pangu: PanguClient, path: string, use: (file: PanguFile) => Promise<T>): Promise<T> {
-  const file = await pangu.open(path, 'r', { patienceMs: PATIENCE_MS });
+  const file = await pangu.open(path, 'r', { patienceMs: READ_TIMEOUT_MS });
   try {
     return await use(file);
   } finally {
@@ -100,7 +106,7 @@ export async function withFile<T>(pangu: PanguClient, path: string, use: (file: 
   }
 }
 
-async function fetchRun(file: PanguFile, { offset, length }: Place, space: Space): Promise<Fetched> {
+async function fetchRun(file: PanguFile, { offset, length }: ByteRange, space: RunStorage): Promise<Fetched> {
   if (length === 0) return { in: 'memory', offset: 0, length };
   const inMemory = space.takeMemory(length);
   if (inMemory !== undefined) {
@@ -116,14 +122,14 @@ async function fetchRun(file: PanguFile, { offset, length }: Place, space: Space
 }
 
 /** Storage for fetched runs: memory until the share is used up, then one local file. Space reserved for a failed read stays unused. */
-class Space {
-  readonly #options: SpaceOptions;
+class RunStorage {
+  readonly #options: RunStorageOptions;
   #memory: Uint8Array | undefined;
   #memoryUsed = 0;
   #file: ScratchFile | undefined;
   #fileUsed = 0;
 
-  constructor(options: SpaceOptions) {
+  constructor(options: RunStorageOptions) {
     this.#options = options;
   }
 

@@ -11,7 +11,7 @@ import { findModule } from './program-files.ts';
 import { withoutTypes } from './without-types.ts';
 
 /** The function that a program must have for each kind of input. */
-const WANTED = { files: 'map', shuffle: 'reduce', none: 'run' } as const satisfies Record<TaskInput['kind'], string>;
+const REQUIRED_FUNCTION = { files: 'map', shuffle: 'reduce', none: 'run' } as const satisfies Record<TaskInput['kind'], string>;
 const INPUTS = { files: 'files to read', shuffle: 'a shuffle to read', none: 'no input' };
 
 export type LoadedProgram = Partial<MapProgram & ReduceProgram & SourceProgram>;
@@ -26,7 +26,7 @@ export async function loadModule(
   const hash = module.lastIndexOf('#');
   if (hash <= 0) throw new FuxiError('ProgramNotFound', `${module} must name an export, as in wordcount.ts#map`);
   const name = module.slice(hash + 1);
-  const { places, tmpDirectory, fence, history } = services;
+  const { directories: places, tmpDirectory, fence, history } = services;
   const file = await findModule(module.slice(0, hash), places, services.pangu);
   const plain = fence ? undefined : await compilePlain(file, places.fetched);
   history.takeModule(plain ? 'plain' : 'other');
@@ -42,7 +42,7 @@ export async function loadModule(
       'ProgramNotFound',
       `${file} exports no program "${name}"; it exports ${Object.keys(exports).sort().join(', ') || 'nothing'}`,
     );
-  const wanted = WANTED[input];
+  const wanted = REQUIRED_FUNCTION[input];
   if (typeof (program as Record<string, unknown>)[wanted] !== 'function')
     throw new FuxiError('ProgramNotFound', `${module} has no function "${wanted}", which a task with ${INPUTS[input]} needs`);
   // A plain module can't start asynchronous work, so it is spared the cost of tracking.
@@ -64,7 +64,7 @@ function tracked(program: LoadedProgram): LoadedProgram {
 async function importAny(
   file: string,
   variables: Record<string, string>,
-  { places, tmpDirectory }: RunnerServices,
+  { directories: places, tmpDirectory }: RunnerServices,
 ): Promise<Record<string, unknown>> {
   Object.assign(process.env, variables);
   const url = pathToFileURL(await loadable(file, places.fetched)).href;

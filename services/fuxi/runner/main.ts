@@ -17,10 +17,10 @@ import { runAttempt } from './attempt.ts';
 import { AttemptLog } from './attempt-log.ts';
 import { assertNoLateEmit } from './emit.ts';
 import { attemptFailure, storageFailure } from './failures.ts';
-import { GivenFiles } from './given-files.ts';
 import { guardGroup, killOwnGroup } from './guard.ts';
 import { NeedsNewRunner, RunnerHistory } from './history.ts';
 import type { RunnerIdentity } from './identity.ts';
+import { InitialFiles } from './initial-files.ts';
 import {
   type AttemptIdentity,
   type AttemptOrder,
@@ -40,9 +40,9 @@ process.on('disconnect', killOwnGroup);
 if (!process.connected) killOwnGroup();
 
 const environment = fromEnvironment(process.env);
-let present: { order: AttemptOrder; log: AttemptLog; startedAtMs: number } | undefined;
+let current: { order: AttemptOrder; log: AttemptLog; startedAtMs: number } | undefined;
 let services: RunnerServices | undefined;
-let given: GivenFiles | undefined;
+let given: InitialFiles | undefined;
 /** The task that `services` was created for. Its cached input metadata is valid for that task only. */
 let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
@@ -53,7 +53,7 @@ const starter = new Starter(killOwnGroup);
 
 /** Output that a module prints, and Node's own warnings, go to the attempt's log. */
 const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => void), done?: () => void): boolean => {
-  present?.log.write(typeof bytes === 'string' ? Buffer.from(bytes, typeof encoding === 'string' ? encoding : 'utf8') : bytes);
+  current?.log.write(typeof bytes === 'string' ? Buffer.from(bytes, typeof encoding === 'string' ? encoding : 'utf8') : bytes);
   const called = typeof encoding === 'function' ? encoding : done;
   if (called) queueMicrotask(called);
   return true;
@@ -62,26 +62,26 @@ process.stdout.write = toLog;
 process.stderr.write = toLog;
 
 process.on('message', (message: AttemptOrder | IdentityRenewal) => {
-  if ('kind' in message) void speakFor(message.identity);
+  if ('kind' in message) void useIdentity(message.identity);
   else void run(message);
 });
 // An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
-  if (present) tell({ kind: 'result', result: failed(error) }, killOwnGroup);
+  if (current) sendToTubo({ kind: 'result', result: failed(error) }, killOwnGroup);
   else killOwnGroup();
 });
-process.on('exit', () => present?.log.close());
-tell({ kind: 'ready' });
+process.on('exit', () => current?.log.close());
+sendToTubo({ kind: 'ready' });
 
 async function run(order: AttemptOrder): Promise<void> {
   const log = new AttemptLog(order.logFile, takePrinted);
   const counts: InputCounts = { bytesIn: 0, recordsIn: 0 };
-  present = { order, log, startedAtMs: performance.now() };
+  current = { order, log, startedAtMs: performance.now() };
   setProcessTrace(order.trace);
-  if (order.identity) await speakFor(order.identity);
+  if (order.identity) await useIdentity(order.identity);
   const progress = setInterval(() => {
     log.writeOthers();
-    tell({ kind: 'progress', ...counts });
+    sendToTubo({ kind: 'progress', ...counts });
   }, PROGRESS_MS);
   let message: RunnerMessage;
   try {
@@ -89,11 +89,11 @@ async function run(order: AttemptOrder): Promise<void> {
     if (!services || !given || task !== servedTask) {
       history.beginTask();
       services = createServices(environment);
-      given = new GivenFiles(services.workDirectory, services.tmpDirectory);
+      given = new InitialFiles(services.workDirectory, services.tmpDirectory);
       servedTask = task;
     }
-    services.places.package = order.unpacked === 'package' ? services.workDirectory : undefined;
-    services.places.sent = order.unpacked === 'sent' ? services.workDirectory : undefined;
+    services.directories.package = order.unpacked === 'package' ? services.workDirectory : undefined;
+    services.directories.sent = order.unpacked === 'sent' ? services.workDirectory : undefined;
     const outcome = await runAttempt(order, services, counts, log);
     const { instance, attempt } = order;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
@@ -104,33 +104,33 @@ async function run(order: AttemptOrder): Promise<void> {
   }
   clearInterval(progress);
   log.close();
-  present = undefined;
-  tell(message);
+  current = undefined;
+  sendToTubo(message);
 }
 
-async function speakFor(given: AttemptIdentity): Promise<void> {
+async function useIdentity(given: AttemptIdentity): Promise<void> {
   identity ??= new (await import('./identity.ts')).RunnerIdentity();
   identity.take(given);
 }
 
 /** Enables TLS with the host's certificate. Tubo renews the certificate and replaces the files, and the keeper reloads them. */
-async function speakTls(files: NonNullable<RunnerEnvironment['tls']>): Promise<void> {
+async function enableTls(files: NonNullable<RunnerEnvironment['tls']>): Promise<void> {
   if (certified) return;
-  const [{ useMachineTls }, { openCertificateKeeper }] = await Promise.all([
+  const [{ useHostTls }, { openCertificateKeeper }] = await Promise.all([
     import('../../kuafu/client.ts'),
     import('../../zhongkui/client.ts'),
   ]);
-  useMachineTls(await openCertificateKeeper({ files }));
+  useHostTls(await openCertificateKeeper({ files }));
   certified = true;
 }
 
 function elapsedMs(): number {
-  return Math.round(performance.now() - (present?.startedAtMs ?? 0));
+  return Math.round(performance.now() - (current?.startedAtMs ?? 0));
 }
 
 function failed(error: unknown): (RunnerMessage & { kind: 'result' })['result'] {
   const failure = attemptFailure(error);
-  const { order, log } = present!;
+  const { order, log } = current!;
   const { instance, attempt } = order;
   log.writeOthers();
   // For an error thrown by a module, write its stack to the log, where a command's standard error would be.
@@ -140,7 +140,7 @@ function failed(error: unknown): (RunnerMessage & { kind: 'result' })['result'] 
   return { instance, attempt, ok: false, ms: elapsedMs(), code: failure.code, message: failure.reason, ...lost };
 }
 
-function tell(message: RunnerMessage, then?: () => void): void {
+function sendToTubo(message: RunnerMessage, then?: () => void): void {
   process.send?.(message, undefined, undefined, () => then?.());
 }
 
@@ -152,7 +152,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     }));
   const connect = async (): Promise<Storage> => {
     const [{ joinCluster }, { createPangu }] = await Promise.all([import('../../nuwa/client.ts'), import('../../pangu/client.ts')]);
-    if (tls) await speakTls(tls);
+    if (tls) await enableTls(tls);
     const { kuafu } = await joinCluster({ cluster, nuwa, creator: `runner on ${node}`, identity });
     const objects = async (): Promise<ObjectFiles> => (await import('../../datasets/files/object-files.ts')).connectObjects(kuafu, cluster);
     return { pangu: createPangu({ cluster, kuafu, node }), objects };
@@ -167,7 +167,7 @@ function createServices({ cluster, node, nuwa, tls, programs, sharedDirectories,
     tmpDirectory: join(directory, 'tmp'),
     ...(fence ? { fence } : {}),
     sharedDirectories,
-    places: { programs, fetched: join(directory, 'programs') },
+    directories: { programs, fetched: join(directory, 'programs') },
     pangu: async () => (await storage()).pangu,
     fileInput(format: InputFormat) {
       const key = JSON.stringify(format);

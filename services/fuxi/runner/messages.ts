@@ -52,7 +52,7 @@ export interface ImageOfTask {
 }
 
 /** Sandbox settings. Programs run as `uid`. `hasNamespaces`: commands also have their own /tmp and see only their own processes. */
-export interface RunnerFence {
+export interface RunnerSandbox {
   uid: number;
   hasNamespaces: boolean;
 }
@@ -74,7 +74,7 @@ export interface RunnerEnvironment {
   /** The container's own directory: `work/` (working directory), `scratch/` (spills), `tmp/`, `programs/` (fetched from Pangu). */
   directory: string;
   /** Set if programs run in a sandbox. */
-  fence?: RunnerFence;
+  fence?: RunnerSandbox;
 }
 
 export function toEnvironment(environment: RunnerEnvironment): Record<string, string> {
@@ -105,6 +105,6 @@ export function fromEnvironment(env: NodeJS.ProcessEnv): RunnerEnvironment {
     programs: value('FEITIAN_PROGRAMS').split(':').filter(Boolean),
     sharedDirectories: value('FEITIAN_SHARED_DIRECTORIES').split(',').filter(Boolean),
     directory: value('FEITIAN_CONTAINER_DIR'),
-    ...(fence === undefined ? {} : { fence: JSON.parse(fence) as RunnerFence }),
+    ...(fence === undefined ? {} : { fence: JSON.parse(fence) as RunnerSandbox }),
   };
 }

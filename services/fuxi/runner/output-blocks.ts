@@ -1,7 +1,8 @@
 /** Output that is written in the order of its records. Records are collected in blocks. Full blocks wait in a queue until `drain` writes them. */
-import type { PanguFile } from '../../pangu/contract.ts';
+
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
+import type { PanguFile } from '../../pangu/contract.ts';
 import { type AttemptOutput, type OutputCounts, writing } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;
@@ -30,7 +31,7 @@ export abstract class BlockOutput implements AttemptOutput {
   }
 
   /** Starts a new block of at least `length` bytes. */
-  protected makeRoom(length: number): void {
+  protected startBlock(length: number): void {
     if (this.used > 0) this.#queue.push(this.block.subarray(0, this.used));
     this.block = allocate(Math.max(BLOCK_BYTES, length));
     this.used = 0;
@@ -50,7 +51,7 @@ export abstract class BlockOutput implements AttemptOutput {
   }
 
   async close(): Promise<OutputCounts> {
-    this.makeRoom(0);
+    this.startBlock(0);
     await this.drain();
     const tail = this.tail(this.#bytesOut);
     if (tail) this.#queue.push(tail);

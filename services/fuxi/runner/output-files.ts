@@ -8,7 +8,7 @@ const NEWLINE = 0x0a;
 export class FilesOutput extends BlockOutput {
   record(key: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array, valueStart: number, valueEnd: number): void {
     const length = keyEnd - keyStart + valueEnd - valueStart + 2;
-    if (this.used + length > this.block.length) this.makeRoom(length);
+    if (this.used + length > this.block.length) this.startBlock(length);
     const block = this.block;
     let at = copyBytes(key, keyStart, keyEnd, block, this.used);
     if (valueEnd > valueStart) {
@@ -31,7 +31,7 @@ export class FilesOutput extends BlockOutput {
     newline: boolean,
   ): void {
     const length = keyEnd - keyStart + valueEnd - valueStart + 1;
-    if (this.used + length > this.block.length) this.makeRoom(length);
+    if (this.used + length > this.block.length) this.startBlock(length);
     this.used = copyBytes(key, keyStart, keyEnd, this.block, this.used);
     this.used = copyBytes(value, valueStart, valueEnd, this.block, this.used);
     if (newline) this.block[this.used++] = NEWLINE;
@@ -40,7 +40,7 @@ export class FilesOutput extends BlockOutput {
 
   /** Appends output of a command or a query unchanged. */
   raw(bytes: Uint8Array, records = countNewlines(bytes, 0, bytes.length)): void {
-    if (this.used + bytes.length > this.block.length) this.makeRoom(bytes.length);
+    if (this.used + bytes.length > this.block.length) this.startBlock(bytes.length);
     this.block.set(bytes, this.used);
     this.used += bytes.length;
     this.recordsOut += records;

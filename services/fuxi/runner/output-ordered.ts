@@ -15,7 +15,7 @@ export class OrderedOutput extends BlockOutput {
 
   record(key: Uint8Array, keyStart: number, keyEnd: number, value: Uint8Array, valueStart: number, valueEnd: number): void {
     const length = RECORD_HEADER_BYTES_MAX + keyEnd - keyStart + valueEnd - valueStart;
-    if (this.used + length > this.block.length) this.makeRoom(length);
+    if (this.used + length > this.block.length) this.startBlock(length);
     this.used = writeRecord(key, keyStart, keyEnd, value, valueStart, valueEnd, this.block, this.used);
     this.recordsOut++;
   }

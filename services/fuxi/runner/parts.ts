@@ -5,9 +5,9 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { Combine } from '../core/combine.ts';
 import type { RunnerHistory } from './history.ts';
 import type { LoadedProgram } from './load-module.ts';
-import type { RunnerFence } from './messages.ts';
+import type { RunnerSandbox } from './messages.ts';
 import type { AttemptOutput } from './output.ts';
-import type { ProgramPlaces } from './program-files.ts';
+import type { ProgramDirectories } from './program-files.ts';
 import type { Starter } from './starter.ts';
 
 /** Services that the runner reuses for all its attempts. */
@@ -22,9 +22,9 @@ export interface RunnerServices {
   scratchDirectory: string;
   /** `TMPDIR` for programs. */
   tmpDirectory: string;
-  places: ProgramPlaces;
+  directories: ProgramDirectories;
   /** Set if programs run in a sandbox. */
-  fence?: RunnerFence;
+  fence?: RunnerSandbox;
   /** Directories outside Pangu whose files jobs may use. */
   sharedDirectories: readonly string[];
   /** Connects on the first call, because an attempt without input and output does not need Pangu. */

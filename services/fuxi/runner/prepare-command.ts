@@ -16,8 +16,8 @@ import { wholeFiles } from './whole-files.ts';
 
 export function prepareCommand(command: string[], order: AttemptOrder, services: RunnerServices, log: AttemptLog): PreparedProgram {
   // An image has no program directories, but their files were copied into the working directory.
-  const places = order.image ? { ...services.places, package: services.workDirectory } : services.places;
-  const found = findCommand(command, places);
+  const directories = order.image ? { ...services.directories, package: services.workDirectory } : services.directories;
+  const found = findCommand(command, directories);
   const isOneToOne = order.input.kind === 'shuffle' && order.input.from.some(({ by }) => by === 'one-to-one');
   return {
     async run(input, output, counts) {

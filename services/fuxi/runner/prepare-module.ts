@@ -7,13 +7,13 @@ import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '.
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';
 import { jobVariables } from './environment.ts';
-import { becomeUser } from './fence.ts';
 import { GroupValues, view } from './group-values.ts';
 import { loadModule } from './load-module.ts';
 import type { AttemptOrder } from './messages.ts';
 import { callRunner } from './module-work.ts';
 import type { PreparedProgram, RunnerServices } from './parts.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
+import { becomeUser } from './sandbox.ts';
 
 /** The largest file that a module gets, as a share of the container's memory. Concatenating its blocks takes twice its size. */
 const FILE_SHARE = 0.25;

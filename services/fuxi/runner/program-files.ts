@@ -13,7 +13,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import { storageFailure } from './failures.ts';
 
-export interface ProgramPlaces {
+export interface ProgramDirectories {
   /** The working directory, if a package was unpacked there. */
   package?: string;
   /** The working directory, if files uploaded with the job were unpacked there. */
@@ -27,16 +27,16 @@ export interface ProgramPlaces {
 const PANGU = 'pangu://';
 
 /** Finds the file of a module such as `wordcount.ts`. */
-export async function findModule(name: string, places: ProgramPlaces, pangu: () => Promise<PanguClient>): Promise<string> {
-  if (name.startsWith(PANGU)) return fetchModule(name, places.fetched, await pangu());
+export async function findModule(name: string, searchPath: ProgramDirectories, pangu: () => Promise<PanguClient>): Promise<string> {
+  if (name.startsWith(PANGU)) return fetchModule(name, searchPath.fetched, await pangu());
   const inside = insidePath(name);
   if (inside === undefined)
     throw new FuxiError('ProgramNotFound', `${name}: the path of a module must be relative to its package and must not contain ".."`);
-  const directories = directoriesOf(places);
+  const directories = directoriesOf(searchPath);
   const [found, ...others] = directories.map((directory) => join(directory, inside)).filter(isFile);
   // Prefer an identical file in a program directory, because its imports and its compiled code are available there.
-  if (found) return places.sent === undefined ? found : (others.find((other) => sameContent(found, other)) ?? found);
-  const where = places.package === undefined ? directories.join(', ') || 'any program directory' : 'its package';
+  if (found) return searchPath.sent === undefined ? found : (others.find((other) => sameContent(found, other)) ?? found);
+  const where = searchPath.package === undefined ? directories.join(', ') || 'any program directory' : 'its package';
   throw new FuxiError('ProgramNotFound', `there is no ${name} in ${where}`);
 }
 
@@ -61,14 +61,14 @@ async function fetchModule(path: string, directory: string, pangu: PanguClient):
  * Finds the program of a command: a file in the package or in a program directory, or else a program in PATH. Arguments are passed on unchanged. They can
  * name such files too, because these are copied into the working directory (see tubo/container.ts).
  */
-export function findCommand([name, ...rest]: readonly string[], places: ProgramPlaces): string[] {
+export function findCommand([name, ...rest]: readonly string[], searchPath: ProgramDirectories): string[] {
   const inside = insidePath(name!);
   if (inside === undefined) return [name!, ...rest];
-  const files = directoriesOf(places).map((directory) => join(directory, inside));
+  const files = directoriesOf(searchPath).map((directory) => join(directory, inside));
   return [files.find(isFile) ?? name!, ...rest];
 }
 
-function directoriesOf({ package: unpacked, sent, programs }: ProgramPlaces): string[] {
+function directoriesOf({ package: unpacked, sent, programs }: ProgramDirectories): string[] {
   if (unpacked !== undefined) return [unpacked];
   return sent === undefined ? programs : [sent, ...programs];
 }

@@ -43,11 +43,11 @@ export async function readSources<S extends Source, T>(
         return;
       } catch (error) {
         // A missing or damaged file will not recover, but an unreachable server may.
-        const gone = hasCode(error, 'ENOENT', 'InputCorrupt');
-        if (!gone && error instanceof FuxiError) throw error;
+        const isPermanent = hasCode(error, 'ENOENT', 'InputCorrupt');
+        if (!isPermanent && error instanceof FuxiError) throw error;
         deadlineMs = Math.min(deadlineMs, startedMs + LOST_AFTER_MS);
-        if (gone || performance.now() > deadlineMs) {
-          if (!gone && !hasCode(error, 'EIO')) throw storageFailure(error, `read ${source.path}`);
+        if (isPermanent || performance.now() > deadlineMs) {
+          if (!isPermanent && !hasCode(error, 'EIO')) throw storageFailure(error, `read ${source.path}`);
           lost.push({ source, why: messageOf(error) });
           return;
         }
@@ -71,9 +71,9 @@ async function inParallel<T>(
   work: (item: T, index: number) => Promise<void>,
   stuck: (index: number) => boolean,
 ): Promise<void> {
-  const aside: Promise<void>[] = [];
+  const background: Promise<void>[] = [];
   let next = 0;
-  const place = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < items.length) {
       const index = next++;
       const working = work(items[index]!, index);
@@ -86,11 +86,11 @@ async function inParallel<T>(
         continue;
       }
       working.catch(() => {}); // errors are handled by the last await
-      aside.push(working);
+      background.push(working);
     }
   };
-  await Promise.all(Array.from({ length: Math.min(FETCHES_AT_ONCE, items.length) }, place));
-  await Promise.all(aside);
+  await Promise.all(Array.from({ length: Math.min(FETCHES_AT_ONCE, items.length) }, worker));
+  await Promise.all(background);
 }
 
 function shuffleLost(lost: { source: Source; why: string }[]): FuxiError {

@@ -12,14 +12,14 @@ import { type Exit, spawnCommand } from './command-process.ts';
 import { endLeftovers } from './end-leftovers.ts';
 import { whyNothingFound, whyNotStarted } from './explain-start.ts';
 import { withStandardError } from './failures.ts';
-import { type FencedPlace, fenced } from './fence.ts';
-import type { RunnerFence } from './messages.ts';
+import type { RunnerSandbox } from './messages.ts';
+import { type SandboxOptions, sandboxed } from './sandbox.ts';
 import type { Starter } from './starter.ts';
 
 /** If the command has exited but its output is still open, the attempt fails after this long without a byte. */
 const OUTPUT_OPEN_MS = 10_000;
 /** Standard error written before the exit arrives at once. The pipe stays open longer only if a process has left the group. */
-const LAST_WORDS_MS = 500;
+const STDERR_DRAIN_MS = 500;
 
 /** The error that `setpriv`, or the shell in an image, prints if the program is missing or not executable. */
 const NOT_STARTED = /^(setpriv: failed to execute |feitian: (line )?\d+: exec: )/m;
@@ -33,20 +33,20 @@ export interface CommandOptions {
   onOutput: (bytes: Buffer) => Promise<void> | void;
   log: AttemptLog;
   /** Set if the command runs in a sandbox. */
-  fence?: RunnerFence & Omit<FencedPlace, 'workDirectory'>;
+  fence?: RunnerSandbox & Omit<SandboxOptions, 'workDirectory'>;
   /** Not used inside a sandbox. */
   starter?: Starter | undefined;
 }
 
 export async function runCommand({ command, directory, env, input, onOutput, log, fence, starter }: CommandOptions): Promise<void> {
-  const start = fence ? fenced(command, fence, { ...fence, workDirectory: directory }) : { command, options: {}, env: {} };
+  const start = fence ? sandboxed(command, fence, { ...fence, workDirectory: directory }) : { command, options: {}, env: {} };
   const [file] = command;
   const startedAtMs = performance.now();
   const wanted = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
   const child = starter && !fence ? await starter.start(wanted) : spawnCommand(wanted, start.options);
   const exited = child.exited.catch(async (error) => Promise.reject(await whyNotStarted(start.command[0]!, directory, error)));
   child.stderr.on('data', (bytes: Buffer) => log.write(bytes));
-  const silenced = new Promise((resolve) => child.stderr.once('close', resolve));
+  const stderrClosed = new Promise((resolve) => child.stderr.once('close', resolve));
 
   const broken = (error: unknown): never => {
     child.kill();
@@ -57,8 +57,8 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   const [exit, ...sides] = await Promise.allSettled([exited, fed, drained]);
   if (exit.status === 'rejected') throw exit.reason;
   endLeftovers(child.pid!, performance.now() - startedAtMs);
-  const timer = setTimeout(() => child.stderr.destroy(), LAST_WORDS_MS);
-  await silenced;
+  const timer = setTimeout(() => child.stderr.destroy(), STDERR_DRAIN_MS);
+  await stderrClosed;
   clearTimeout(timer);
 
   for (const side of sides) if (side.status === 'rejected') throw side.reason;

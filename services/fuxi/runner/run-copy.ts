@@ -87,12 +87,13 @@ async function copyFile(
   onRead: (bytes: number) => void,
 ): Promise<boolean> {
   try {
-    const there = await target.stat(path);
-    if (there?.type === 'file' && there.size === found.size) {
+    const existing = await target.stat(path);
+    if (existing?.type === 'file' && existing.size === found.size) {
       // The modification time is set only on a complete copy, so an equal time makes the checksum unnecessary.
-      if (there.modifiedAtMs === found.modifiedAtMs || (await digestOf(read())) === (await digestOf(target.read(there)))) return false;
+      if (existing.modifiedAtMs === found.modifiedAtMs || (await digestOf(read())) === (await digestOf(target.read(existing))))
+        return false;
     }
-    if (there && !overwrite)
+    if (existing && !overwrite)
       throw new FuxiError('OutputExists', `${path} exists, and is not equal to ${found.path}; set "overwrite": true to replace it`);
     const sent = createHash('sha256');
     await target.write(

@@ -5,7 +5,7 @@ import type { RecordFormat } from '../../datasets/contract.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import type { Piece } from '../../datasets/files/input-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
-import { textOfBytes } from '../../datasets/schema/letters.ts';
+import { textOfBytes } from '../../datasets/schema/encodings.ts';
 import { FuxiError } from '../contract.ts';
 import { Groups } from '../core/groups.ts';
 import { createCutter } from '../core/record-cutter.ts';
@@ -17,7 +17,7 @@ import { type WholeFile, wholeFiles } from './whole-files.ts';
 
 /** How often a synchronous program is interrupted for the event loop, which writes output in the background and reports progress. */
 const TURN_MS = 50;
-const GROUPS_PER_LOOK = 256;
+const GROUPS_PER_CLOCK_CHECK = 256;
 
 export async function runMap(
   program: MapProgram,
@@ -102,7 +102,7 @@ export async function runReduce(
 ): Promise<void> {
   const emit = emitTo(output);
   const groups = new Groups(cursor);
-  let lookedAtMs = performance.now();
+  let yieldedAtMs = performance.now();
   await program.setup?.(context);
   for (let number = 1; groups.next(); number++) {
     const values = new GroupValues(groups);
@@ -110,9 +110,9 @@ export async function runReduce(
     if (pending !== undefined) await pending;
     values.close();
     if (output.full) await output.drain();
-    if (number % GROUPS_PER_LOOK === 0 && performance.now() - lookedAtMs > TURN_MS) {
+    if (number % GROUPS_PER_CLOCK_CHECK === 0 && performance.now() - yieldedAtMs > TURN_MS) {
       await nextTurn();
-      lookedAtMs = performance.now();
+      yieldedAtMs = performance.now();
     }
     counts.recordsIn = groups.records;
     counts.bytesIn = groups.bytes;

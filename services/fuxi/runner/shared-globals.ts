@@ -26,10 +26,10 @@ export function watchGlobals(given: readonly object[]): () => boolean {
   for (const name of SHARED_GLOBALS) add(all[name]);
   for (const object of [...samples(), ...given]) add(object);
   for (const object of objects) partsOf(object).forEach(add);
-  const look = (): unknown[] => [...SHARED_GLOBALS.map((name) => all[name]), ...[...objects].flatMap(partsOf)];
-  const before = look();
+  const snapshot = (): unknown[] => [...SHARED_GLOBALS.map((name) => all[name]), ...[...objects].flatMap(partsOf)];
+  const before = snapshot();
   return () => {
-    const now = look();
+    const now = snapshot();
     return now.length === before.length && now.every((part, i) => Object.is(part, before[i]));
   };
 }

@@ -41,11 +41,11 @@ export const toJavaScript = (source: string, file: string, loader: 'ts' | 'tsx')
 
 /** The esbuild that the TypeScript loader (tsx) uses. */
 export function compiler(): Compiler {
-  const ofLoader = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
+  const loaderRequire = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
   // Otherwise esbuild keeps a thread and a process, which cost more than a few calls do.
   process.env.ESBUILD_WORKER_THREADS = '0';
   try {
-    return ofLoader('esbuild') as Compiler;
+    return loaderRequire('esbuild') as Compiler;
   } finally {
     delete process.env.ESBUILD_WORKER_THREADS;
   }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { SplitsFile } from '../../datasets/contract.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
-import { chooseTypes, type QueryMisfit } from '../../datasets/duckdb/needed-types.ts';
+import { chooseTypes, type QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
 import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
 import { sortedAsNumbers } from '../../datasets/duckdb/sort-as-numbers.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
@@ -55,7 +55,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
         const all = main ? [...tables, main] : tables;
         const outputs = outputsOf<OneOutput>(order.output);
         const forTask = outputs.some(({ kind }) => kind === 'shuffle');
-        refuseMisfit(await chooseTypes(connection, sql, all, forTask));
+        refuseMismatch(await chooseTypes(connection, sql, all, forTask));
         const query = await sortedAsNumbers(connection, sql, all);
         for (const table of all) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
         await deliverResult(connection, query, outputs, join(directory, 'result'), output);
@@ -78,9 +78,9 @@ function refuse(problem: string | undefined): void {
 }
 
 /** Throws for a query that doesn't bind. Blames the data if a column was expected to be numeric. */
-function refuseMisfit(misfit: QueryMisfit | undefined): void {
-  if (!misfit) return;
-  const { problem, cause, reasons } = misfit;
+function refuseMismatch(mismatch: QueryMismatch | undefined): void {
+  if (!mismatch) return;
+  const { problem, cause, reasons } = mismatch;
   if (!cause && reasons.length === 0) refuse(problem);
   const lines = [...(cause ? [cause] : reasons), problem.split('\n', 1)[0]];
   throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${lines.join('\n')}`);

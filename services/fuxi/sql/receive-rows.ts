@@ -2,6 +2,9 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quotedName } from '../../datasets/duckdb/database.ts';
+import type { StoredFile } from '../../datasets/duckdb/store-input.ts';
+import { emptyColumn, listOf } from '../../datasets/duckdb/stored-files.ts';
 import { recycleBytes } from '../../pangu/client.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError, type ShuffleSource } from '../contract.ts';
@@ -10,10 +13,7 @@ import type { QueryStage, StageRead } from '../query-contract.ts';
 import { findPartitions, readWhole } from '../runner/find-run.ts';
 import { listSources, withFile } from '../runner/input-shuffle.ts';
 import { readSources } from '../runner/read-sources.ts';
-import { quotedName } from '../../datasets/duckdb/database.ts';
 import type { StageRun } from './run-stage.ts';
-import type { StoredFile } from '../../datasets/duckdb/store-input.ts';
-import { emptyColumn, listOf } from '../../datasets/duckdb/stored-files.ts';
 
 type ReadStage = Extract<StageRead, { stage: string }>;
 
@@ -24,7 +24,7 @@ const FETCH_BYTES = 1 << 20;
 export async function receiveRows(connection: DuckDBConnection, read: ReadStage, run: StageRun, directory: string): Promise<string> {
   const { order, services, counts } = run;
   const pangu = await services.pangu();
-  const { source, instances, partitions, isHashed = false } = whatToRead(read, run);
+  const { source, instances, partitions, isHashed = false } = upstreamReadOf(read, run);
   const sources = listSources(source, order.instance).filter(({ instance }) => instances(instance));
   const files = await readSources(sources, ({ instance, path }, answered) =>
     withFile(pangu, path, async (file) => {
@@ -50,7 +50,7 @@ export async function receiveRows(connection: DuckDBConnection, read: ReadStage,
   return `select ${typed.join(', ')} from read_parquet(${listOf(all)}, hive_partitioning = false)`;
 }
 
-interface WhatToRead {
+interface UpstreamRead {
   source: ShuffleSource;
   /** Whether this upstream instance can have rows for the reader. */
   instances(instance: number): boolean;
@@ -59,7 +59,7 @@ interface WhatToRead {
   isHashed?: boolean;
 }
 
-function whatToRead({ stage: name, rows }: ReadStage, { plan, stage, order: { input, instance } }: StageRun): WhatToRead {
+function upstreamReadOf({ stage: name, rows }: ReadStage, { plan, stage, order: { input, instance } }: StageRun): UpstreamRead {
   const source = input.kind === 'shuffle' ? input.from.find(({ task }) => task === name) : undefined;
   if (!source) throw new FuxiError('InvalidJob', `the job has no pipe from ${name} to ${stage.name}`);
   const { sends } = plan.stages.find((each) => each.name === name)!;

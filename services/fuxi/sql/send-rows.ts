@@ -4,12 +4,12 @@
  */
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import type { PanguFile } from '../../pangu/contract.ts';
 import { allocate } from '../../datasets/core/memory.ts';
+import { quoted, quotedName } from '../../datasets/duckdb/database.ts';
+import type { PanguFile } from '../../pangu/contract.ts';
 import { encodeTail, type Run } from '../core/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
 import { type OutputCounts, writing } from '../runner/output.ts';
-import { quoted, quotedName } from '../../datasets/duckdb/database.ts';
 import { runQuery } from './deliver-result.ts';
 import { partitionsOf } from './receive-rows.ts';
 
@@ -20,14 +20,14 @@ const COMPRESSION = 'compression zstd, compression_level 1';
 const PARTITION = 'partition_of_row';
 
 /** Rows buffered before a write. DuckDB's Parquet writer can't adapt to its memory limit; with this many, rows of 2 KB still fit. */
-const waitingRows = (memoryMiB: number): number => 128 * memoryMiB;
+const bufferedRows = (memoryMiB: number): number => 128 * memoryMiB;
 /** Row group size. Larger groups would be slow with many partitions. */
-const rowsTogether = (memoryMiB: number, partitions: number): number =>
-  Math.round(Math.min(waitingRows(memoryMiB), Math.max(2_048, (4 * waitingRows(memoryMiB)) / partitions)));
+const rowGroupRows = (memoryMiB: number, partitions: number): number =>
+  Math.round(Math.min(bufferedRows(memoryMiB), Math.max(2_048, (4 * bufferedRows(memoryMiB)) / partitions)));
 
 /** Settings for the database that runs `storePartitions`. They ensure one file per partition. */
 export const writeSettings = (memoryMiB: number, partitions: number): Record<string, string> => ({
-  partitioned_write_flush_threshold: String(Math.max(waitingRows(memoryMiB), 256 * partitions)),
+  partitioned_write_flush_threshold: String(Math.max(bufferedRows(memoryMiB), 256 * partitions)),
   partitioned_write_max_open_files: String(partitions),
 });
 
@@ -46,7 +46,7 @@ export async function storePartitions(
   path: string,
 ): Promise<(StoredPartition | undefined)[]> {
   const stored = new Array<StoredPartition | undefined>(partitionsOf(sends, partitions)).fill(undefined);
-  const options = `format parquet, ${COMPRESSION}, return_stats true, row_group_size ${rowsTogether(memoryMiB, Array.isArray(sends) ? partitions : 1)}`;
+  const options = `format parquet, ${COMPRESSION}, return_stats true, row_group_size ${rowGroupRows(memoryMiB, Array.isArray(sends) ? partitions : 1)}`;
   const copy = Array.isArray(sends)
     ? `copy (select *, ${await hashOf(connection, sql, sends)} % ${partitions} as ${PARTITION} from query(${quoted(sql)}))
        to ${quoted(path)} (${options}, partition_by (${PARTITION}))`

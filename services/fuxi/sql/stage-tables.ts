@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { hasCode } from '../../base/errors.ts';
-import { ofTable } from '../../datasets/core/unlike-samples.ts';
+import { withTableName } from '../../datasets/core/type-mismatch.ts';
 import { quotedName } from '../../datasets/duckdb/database.ts';
 import { LocalFiles, type UsedFiles } from '../../datasets/duckdb/local-files.ts';
 import { openPlanner } from '../../datasets/duckdb/planner.ts';
@@ -54,7 +54,7 @@ const failingAs = (name: string, table: SourceTable): SourceTable => ({
   ...table,
   fill: (counts) =>
     table.fill(counts).catch((error) => {
-      throw hasCode(error, 'InputCorrupt') ? new FuxiError('InputCorrupt', ofTable(error.reason, name), { cause: error }) : error;
+      throw hasCode(error, 'InputCorrupt') ? new FuxiError('InputCorrupt', withTableName(error.reason, name), { cause: error }) : error;
     }),
 });
 

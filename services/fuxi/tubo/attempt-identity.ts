@@ -9,7 +9,7 @@ import { pathResource } from '../../pangu/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from '../../zhongkui/client.ts';
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
-import { type AttemptPlace, attemptTokenParts } from '../attempt-contract.ts';
+import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
 import { inputFilesOf, narrowest } from '../core/attempt-inputs.ts';
 import { filesOfStage } from '../core/stage-part.ts';
@@ -60,7 +60,7 @@ export class AttemptIdentities {
   }
 
   /** `renewed` is called with each new identity that replaces the first. */
-  async begin(request: BatchRequest, attempt: AttemptPlace, renewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
+  async begin(request: BatchRequest, attempt: AttemptId, renewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
     const { own, nuwa, log } = this.#options;
     const { keyPair, key } = this.#keyOf(attempt.runId);
     const id = tokenIdOf(...attemptTokenParts(attempt));
@@ -109,7 +109,7 @@ export class AttemptIdentities {
 
   async #capabilities(
     { input, sideInputs = {}, output, program }: BatchRequest,
-    { runId, task, instance, attempt }: AttemptPlace,
+    { runId, task, instance, attempt }: AttemptId,
   ): Promise<Capability[]> {
     const { cluster } = this.#options;
     const reads: string[] = [];

@@ -43,7 +43,7 @@ export interface BatchServices {
   workflows: WorkflowPort;
   table: AttemptTable;
   /** Counts every attempt that ends. */
-  telling?: AttemptMetrics;
+  metrics?: AttemptMetrics;
   health?: NodeHealth;
   /** Absent if the cluster does not authenticate callers. */
   identities?: AttemptIdentities;
@@ -84,8 +84,8 @@ class Batch {
   readonly #results: AttemptResult[] = [];
   #running: BatchHeartbeat['running'];
   /** Number of results that the TaskMaster has certainly received. */
-  #told = 0;
-  #telling: Promise<void> | undefined;
+  #delivered = 0;
+  #sendingPartial: Promise<void> | undefined;
   #runner: RunnerProcess | undefined;
   /** Attempts without files share an identity, because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;
@@ -106,7 +106,7 @@ class Batch {
 
   async run(): Promise<BatchResult> {
     const budget = setTimeout(() => {
-      this.#telling = this.#tellPartial();
+      this.#sendingPartial = this.#sendPartial();
     }, this.#request.budgetMs);
     try {
       for (let next = this.#waiting.shift(); next && !this.#signal.aborted; next = this.#waiting.shift()) {
@@ -118,16 +118,16 @@ class Batch {
       clearTimeout(budget);
       this.#sharedIdentity?.end(this.#signal.aborted);
     }
-    await this.#telling;
-    return { results: this.#results.slice(this.#told) };
+    await this.#sendingPartial;
+    return { results: this.#results.slice(this.#delivered) };
   }
 
   async #attempt({ instance, attempt }: BatchRequest['attempts'][number]): Promise<AttemptResult> {
     const { table, logsDirectory } = this.#services;
     const { job, task } = this.#request;
     const startedAtMs = Date.now();
-    const place = { runId: job.runId, task, instance, attempt };
-    const row = table.begin({ ...place, startedAtMs });
+    const attemptId = { runId: job.runId, task, instance, attempt };
+    const row = table.begin({ ...attemptId, startedAtMs });
     let result: AttemptResult | undefined;
     let identity: RunningIdentity | undefined;
     try {
@@ -137,9 +137,10 @@ class Batch {
         if (this.#signal.aborted) await runner.kill();
         this.#runner = runner;
         identity ??=
-          this.#sharedIdentity ?? (await this.#services.identities?.begin(this.#request, place, (renewed) => this.#runner?.renew(renewed)));
+          this.#sharedIdentity ??
+          (await this.#services.identities?.begin(this.#request, attemptId, (renewed) => this.#runner?.renew(renewed)));
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
-        const file = logFile(logsDirectory, place);
+        const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
         const order = { ...this.#order(instance, attempt, file), identity: identity?.identity };
         result = await runner.run(order, ({ bytesIn, recordsIn }) => {
@@ -156,7 +157,7 @@ class Batch {
     if (aborted) result = { instance, attempt, ok: false, ms: Date.now() - startedAtMs, ...this.#whyAborted() };
     const state = result.ok ? 'done' : aborted ? 'killed' : 'failed';
     table.end(row, state);
-    this.#services.telling?.ended(state, result);
+    this.#services.metrics?.ended(state, result);
     if (state !== 'killed') this.#services.health?.ended(job.runId, result.ok, Date.now());
     if (!result.ok)
       this.#services.log.info({ workflowId: this.#request.taskWorkflowId, instance, attempt, code: result.code }, `attempt.${state}`);
@@ -210,7 +211,7 @@ class Batch {
    * Retries until the signal is delivered or the batch is over. The TaskMaster recognises duplicate results by their attempt number, but a missing result
    * would be lost.
    */
-  async #tellPartial(): Promise<void> {
+  async #sendPartial(): Promise<void> {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;
     const results = [...this.#results];
@@ -220,7 +221,7 @@ class Batch {
     for (let attempt = 1; this.#running; attempt++) {
       try {
         await workflows.signal(taskWorkflowId, taskRunId, SIGNALS.partial, partial);
-        this.#told = results.length;
+        this.#delivered = results.length;
         return;
       } catch (error) {
         log.warn({ error, taskWorkflowId, attempt }, 'partial.untold');

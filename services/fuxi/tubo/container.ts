@@ -19,13 +19,13 @@ import { killMarked } from '../../base/process.ts';
 import { containerMark } from '../attempt-contract.ts';
 import type { BatchRequest } from '../contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
-import type { ImageOfTask, RunnerFence } from '../runner/messages.ts';
+import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
 import type { ControlGroup, ControlGroups } from './control-groups.ts';
 import { copyPrograms } from './copy-programs.ts';
-import { assertCanSeparate, giveTo, killUser, makeOpenDirectory } from './fence.ts';
 import type { Packages } from './packages.ts';
 import { RunnerProcess } from './runner-process.ts';
-import type { Limited } from './watch-use.ts';
+import { assertCanIsolate, chownTree, killUser, makeOpenDirectory } from './sandbox.ts';
+import type { MonitoredContainer } from './watch-use.ts';
 
 /** The next batch usually arrives within a few round trips to the workflow engine. A runner that is idle for longer is stopped. */
 const IDLE_MS = 30_000;
@@ -36,7 +36,7 @@ export interface ContainerOptions {
   packages: Packages;
   /** Program directories. */
   programs: readonly string[];
-  fence?: RunnerFence;
+  fence?: RunnerSandbox;
   groups?: ControlGroups;
 }
 
@@ -86,7 +86,7 @@ export class Container {
     await this.#ending;
     if (!this.#canServe(request)) await this.end();
     try {
-      assertCanSeparate(request, this.#options.fence);
+      assertCanIsolate(request, this.#options.fence);
       this.#served = undefined;
       await this.#fill(request);
       const { hadModule, onlyUser } = this.#runner ? this.#past : { hadModule: false, onlyUser: request.job.user };
@@ -125,7 +125,7 @@ export class Container {
       await copyPrograms(this.#options.programs, work);
     this.#image = request.image === undefined ? undefined : await this.#options.packages.image(request.image);
     if (!this.#options.fence) return;
-    await giveTo(this.#options.fence.uid, this.directory);
+    await chownTree(this.#options.fence.uid, this.directory);
     await chmod(this.directory, 0o700);
   }
 
@@ -145,7 +145,7 @@ export class Container {
   }
 
   /** The container's memory limit, and a way to stop its processes when they exceed a limit. */
-  get limited(): Limited {
+  get limited(): MonitoredContainer {
     return {
       directory: this.directory,
       pid: this.#idle ? undefined : this.#runner?.pid,

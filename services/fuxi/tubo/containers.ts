@@ -3,10 +3,10 @@ import { systemClock } from '../../base/clock.ts';
 import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
 import { type BatchControl, type BatchServices, runInstances } from './batch.ts';
 import type { Container } from './container.ts';
-import type { Limited } from './watch-use.ts';
+import type { MonitoredContainer } from './watch-use.ts';
 
 /** How often `onWaiting` is called. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 interface Held {
   container: Container;
@@ -62,7 +62,7 @@ export class Containers {
     return undefined;
   }
 
-  limited(): Limited[] {
+  limited(): MonitoredContainer[] {
     return [...this.#held.values()].map(({ container }) => container.limited);
   }
 
@@ -88,7 +88,7 @@ export class Containers {
       signal.throwIfAborted();
       onWaiting(batches.length);
       const ended = Promise.allSettled(batches.map((batch) => batch.ended));
-      await Promise.race([ended, systemClock.sleep(Math.min(LOOK_MS, untilMs - systemClock.monotonicMs()))]);
+      await Promise.race([ended, systemClock.sleep(Math.min(POLL_MS, untilMs - systemClock.monotonicMs()))]);
     }
   }
 

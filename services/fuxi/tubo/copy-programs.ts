@@ -28,7 +28,7 @@ export async function copyPrograms(directories: readonly string[], into: string,
       }
       const size = entry.isFile() ? (await stat(from)).size : 0;
       const copied = entry.isFile() && files > 0 && size <= bytes;
-      await unlessThere(copied ? copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE) : symlink(from, to));
+      await ignoreExisting(copied ? copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE) : symlink(from, to));
       if (!copied) continue;
       files--;
       bytes -= size;
@@ -48,11 +48,11 @@ async function entriesOf(directory: string) {
 
 /** @returns false if the name is taken by a file, or by a link into another program directory, which must not be written to. */
 async function makeDirectory(path: string): Promise<boolean> {
-  await unlessThere(mkdir(path));
+  await ignoreExisting(mkdir(path));
   return (await lstat(path)).isDirectory();
 }
 
-async function unlessThere(making: Promise<unknown>): Promise<void> {
+async function ignoreExisting(making: Promise<unknown>): Promise<void> {
   await making.catch((error) => {
     if (codeOf(error) !== 'EEXIST') throw error;
   });

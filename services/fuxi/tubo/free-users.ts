@@ -19,12 +19,12 @@ const FREE: IdRange = { first: 65_536, count: 34_304 };
 /** The fallback for a Tubo in a container that has only 16-bit ids. */
 const FREE_16_BITS: IdRange = { first: 60_928, count: 256 };
 /** systemd assigns these ids to services with `DynamicUser`. */
-const OF_SYSTEMD: IdRange = { first: 61_184, count: 4_096 };
+const SYSTEMD_DYNAMIC: IdRange = { first: 61_184, count: 4_096 };
 
 /** The first id of each candidate range of `count` ids, in order of preference. */
 export async function possibleUsers(count: number): Promise<number[]> {
   const mapped = await Promise.all(['uid_map', 'gid_map'].map(mappedIds));
-  const ranges = existsSync('/run/systemd/system') ? [FREE, FREE_16_BITS] : [FREE, FREE_16_BITS, OF_SYSTEMD];
+  const ranges = existsSync('/run/systemd/system') ? [FREE, FREE_16_BITS] : [FREE, FREE_16_BITS, SYSTEMD_DYNAMIC];
   return ranges
     .flatMap((range) => Array.from({ length: Math.floor(range.count / count) }, (_, i) => range.first + i * count))
     .filter((first) => mapped.every((ids) => ids.some((range) => first >= range.first && first + count <= range.first + range.count)));
@@ -44,7 +44,7 @@ async function mappedIds(map: string): Promise<IdRange[]> {
 export async function areUsed(range: IdRange): Promise<boolean> {
   const found = await Promise.all([namedIds('passwd', range), namedIds('group', range), idsOfProcesses()]);
   if (found.flat().some((id) => id >= range.first && id < range.first + range.count)) return true;
-  const given = (await Promise.all(['/etc/subuid', '/etc/subgid'].map(givenRanges))).flat();
+  const given = (await Promise.all(['/etc/subuid', '/etc/subgid'].map(subordinateRanges))).flat();
   return given.some(({ first, count }) => first < range.first + range.count && first + count > range.first);
 }
 
@@ -72,7 +72,7 @@ async function idsOfProcesses(): Promise<number[]> {
 }
 
 /** Parses the subordinate id ranges in /etc/subuid or /etc/subgid: lines of `name:first:count`. */
-async function givenRanges(path: string): Promise<IdRange[]> {
+async function subordinateRanges(path: string): Promise<IdRange[]> {
   const text = await readFile(path, 'utf8').catch(() => '');
   return text
     .split('\n')

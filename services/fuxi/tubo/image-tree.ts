@@ -94,7 +94,7 @@ export class ImageTree {
 
   /** Ensures that `name` is a real directory, replacing any file or symlink. */
   async makeDirectory(name: string, mode: number): Promise<void> {
-    const path = await this.#place(name);
+    const path = await this.#prepareEntryPath(name);
     if (!(await lstat(path).catch(() => undefined))?.isDirectory()) {
       await remove(path);
       await mkdir(path);
@@ -104,7 +104,7 @@ export class ImageTree {
 
   /** Creates an empty file, unless a regular file exists. */
   async makeFile(name: string): Promise<void> {
-    const path = await this.#place(name);
+    const path = await this.#prepareEntryPath(name);
     if ((await lstat(path).catch(() => undefined))?.isFile()) return;
     await remove(path);
     await writeFile(path, '', { flag: 'wx' });
@@ -119,19 +119,20 @@ export class ImageTree {
     if (this.#entries > this.#limits.entries) throw new Error(`it has more than ${this.#limits.entries} files`);
     if (this.#bytes > this.#limits.bytes) throw new Error(`its files have more than ${this.#limits.bytes} bytes`);
     const isFile = type === 'File' || type === 'OldFile' || type === 'ContiguousFile';
-    if (isFile && !whiteout) return this.#writeFile(await this.#place(name), entry);
+    if (isFile && !whiteout) return this.#writeFile(await this.#prepareEntryPath(name), entry);
     await this.#settle();
-    if (whiteout) await this.#hide(dirname(await this.#place(name)), whiteout.kind === 'one' ? whiteout.name : undefined);
+    if (whiteout)
+      await this.#applyWhiteout(dirname(await this.#prepareEntryPath(name)), whiteout.kind === 'one' ? whiteout.name : undefined);
     else if (type === 'Directory' || type === 'GNUDumpDir') {
       if (name !== '/') {
         await this.makeDirectory(name, this.#modeOf(entry));
-        await this.#setOwner(await this.#place(name), entry);
+        await this.#setOwner(await this.#prepareEntryPath(name), entry);
       }
     } else if (type === 'SymbolicLink') {
       const path = await this.#free(name);
       await symlink(linkpath, path);
       await this.#setOwner(path, entry);
-    } else if (type === 'Link') await link(await this.#place(posix.join('/', linkpath)), await this.#free(name));
+    } else if (type === 'Link') await link(await this.#prepareEntryPath(posix.join('/', linkpath)), await this.#free(name));
     // Devices and FIFOs are skipped: the program gets the node's /dev.
     entry.resume();
   }
@@ -171,7 +172,7 @@ export class ImageTree {
   }
 
   /** Returns the host path for an entry, creating its parent directories. Only the last component can still be a symlink. */
-  async #place(name: string): Promise<string> {
+  async #prepareEntryPath(name: string): Promise<string> {
     const named = dirname(name);
     if (this.#last?.named !== named) {
       const path = await this.resolve(named);
@@ -185,18 +186,18 @@ export class ImageTree {
   }
 
   async #free(name: string): Promise<string> {
-    const path = await this.#place(name);
+    const path = await this.#prepareEntryPath(name);
     await remove(path);
     return path;
   }
 
   /** Applies a whiteout: removes what earlier layers wrote in a directory, either everything or only the entry `only`. */
-  async #hide(directory: string, only?: string): Promise<void> {
+  async #applyWhiteout(directory: string, only?: string): Promise<void> {
     for (const found of await readdir(directory, { withFileTypes: true })) {
       if (only !== undefined && found.name !== only) continue;
       const path = join(directory, found.name);
       if (!this.#own.has(path)) await remove(path);
-      else if (found.isDirectory()) await this.#hide(path);
+      else if (found.isDirectory()) await this.#applyWhiteout(path);
     }
   }
 }

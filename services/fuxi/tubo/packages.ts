@@ -63,19 +63,19 @@ export class Packages {
       return local;
     }
     await mkdir(this.#directory, { recursive: true });
-    const [aside, unpacked] = [`${local}.new`, `${local}.unpacked`];
+    const [temporary, unpacked] = [`${local}.new`, `${local}.unpacked`];
     try {
-      await pipeline(this.#pangu.createReadStream(path), createWriteStream(aside)).catch((error) => {
+      await pipeline(this.#pangu.createReadStream(path), createWriteStream(temporary)).catch((error) => {
         throw fetchFailure(error, kind, path);
       });
       if (kind === 'image') {
         await rm(unpacked, { recursive: true, force: true });
         await mkdir(unpacked);
-        await unpacking(kind, path, unpackImage(aside, unpacked));
+        await unpacking(kind, path, unpackImage(temporary, unpacked));
         await rename(unpacked, local);
-      } else await rename(aside, local);
+      } else await rename(temporary, local);
     } finally {
-      for (const left of [aside, unpacked]) await rm(left, { recursive: true, force: true });
+      for (const left of [temporary, unpacked]) await rm(left, { recursive: true, force: true });
     }
     return local;
   }

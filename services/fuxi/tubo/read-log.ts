@@ -32,11 +32,14 @@ async function piecesOf(logFile: string): Promise<Piece[]> {
   const beginning = { bytes: await fileBytes(logFile), file: logFile };
   if (beginning.bytes < LOG_BEGINNING_BYTES) return beginning.bytes === 0 ? [] : [beginning];
   const directory = endPartsDirectory(logFile);
-  const places = (await readdir(directory).catch(() => [])).map(Number).sort((a, b) => a - b);
+  const offsets = (await readdir(directory).catch(() => [])).map(Number).sort((a, b) => a - b);
   const end = await Promise.all(
-    places.map(async (place) => ({ bytes: await fileBytes(join(directory, String(place))), file: join(directory, String(place)) })),
+    offsets.map(async (partOffset) => ({
+      bytes: await fileBytes(join(directory, String(partOffset))),
+      file: join(directory, String(partOffset)),
+    })),
   );
-  const missing = (places[0] ?? beginning.bytes) - beginning.bytes;
+  const missing = (offsets[0] ?? beginning.bytes) - beginning.bytes;
   return missing > 0 ? [beginning, missingLine(missing), ...end] : [beginning, ...end];
 }
 

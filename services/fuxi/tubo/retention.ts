@@ -4,15 +4,15 @@ import { join } from 'node:path';
 
 /** One week, so that on Monday the logs of Friday still exist. */
 export const KEEP_MS = 7 * 24 * 3_600_000;
-const LOOK_MS = 3_600_000;
+const SWEEP_MS = 3_600_000;
 
 /** Removes everything that has not changed for `KEEP_MS` and is not `inUse`: now, and then every hour. @returns a function that stops it. */
 export function keepTidy(directories: string[], inUse: () => ReadonlySet<string>, onError: (error: unknown) => void): () => void {
-  const look = (): void => {
+  const sweep = (): void => {
     for (const directory of directories) removeOld(directory, Date.now() - KEEP_MS, inUse()).catch(onError);
   };
-  look();
-  const timer = setInterval(look, LOOK_MS);
+  sweep();
+  const timer = setInterval(sweep, SWEEP_MS);
   timer.unref();
   return () => clearInterval(timer);
 }

@@ -57,10 +57,10 @@ export class RunnerProcess {
   #pending: Pending | undefined;
   readonly #printed: PrintedPipe;
   /** When the runner last reported progress. */
-  #heardAtMs = 0;
+  #lastMessageAtMs = 0;
   #copying: Promise<void> | undefined;
   /** The tail of the output that Tubo has read from the pipe, for failure messages. */
-  #lastWords: Buffer = Buffer.alloc(0);
+  #outputTail: Buffer = Buffer.alloc(0);
   #killedFor: string | undefined;
 
   private constructor(child: ChildProcess, printed: PrintedPipe) {
@@ -127,7 +127,7 @@ export class RunnerProcess {
       outcome === 'late'
         ? `a container's process was not ready after ${START_TIMEOUT_MS} ms`
         : "a container's process ended while it was starting";
-    throw withStandardError('NodeLost', summary, runner.#lastWords.toString());
+    throw withStandardError('NodeLost', summary, runner.#outputTail.toString());
   }
 
   get alive(): boolean {
@@ -146,10 +146,10 @@ export class RunnerProcess {
         clearInterval(copying);
         resolve(result);
       };
-      this.#heardAtMs = performance.now();
-      this.#pending = { order, startedAtMs: this.#heardAtMs, onProgress, resolve: settle };
+      this.#lastMessageAtMs = performance.now();
+      this.#pending = { order, startedAtMs: this.#lastMessageAtMs, onProgress, resolve: settle };
       this.isTidy = false;
-      this.#lastWords = Buffer.alloc(0);
+      this.#outputTail = Buffer.alloc(0);
       if (this.#ended) void this.exited.then(() => this.#fail());
       // Ignore send errors: if the process has ended, `exited` reports it.
       this.#child.send(order, () => {});
@@ -158,13 +158,13 @@ export class RunnerProcess {
 
   /** Drains the pipe of a runner that is busy or waits for a child, so that the child is not blocked and its output is logged. */
   async #copyPrinted({ logFile }: AttemptOrder): Promise<void> {
-    while (!this.#ended && performance.now() - this.#heardAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
+    while (!this.#ended && performance.now() - this.#lastMessageAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
   }
 
   /** @returns false if there is nothing to copy */
   async #copyNext(logFile?: string): Promise<boolean> {
     const bytes = await this.#printed.read();
-    this.#lastWords = Buffer.concat([this.#lastWords, bytes]).subarray(-STDERR_TAIL_BYTES);
+    this.#outputTail = Buffer.concat([this.#outputTail, bytes]).subarray(-STDERR_TAIL_BYTES);
     if (logFile !== undefined) await addToLog(logFile, bytes).catch(() => {}); // the failure message still includes the tail
     return bytes.length > 0;
   }
@@ -183,7 +183,7 @@ export class RunnerProcess {
   }
 
   #handle(message: RunnerMessage): void {
-    this.#heardAtMs = performance.now();
+    this.#lastMessageAtMs = performance.now();
     if (message.kind === 'progress') this.#pending?.onProgress(message);
     else if (message.kind === 'unfit') this.#settle(undefined);
     else if (message.kind === 'result') {
@@ -211,12 +211,12 @@ export class RunnerProcess {
     const killedFor = this.#killedFor ?? (signalCode ? this.whyKilled() : undefined);
     const failure = killedFor
       ? new FuxiError('ProgramFailed', `the program was killed: ${killedFor}`)
-      : this.#lastWords.includes('JavaScript heap out of memory')
+      : this.#outputTail.includes('JavaScript heap out of memory')
         ? new FuxiError(
             'ProgramFailed',
             `the module needs more memory than half of "resources.memoryMiB", which is ${order.resources.memoryMiB}; give the task more`,
           )
-        : withStandardError('ProgramFailed', how, this.#lastWords.toString());
+        : withStandardError('ProgramFailed', how, this.#outputTail.toString());
     const ms = Math.round(performance.now() - startedAtMs);
     resolve({ instance: order.instance, attempt: order.attempt, ok: false, ms, code: failure.code, message: failure.reason });
   }

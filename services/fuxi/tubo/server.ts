@@ -7,11 +7,19 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig } from '../../roles/config-contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import type { Registration } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
-import { type BatchRequest, type BatchResult, FENCED_NODE, FuxiError, TUBO_SERVICE, tuboService, type WorkflowPort } from '../contract.ts';
+import type { RoleConfig } from '../../roles/config-contract.ts';
+import {
+  type BatchRequest,
+  type BatchResult,
+  FuxiError,
+  SANDBOX_NODE_LABEL,
+  TUBO_SERVICE,
+  tuboService,
+  type WorkflowPort,
+} from '../contract.ts';
 import { NodeHealth } from '../core/node-health.ts';
 import { attributesOf, attributesOfServices, type ServicesUse } from '../core/pool/registration.ts';
 import { passedEnvironment } from '../runner/environment.ts';
@@ -22,7 +30,6 @@ import type { BatchControl, BatchServices } from './batch.ts';
 import { Container } from './container.ts';
 import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
-import { openFence } from './fence.ts';
 import { Leaving } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
 import { joinNodes, noteLeaving } from './membership.ts';
@@ -31,6 +38,7 @@ import { createLog } from './ops/log.ts';
 import { Packages } from './packages.ts';
 import { reportAttempts } from './report-metrics.ts';
 import { keepTidy } from './retention.ts';
+import { openSandbox } from './sandbox.ts';
 import { watchDisk } from './watch-disk.ts';
 import { watchHealth } from './watch-health.ts';
 import { watchUse } from './watch-use.ts';
@@ -76,8 +84,8 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
   return runRole(config, { service: TUBO_SERVICE, instance: node.id, log }, async ({ nuwa, openPangu, closing }) => {
     const pangu = await openPangu();
     const table = new AttemptTable();
-    const telling = reportAttempts(table);
-    closing(() => telling.stop());
+    const metrics = reportAttempts(table);
+    closing(() => metrics.stop());
     const handlers = { attempts: createAttempts(table, directories.logs), log: createLog(directories.logs) };
     return {
       implementations: [implement(tuboService, handlers)],
@@ -92,16 +100,16 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           pangu,
           workflows: ports.workflows,
           table,
-          telling,
+          metrics,
           health,
           identities,
           logsDirectory: directories.logs,
           log,
         };
         const programs = (process.env.FEITIAN_PROGRAMS ?? EXAMPLES).split(':').filter(Boolean);
-        const fence = config.fence ? await openFence(dataDir, process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : []) : undefined;
-        const groups = fence && (await openControlGroups());
-        if (fence) {
+        const sandbox = config.fence ? await openSandbox(dataDir, process.env.FEITIAN_BUILD ? [process.env.FEITIAN_BUILD] : []) : undefined;
+        const groups = sandbox && (await openControlGroups());
+        if (sandbox) {
           log.info({ controlGroups: groups !== undefined }, 'fence.open');
           // Programs can write their own logs, but can't list the other logs.
           await chmod(directories.logs, 0o711);
@@ -112,7 +120,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           if (containers.limited().length === 0) for (const watch of watches) watch.wake();
           // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
           const directory = join(directories.containers, `${segment(id)}.${++created}`);
-          const own = fence?.next(containers.users());
+          const own = sandbox?.next(containers.users());
           const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
           const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { fence: own } : {}) }) };
           return new Container({ directory, env, packages, programs, ...(own ? { fence: own } : {}), ...(groups ? { groups } : {}) });
@@ -120,7 +128,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const inUse = (): Set<string> => new Set([...table.list(undefined).map(({ runId }) => segment(runId)), ...containers.images()]);
         const stopTidying = keepTidy([directories.logs, directories.packages], inUse, (error) => log.warn({ error }, 'retention.failed'));
         const watches = [watchDisk(directories.containers, () => containers.limited(), log)];
-        if (fence) watches.push(watchUse(() => containers.limited(), log));
+        if (sandbox) watches.push(watchUse(() => containers.limited(), log));
 
         // Register last, because FuxiMaster grants containers on this node from then on.
         const {
@@ -128,7 +136,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           memoryMiB,
           virtual = {},
         } = config.resources ?? { cpu: availableParallelism(), memoryMiB: Math.floor(totalmem() / 2 ** 20 / 2) };
-        const labels = { ...config.labels, ...(fence?.hasNamespaces ? FENCED_NODE : {}) };
+        const labels = { ...config.labels, ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}) };
         const attributes = { cpu, memoryMiB, ...attributesOf(virtual, labels) };
         const info = { address, node: node.id, rack: node.rack, pid: process.pid, attributes };
         let registration: Registration | undefined;
@@ -139,18 +147,18 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           registration = await nuwa.register(TUBO_SERVICE, node.id, info);
         }
         const changing: { problem?: string; services?: ServicesUse } = {};
-        const tellChange = (): void => {
+        const updateRegistration = (): void => {
           const { problem, services } = changing;
           const more = { ...(problem === undefined ? {} : { problem }), ...(services ? attributesOfServices(services) : {}) };
-          const told = { ...info, attributes: { ...attributes, ...more } };
-          if (!leaving.on) registration?.update(told).catch((error) => log.warn({ error }, 'registration.not-updated'));
+          const updated = { ...info, attributes: { ...attributes, ...more } };
+          if (!leaving.on) registration?.update(updated).catch((error) => log.warn({ error }, 'registration.not-updated'));
         };
-        const tellHealth = (problem: string | undefined): void => {
+        const reportHealth = (problem: string | undefined): void => {
           log.warn({ problem: problem ?? 'none' }, 'node.health');
           changing.problem = problem;
-          tellChange();
+          updateRegistration();
         };
-        watches.push(watchHealth(health, dataDir, log, tellHealth));
+        watches.push(watchHealth(health, dataDir, log, reportHealth));
         const leavingReason = `${node.id} is leaving the cluster`;
         if (leaving.on) containers.refuse(leavingReason);
         const unregister = async (): Promise<void> => {
@@ -173,7 +181,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         closing(async () => {
           await unregister().catch((error) => log.warn({ error }, 'unregister.failed'));
           await containers.stop('its Tubo is stopping');
-          await fence?.close();
+          await sandbox?.close();
           stopTidying();
           await Promise.all(watches.map((watch) => watch.stop()));
         });
@@ -186,7 +194,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
           },
           leaveToServices(services: ServicesUse) {
             changing.services = services;
-            tellChange();
+            updateRegistration();
           },
           leave,
         };

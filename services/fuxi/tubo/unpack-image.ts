@@ -21,9 +21,9 @@ export async function unpackImage(file: string, into: string): Promise<void> {
 
 /** Unpacks only `root/`, without adding mount points. */
 export async function unpackRoot(file: string, into: string, options?: TreeOptions): Promise<{ tree: ImageTree; environment: string[] }> {
-  const [root, aside] = [join(into, 'root'), join(into, 'archive')];
-  await mkdir(aside);
-  const archive = new ImageTree(aside, IMAGE_LIMITS, options);
+  const [root, archiveDirectory] = [join(into, 'root'), join(into, 'archive')];
+  await mkdir(archiveDirectory);
+  const archive = new ImageTree(archiveDirectory, IMAGE_LIMITS, options);
   await archive.add(file);
   const json = async (name: string): Promise<unknown> => {
     try {
@@ -35,13 +35,13 @@ export async function unpackRoot(file: string, into: string, options?: TreeOptio
   const saved = await findSavedImage(json, process.arch);
   const tree = new ImageTree(root, IMAGE_LIMITS, options);
   if (!saved) {
-    await rename(aside, root);
+    await rename(archiveDirectory, root);
     return { tree, environment: [] };
   }
   await mkdir(root);
   for (const layer of saved.layers) await tree.add(await archive.resolve(layer));
   const environment = environmentOf(await json(saved.config));
-  await rm(aside, { recursive: true });
+  await rm(archiveDirectory, { recursive: true });
   return { tree, environment };
 }
 

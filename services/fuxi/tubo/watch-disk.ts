@@ -4,15 +4,15 @@ import { statfs } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { Logger } from '../../base/log.ts';
 import type { Loop } from '../../base/loop.ts';
-import { type Limited, watchRunning } from './watch-use.ts';
+import { type MonitoredContainer, watchRunning } from './watch-use.ts';
 
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 /** Free space reserved for the node's other programs and services. Below twice this, the node gets no new work (node-health.ts). */
 const FREE_MIB_MIN = 128;
 
 /** `directory` is the parent of all container directories. */
-export function watchDisk(directory: string, containers: () => Iterable<Limited>, log: Logger): Loop {
-  const check = async (running: readonly Limited[]): Promise<void> => {
+export function watchDisk(directory: string, containers: () => Iterable<MonitoredContainer>, log: Logger): Loop {
+  const check = async (running: readonly MonitoredContainer[]): Promise<void> => {
     const { bavail, bsize } = await statfs(directory);
     if ((bavail * bsize) / 2 ** 20 >= FREE_MIB_MIN) return;
     const used = await Promise.all(running.map((container) => mibIn(container.directory)));
@@ -23,7 +23,7 @@ export function watchDisk(directory: string, containers: () => Iterable<Limited>
       `the disk of its node was almost full, and it used ${most} MiB, the most of all programs there`,
     );
   };
-  return watchRunning(containers, { name: 'disk-use', intervalMs: LOOK_MS, log, check });
+  return watchRunning(containers, { name: 'disk-use', intervalMs: CHECK_MS, log, check });
 }
 
 async function mibIn(directory: string): Promise<number> {

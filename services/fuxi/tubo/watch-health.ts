@@ -11,9 +11,9 @@ const CHECK_MS = 10_000;
 const BLOCK = Buffer.alloc(4_096, 'feitian ');
 
 /** Probes the disk every 10 s, and calls `onChange` when the node's problem appears, changes or clears. */
-export function watchHealth(health: NodeHealth, directory: string, log: Logger, tell: (problem: string | undefined) => void): Loop {
+export function watchHealth(health: NodeHealth, directory: string, log: Logger, onChange: (problem: string | undefined) => void): Loop {
   const path = join(directory, 'disk-check');
-  let told: string | undefined;
+  let reported: string | undefined;
   const { sick } = createMetrics({ sick: TUBO_METRICS.sick });
   const round = async (): Promise<void> => {
     const startedMs = performance.now();
@@ -21,9 +21,9 @@ export function watchHealth(health: NodeHealth, directory: string, log: Logger, 
     health.wrote(freeBytes === undefined ? Number.POSITIVE_INFINITY : performance.now() - startedMs, freeBytes ?? Number.POSITIVE_INFINITY);
     sick.set(Number(health.isSick(Date.now())));
     const problem = health.problem(Date.now());
-    if (problem === told) return;
-    told = problem;
-    tell(problem);
+    if (problem === reported) return;
+    reported = problem;
+    onChange(problem);
   };
   return startLoop({ name: 'disk-check', intervalMs: CHECK_MS, clock: systemClock, log, round });
 }

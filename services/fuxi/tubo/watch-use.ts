@@ -4,13 +4,13 @@ import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { type RunningProcess, runningProcesses } from '../../base/running-processes.ts';
 
-const LOOK_MS = 500;
+const CHECK_MS = 500;
 /** Extra memory allowed for the runner itself: Node and its buffers. The grant is for the program. */
 export const RUNNER_MIB = 128;
 export const PROCESSES_MAX = 1_000;
 
 /** A container whose memory, process count and disk use are monitored. */
-export interface Limited {
+export interface MonitoredContainer {
   readonly directory: string;
   /** The leader of the container's process group, while it has work. */
   readonly pid: number | undefined;
@@ -23,8 +23,8 @@ export interface Limited {
 
 /** Periodically checks the containers that have processes. The loop sleeps while there are no containers, so wake it for the first. */
 export function watchRunning(
-  containers: () => Iterable<Limited>,
-  { check, ...options }: { name: string; intervalMs: number; log: Logger; check(running: readonly Limited[]): Promise<void> },
+  containers: () => Iterable<MonitoredContainer>,
+  { check, ...options }: { name: string; intervalMs: number; log: Logger; check(running: readonly MonitoredContainer[]): Promise<void> },
 ): Loop {
   const round = async (): Promise<number> => {
     const all = [...containers()];
@@ -35,8 +35,8 @@ export function watchRunning(
   return startLoop({ ...options, clock: systemClock, round });
 }
 
-export function watchUse(containers: () => Iterable<Limited>, log: Logger, processesMax = PROCESSES_MAX): Loop {
-  const check = async (running: readonly Limited[]): Promise<void> => {
+export function watchUse(containers: () => Iterable<MonitoredContainer>, log: Logger, processesMax = PROCESSES_MAX): Loop {
+  const check = async (running: readonly MonitoredContainer[]): Promise<void> => {
     const processes = await runningProcesses();
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
@@ -46,7 +46,7 @@ export function watchUse(containers: () => Iterable<Limited>, log: Logger, proce
     }
     await Promise.all(ended);
   };
-  return watchRunning(containers, { name: 'use', intervalMs: LOOK_MS, log, check });
+  return watchRunning(containers, { name: 'use', intervalMs: CHECK_MS, log, check });
 }
 
 async function excess(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {

@@ -10,13 +10,13 @@ import { byteLength } from '../transports/outbox.ts';
 import type { ClientConnection, PendingCall } from './connection.ts';
 
 /** A connection broke before the reply arrived. */
-export class Broken extends Error {}
+export class ConnectionBroken extends Error {}
 
 /** The instance has not responded for a while, and another instance or a direct connection could answer. */
-export class Silent extends Error {}
+export class PeerSilent extends Error {}
 
 /** One attempt of a call over one connection. It ends with the first of: reply, error, broken connection, deadline, abort. */
-export class CallTry implements PendingCall, Alarmed {
+export class CallAttempt implements PendingCall, Alarmed {
   readonly atMs: number;
   readonly promise: Promise<unknown>;
   readonly slot: number;
@@ -67,7 +67,7 @@ export class CallTry implements PendingCall, Alarmed {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.silent = options.idempotent ? (reason) => this.giveUp(new Silent(reason)) : undefined;
+    this.silent = options.idempotent ? (reason) => this.giveUp(new PeerSilent(reason)) : undefined;
     this.othersLeft = options.othersLeft;
     this.patient = options.patient;
     this.#alarm.add(this);
@@ -104,7 +104,7 @@ export class CallTry implements PendingCall, Alarmed {
 
   broken(reason: string): void {
     this.#settled();
-    this.#reject(new Broken(reason));
+    this.#reject(new ConnectionBroken(reason));
   }
 
   due(): void {

@@ -5,9 +5,9 @@ import { KuafuError } from '../contract.ts';
 import { FLAGS, FRAME_KINDS, FRAME_LIMITS, type Frame } from '../core/frame.ts';
 import { readChallenge } from '../core/identify.ts';
 import { helloProblem, MAGIC, VERSION, WINDOW_BYTES, windowOf } from '../core/messages.ts';
-import type { Unsent } from '../core/unsent.ts';
+import type { UnsentBudget } from '../core/unsent.ts';
 import type { Identity } from '../guard-contract.ts';
-import { SendRoom } from '../streams/send-room.ts';
+import { SendThrottle } from '../streams/send-throttle.ts';
 import type { Channel, ChannelEvents, Detour, OutgoingFrame } from '../transport.ts';
 import { Slots } from './slots.ts';
 
@@ -47,7 +47,7 @@ export interface PendingCall {
  * A check adds at most one interval to the silent time, however late it runs: if this process was suspended, the peer was not silent.
  */
 export const SILENCE_MS_DEFAULT = 5_000;
-const LOOK_MS_QUICK = 1_000;
+const CHECK_MS_QUICK = 1_000;
 const SILENT_MS = 3_000;
 const NOTHING = Buffer.alloc(0);
 
@@ -73,7 +73,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   #lastId = 0;
   /** Initial flow-control window of each stream, from the server's hello. */
   windowBytes = 0;
-  #greeted!: { resolve: () => void; reject: (error: Error) => void };
+  #handshake!: { resolve: () => void; reject: (error: Error) => void };
   /** Undefined if the server does not authenticate callers. */
   #slots: Slots | undefined;
   #leavingReason: string | undefined;
@@ -82,8 +82,8 @@ export class ClientConnection implements ChannelEvents, Alarmed {
    * has arrived.
    */
   atMs = 0;
-  #watching = false;
-  #lookMs = 0;
+  #checkScheduled = false;
+  #checkMs = 0;
   #receivedBytesSeen = 0;
   #silentMs = 0;
   /** Number of pending calls that could move to another instance or to a direct connection. */
@@ -93,16 +93,16 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   #isResting = false;
 
   /** Backpressure for the messages of this connection's streams; see `Wire`. */
-  readonly room: SendRoom;
-  readonly #unsent: Unsent;
+  readonly throttle: SendThrottle;
+  readonly #unsent: UnsentBudget;
 
-  get #goneMs(): number {
+  get #deadAfterMs(): number {
     return 2 * this.#silenceMs;
   }
 
   constructor(options: {
     channel: Channel;
-    unsent: Unsent;
+    unsent: UnsentBudget;
     alarm: Alarm;
     nowMs: () => number;
     onClosed: () => void;
@@ -112,7 +112,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     const { channel, unsent, alarm, nowMs, onClosed, onSilent = () => {}, silenceMs = SILENCE_MS_DEFAULT } = options;
     this.#channel = channel;
     this.#unsent = unsent;
-    this.room = new SendRoom(channel, unsent);
+    this.throttle = new SendThrottle(channel, unsent);
     this.#alarm = alarm;
     this.#nowMs = nowMs;
     this.#onClosed = onClosed;
@@ -125,7 +125,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   }
 
   /** False once the peer has been silent for SILENT_MS, when calls are retried elsewhere. */
-  get audible(): boolean {
+  get responsive(): boolean {
     return this.#silentMs < SILENT_MS;
   }
 
@@ -143,9 +143,9 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   }
 
   /** Resolves when both sides have sent their hello. */
-  greet(): Promise<void> {
+  handshake(): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#greeted = { resolve, reject };
+      this.#handshake = { resolve, reject };
       this.#channel.send({
         kind: FRAME_KINDS.hello,
         id: 0,
@@ -172,10 +172,10 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     if (this.#pending.size === 0) this.#becomeBusy();
     if (this.#isResting && this.#urgent > 0) {
       this.#alarm.remove(this);
-      this.#watch();
+      this.#scheduleCheck();
     }
     this.#pending.set(id, pending);
-    if (this.#mayMove(pending) && this.#movable++ === 0 && this.#lookMs > LOOK_MS_QUICK) this.#lookSooner();
+    if (this.#mayMove(pending) && this.#movable++ === 0 && this.#checkMs > CHECK_MS_QUICK) this.#checkSooner();
     this.#channel.send({ kind: FRAME_KINDS.request, flags, number: pending.slot, id, body, attachment });
     return id;
   }
@@ -232,17 +232,17 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     this.#channel.close(problem);
   }
 
-  roomy(): void {
-    this.room.flush();
+  drained(): void {
+    this.throttle.flush();
   }
 
   closed(reason: string): void {
     if (this.#state === 'closed') return;
     const why = this.#leavingReason ?? reason;
     this.#state = 'closed';
-    this.#greeted.reject(new KuafuError('Unavailable', `${this.#channel.peer}: ${why}`));
-    if (this.#watching) this.#alarm.remove(this);
-    this.#watching = false;
+    this.#handshake.reject(new KuafuError('Unavailable', `${this.#channel.peer}: ${why}`));
+    if (this.#checkScheduled) this.#alarm.remove(this);
+    this.#checkScheduled = false;
     this.#onClosed();
     const pending = [...this.#pending.values()];
     this.#pending.clear();
@@ -252,23 +252,23 @@ export class ClientConnection implements ChannelEvents, Alarmed {
 
   /** Checks whether the peer still responds. */
   due(): void {
-    this.#watching = this.#isResting = false;
-    const heard = this.#channel.receivedBytes !== this.#receivedBytesSeen;
-    this.#silentMs = heard ? 0 : this.#silentMs + this.#lookMs;
+    this.#checkScheduled = this.#isResting = false;
+    const received = this.#channel.receivedBytes !== this.#receivedBytesSeen;
+    this.#silentMs = received ? 0 : this.#silentMs + this.#checkMs;
     if (this.#state === 'closed') return;
     // A silent peer is pinged until it responds or is declared dead, even with no calls pending.
-    if (this.#pending.size === 0 && this.audible) return;
-    if (this.#silentMs >= this.#goneMs) {
+    if (this.#pending.size === 0 && this.responsive) return;
+    if (this.#silentMs >= this.#deadAfterMs) {
       this.silent = true;
-      return this.#channel.close(`the peer has been silent for ${this.#goneMs / 1000} s`);
+      return this.#channel.close(`the peer has been silent for ${this.#deadAfterMs / 1000} s`);
     }
-    if (!heard) this.#channel.send({ kind: FRAME_KINDS.ping, id: 0, body: NOTHING });
-    if (!this.audible) {
+    if (!received) this.#channel.send({ kind: FRAME_KINDS.ping, id: 0, body: NOTHING });
+    if (!this.responsive) {
       for (const call of [...this.#pending.values()])
         if (call.othersLeft) call.silent?.(`the peer has been silent for ${SILENT_MS / 1000} s`);
     }
-    if (!heard && (!this.audible || this.detour?.wanted)) this.#onSilent();
-    this.#watch();
+    if (!received && (!this.responsive || this.detour?.wanted)) this.#onSilent();
+    this.#scheduleCheck();
   }
 
   #mayMove({ silent, othersLeft, patient }: PendingCall): boolean {
@@ -300,7 +300,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     this.#channel.setLimits(FRAME_LIMITS);
     this.#channel.setReferenced(false);
     this.#state = 'open';
-    this.#greeted.resolve();
+    this.#handshake.resolve();
   }
 
   #newSlots(challenge: { cluster: string; nonce: Uint8Array }): Slots {
@@ -321,9 +321,9 @@ export class ClientConnection implements ChannelEvents, Alarmed {
 
   #becomeBusy(): void {
     this.#channel.setReferenced(true);
-    if (this.#watching) return;
+    if (this.#checkScheduled) return;
     this.#silentMs = 0;
-    this.#watch();
+    this.#scheduleCheck();
   }
 
   #forget(id: number, pending: PendingCall): void {
@@ -338,20 +338,24 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     else if (this.#state === 'open') this.#channel.setReferenced(false);
   }
 
-  #watch(): void {
-    this.#watching = true;
+  #scheduleCheck(): void {
+    this.#checkScheduled = true;
     this.#receivedBytesSeen = this.#channel.receivedBytes;
-    this.#lookMs = Math.min(this.#movable > 0 ? LOOK_MS_QUICK : Number.POSITIVE_INFINITY, this.#silenceMs, this.#goneMs - this.#silentMs);
+    this.#checkMs = Math.min(
+      this.#movable > 0 ? CHECK_MS_QUICK : Number.POSITIVE_INFINITY,
+      this.#silenceMs,
+      this.#deadAfterMs - this.#silentMs,
+    );
     this.#isResting = this.#urgent === 0 && this.#silentMs === 0;
-    this.atMs = this.#nowMs() + Math.max(this.#lookMs, this.#isResting ? SILENCE_MS_DEFAULT : 0);
+    this.atMs = this.#nowMs() + Math.max(this.#checkMs, this.#isResting ? SILENCE_MS_DEFAULT : 0);
     this.#alarm.add(this);
   }
 
-  #lookSooner(): void {
-    const soonMs = this.#nowMs() + LOOK_MS_QUICK;
-    if (!this.#watching || this.atMs <= soonMs) return;
+  #checkSooner(): void {
+    const soonMs = this.#nowMs() + CHECK_MS_QUICK;
+    if (!this.#checkScheduled || this.atMs <= soonMs) return;
     this.#alarm.remove(this);
-    this.#lookMs = LOOK_MS_QUICK;
+    this.#checkMs = CHECK_MS_QUICK;
     this.atMs = soonMs;
     this.#alarm.add(this);
   }

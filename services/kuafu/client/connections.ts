@@ -6,7 +6,7 @@ import type { Logger } from '../../base/log.ts';
 import type { Random } from '../../base/random.ts';
 import type { Alarm } from '../alarm.ts';
 import { KuafuError } from '../contract.ts';
-import { Unsent } from '../core/unsent.ts';
+import { UnsentBudget } from '../core/unsent.ts';
 import { totals } from '../meter.ts';
 import type { Channel } from '../transport.ts';
 import { type Transports, transportOf } from '../transports/index.ts';
@@ -22,7 +22,7 @@ const CONNECT_BACKOFF = { firstMs: 20, maxMs: 1_000 };
  */
 const SILENT_BACKOFF_MS = 3_000;
 
-interface Place {
+interface Endpoint {
   connection?: ClientConnection;
   connecting?: Promise<ClientConnection>;
   /** Number of failed attempts since the last connection, and the time before which there is no new one. */
@@ -33,9 +33,9 @@ interface Place {
 
 /** One connection per address, created when it is first needed and again after it broke. */
 export class Connections {
-  readonly #places = new Map<string, Place>();
+  readonly #endpoints = new Map<string, Endpoint>();
   readonly #live = new Set<ClientConnection>();
-  readonly #unsent = new Unsent();
+  readonly #unsent = new UnsentBudget();
   readonly #closing = new AbortController();
   readonly #options: { clock: Clock; random: Random; log: Logger; alarm: Alarm; transports?: Transports; silenceMs?: number };
 
@@ -46,47 +46,47 @@ export class Connections {
 
   /** The open connection to this address, if there is one. */
   ready(address: string): ClientConnection | undefined {
-    const connection = this.#places.get(address)?.connection;
-    return connection?.open && !this.#hadBetterGoAround(address, connection) ? connection : undefined;
+    const connection = this.#endpoints.get(address)?.connection;
+    return connection?.open && !this.#shouldBypassProxy(address, connection) ? connection : undefined;
   }
 
   /** False during the backoff after a failed connection attempt, or while the peer is silent. */
-  promising(address: string): boolean {
-    const place = this.#places.get(address);
-    if (!place) return true;
-    return place.backoffUntilMs <= this.#options.clock.monotonicMs() && (place.connection?.audible ?? true);
+  isUsable(address: string): boolean {
+    const endpoint = this.#endpoints.get(address);
+    if (!endpoint) return true;
+    return endpoint.backoffUntilMs <= this.#options.clock.monotonicMs() && (endpoint.connection?.responsive ?? true);
   }
 
   /** Concurrent callers share one attempt. During the backoff after a failure, rejects at once with the last error. */
   connect(address: string): Promise<ClientConnection> {
-    let place = this.#places.get(address);
-    if (!place) {
+    let endpoint = this.#endpoints.get(address);
+    if (!endpoint) {
       this.#forgetOld();
-      place = { failures: 0, backoffUntilMs: 0 };
-      this.#places.set(address, place);
+      endpoint = { failures: 0, backoffUntilMs: 0 };
+      this.#endpoints.set(address, endpoint);
     }
-    if (place.connecting) return place.connecting;
-    if (place.connection?.open) {
-      if (this.#hadBetterGoAround(address, place.connection)) return this.#goAround(address, place, place.connection);
-      return Promise.resolve(place.connection);
+    if (endpoint.connecting) return endpoint.connecting;
+    if (endpoint.connection?.open) {
+      if (this.#shouldBypassProxy(address, endpoint.connection)) return this.#bypassProxy(address, endpoint, endpoint.connection);
+      return Promise.resolve(endpoint.connection);
     }
-    if (place.backoffUntilMs > this.#options.clock.monotonicMs()) return Promise.reject(place.lastError);
-    return (place.connecting = this.#connect(address, place, (signal) =>
+    if (endpoint.backoffUntilMs > this.#options.clock.monotonicMs()) return Promise.reject(endpoint.lastError);
+    return (endpoint.connecting = this.#connect(address, endpoint, (signal) =>
       transportOf(address, this.#options.transports).connect(address, signal),
     ));
   }
 
   /** Whether to bypass the proxy: the peer is silent or the proxy is hung, and no direct attempt has failed recently. */
-  #hadBetterGoAround(address: string, { detour, audible }: ClientConnection): boolean {
+  #shouldBypassProxy(address: string, { detour, responsive: audible }: ClientConnection): boolean {
     if (detour === undefined || (audible && !detour.wanted)) return false;
-    return this.#places.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
+    return this.#endpoints.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
   }
 
   /** Tries a direct connection, because the proxy that carries `old` may hang. If it fails, `old` is kept: its peer may still respond. */
-  #goAround(address: string, place: Place, old: ClientConnection): Promise<ClientConnection> {
+  #bypassProxy(address: string, endpoint: Endpoint, old: ClientConnection): Promise<ClientConnection> {
     const { detour } = old;
     if (!detour) return Promise.resolve(old);
-    return (place.connecting ??= this.#connect(address, place, (signal) => detour.connect(signal)).then(
+    return (endpoint.connecting ??= this.#connect(address, endpoint, (signal) => detour.connect(signal)).then(
       (connection) => {
         old.leave('nothing came, and another way led to the peer');
         return connection;
@@ -101,10 +101,10 @@ export class Connections {
   close(): void {
     this.#closing.abort(new KuafuError('Unavailable', 'the client is closed'));
     for (const connection of [...this.#live]) connection.close('the client is closed');
-    this.#places.clear();
+    this.#endpoints.clear();
   }
 
-  async #connect(address: string, place: Place, open: (signal: AbortSignal) => Promise<Channel>): Promise<ClientConnection> {
+  async #connect(address: string, endpoint: Endpoint, open: (signal: AbortSignal) => Promise<Channel>): Promise<ClientConnection> {
     const { clock, random, log, alarm, silenceMs = SILENCE_MS_DEFAULT } = this.#options;
     const nowMs = (): number => clock.monotonicMs();
     const giveUp = new AbortController();
@@ -119,12 +119,12 @@ export class Connections {
       const channel = await open(giveUp.signal);
       const onClosed = (): void => {
         if (this.#live.delete(connection)) totals.clientConnections--;
-        if (place.connection === connection) place.connection = undefined;
-        if (connection.silent && !place.connection) this.#leave(address, place);
+        if (endpoint.connection === connection) endpoint.connection = undefined;
+        if (connection.silent && !endpoint.connection) this.#backOffSilent(address, endpoint);
       };
       const onSilent = (): void => {
-        if (place.connection === connection && connection.open && this.#hadBetterGoAround(address, connection))
-          this.#goAround(address, place, connection).catch(() => {});
+        if (endpoint.connection === connection && connection.open && this.#shouldBypassProxy(address, connection))
+          this.#bypassProxy(address, endpoint, connection).catch(() => {});
       };
       const connection: ClientConnection = new ClientConnection({
         channel,
@@ -139,36 +139,36 @@ export class Connections {
       totals.clientConnections++;
       giveUp.signal.addEventListener('abort', () => connection.close(messageOf(giveUp.signal.reason)));
       if (giveUp.signal.aborted) connection.close(messageOf(giveUp.signal.reason));
-      await connection.greet();
-      place.connection = connection;
-      place.failures = 0;
-      place.backoffUntilMs = 0;
+      await connection.handshake();
+      endpoint.connection = connection;
+      endpoint.failures = 0;
+      endpoint.backoffUntilMs = 0;
       return connection;
     } catch (error) {
-      place.failures++;
-      place.backoffUntilMs = nowMs() + backoffMs(place.failures, random, CONNECT_BACKOFF);
-      place.lastError =
+      endpoint.failures++;
+      endpoint.backoffUntilMs = nowMs() + backoffMs(endpoint.failures, random, CONNECT_BACKOFF);
+      endpoint.lastError =
         error instanceof KuafuError
           ? error
           : new KuafuError('Unavailable', `no connection to ${address}: ${messageOf(error)}`, { cause: error });
-      log.debug({ address, failures: place.failures, err: error }, 'kuafu.connect.failed');
-      throw place.lastError;
+      log.debug({ address, failures: endpoint.failures, err: error }, 'kuafu.connect.failed');
+      throw endpoint.lastError;
     } finally {
       alarm.remove(timeout);
       this.#closing.signal.removeEventListener('abort', abort);
-      place.connecting = undefined;
+      endpoint.connecting = undefined;
     }
   }
 
-  #leave(address: string, place: Place): void {
-    place.failures++;
-    place.backoffUntilMs = this.#options.clock.monotonicMs() + SILENT_BACKOFF_MS;
-    place.lastError = new KuafuError('Unavailable', `no connection to ${address}: it fell silent a moment ago`);
+  #backOffSilent(address: string, endpoint: Endpoint): void {
+    endpoint.failures++;
+    endpoint.backoffUntilMs = this.#options.clock.monotonicMs() + SILENT_BACKOFF_MS;
+    endpoint.lastError = new KuafuError('Unavailable', `no connection to ${address}: it fell silent a moment ago`);
   }
 
   /** Processes can come back with other ports, so forget old addresses. */
   #forgetOld(): void {
-    if (this.#places.size < 1_000) return;
-    for (const [address, place] of this.#places) if (!place.connection && !place.connecting) this.#places.delete(address);
+    if (this.#endpoints.size < 1_000) return;
+    for (const [address, endpoint] of this.#endpoints) if (!endpoint.connection && !endpoint.connecting) this.#endpoints.delete(address);
   }
 }

@@ -1,4 +1,4 @@
-import { type Breaker, begin, CLOSED, end, isBlank, lets, type Outcome } from '../core/breaker.ts';
+import { allowsCall, type Breaker, begin, CLOSED, end, isBlank, type Outcome } from '../core/breaker.ts';
 import { totals } from '../meter.ts';
 
 /**
@@ -21,11 +21,11 @@ export class Instances {
     this.#nowMs = nowMs;
   }
 
-  well(address: string): boolean {
+  isHealthy(address: string): boolean {
     const instance = this.#byAddress.get(address);
     if (!instance || (instance.breaker === CLOSED && instance.restUntilMs === 0)) return true;
     const nowMs = this.#nowMs();
-    return instance.restUntilMs <= nowMs && lets(instance.breaker, nowMs);
+    return instance.restUntilMs <= nowMs && allowsCall(instance.breaker, nowMs);
   }
 
   begin(address: string): void {

@@ -5,7 +5,7 @@ import { type IdentifyBody, SLOTS_MAX } from '../core/identify.ts';
 import { type Challenge, CREDENTIALS_BYTES_MAX, type Identity } from '../guard-contract.ts';
 
 /** An identity whose credentials were sent over this connection. */
-interface Shown {
+interface SentIdentity {
   readonly slot: number;
   readonly version: number;
   /** When the server last refused the identity. */
@@ -16,7 +16,7 @@ interface Shown {
  * Refused credentials may be accepted later, for example because the server did not know the issuer yet or clocks differed. They are sent again
  * at most once in this time.
  */
-const SHOW_AGAIN_MS = 1_000;
+const RESEND_MS = 1_000;
 
 /**
  * The identities that one connection has sent to the server, and their numbers (slots). An identity is sent before the first call that uses it,
@@ -30,10 +30,10 @@ export class Slots {
   /** Slots of running calls. Only called when all slots have been used. */
   readonly #inUse: () => ReadonlySet<number>;
   /** Ordered by when the identity was sent, oldest first. */
-  readonly #shown = new Map<Identity, Shown>();
+  readonly #sent = new Map<Identity, SentIdentity>();
   /** Slots whose credentials were replaced by newer ones, and that can be reused. */
-  readonly #left: number[] = [];
-  #given = 0;
+  readonly #replaced: number[] = [];
+  #slotsUsed = 0;
 
   constructor(challenge: Challenge, send: (slot: number, body: Uint8Array) => void, inUse: () => ReadonlySet<number>) {
     this.#challenge = challenge;
@@ -46,22 +46,22 @@ export class Slots {
    * (all slots are in use).
    */
   slotOf(identity: Identity, nowMs: number): number {
-    const shown = this.#shown.get(identity);
-    if (shown?.version === identity.version && !isDue(shown, nowMs)) return shown.slot;
+    const sent = this.#sent.get(identity);
+    if (sent?.version === identity.version && !isDue(sent, nowMs)) return sent.slot;
     // Read the version before the credentials: if they change in between, they are resent needlessly, but an update is never missed.
     const { version } = identity;
     const body = this.#present(identity);
     const slot = this.#take();
-    if (shown && shown.slot !== slot) this.#left.push(shown.slot);
-    this.#shown.delete(identity);
-    this.#shown.set(identity, { slot, version, refusedAtMs: undefined });
+    if (sent && sent.slot !== slot) this.#replaced.push(sent.slot);
+    this.#sent.delete(identity);
+    this.#sent.set(identity, { slot, version, refusedAtMs: undefined });
     this.#send(slot, body);
     return slot;
   }
 
   /** The server refused the credentials in this slot. */
   refused(slot: number, nowMs: number): void {
-    for (const shown of this.#shown.values()) if (shown.slot === slot) shown.refusedAtMs ??= nowMs;
+    for (const sent of this.#sent.values()) if (sent.slot === slot) sent.refusedAtMs ??= nowMs;
   }
 
   #present(identity: Identity): Uint8Array {
@@ -80,19 +80,19 @@ export class Slots {
 
   /** Chooses a slot: first unused ones, then those of replaced credentials, then the oldest one; never one of a running call. */
   #take(): number {
-    if (this.#given < SLOTS_MAX) return ++this.#given;
+    if (this.#slotsUsed < SLOTS_MAX) return ++this.#slotsUsed;
     const inUse = this.#inUse();
-    const left = this.#left.findIndex((slot) => !inUse.has(slot));
-    if (left >= 0) return this.#left.splice(left, 1)[0]!;
-    for (const [identity, { slot }] of this.#shown) {
+    const left = this.#replaced.findIndex((slot) => !inUse.has(slot));
+    if (left >= 0) return this.#replaced.splice(left, 1)[0]!;
+    for (const [identity, { slot }] of this.#sent) {
       if (inUse.has(slot)) continue;
-      this.#shown.delete(identity);
+      this.#sent.delete(identity);
       return slot;
     }
     throw new KuafuError('Overloaded', `calls of ${SLOTS_MAX} identities are running on this connection`);
   }
 }
 
-function isDue({ refusedAtMs }: Shown, nowMs: number): boolean {
-  return refusedAtMs !== undefined && nowMs - refusedAtMs >= SHOW_AGAIN_MS;
+function isDue({ refusedAtMs }: SentIdentity, nowMs: number): boolean {
+  return refusedAtMs !== undefined && nowMs - refusedAtMs >= RESEND_MS;
 }

@@ -7,7 +7,7 @@ import type { CallMeter } from '../meter.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
 import { type Fault, Incoming } from '../streams/incoming.ts';
 import { Outgoing } from '../streams/outgoing.ts';
-import { CallTry } from './call.ts';
+import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';
 
 /**
@@ -21,7 +21,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly #what: string;
   readonly #canceller = new AbortController();
   readonly #callerSignal: AbortSignal | undefined;
-  #try: StreamTry | undefined;
+  #try: StreamAttempt | undefined;
   #over = false;
 
   constructor(options: {
@@ -82,7 +82,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }
 
   /** The call was sent over this connection. */
-  opened(opening: StreamTry, connection: ClientConnection, flags: number): void {
+  opened(opening: StreamAttempt, connection: ClientConnection, flags: number): void {
     this.#try = opening;
     this.outgoing.open(connection, opening.id, connection.windowBytes, flags);
   }
@@ -107,11 +107,11 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
 }
 
 /** One attempt to open a stream over one connection. Once the stream is open, it receives the stream's frames. */
-export class StreamTry extends CallTry {
+export class StreamAttempt extends CallAttempt {
   readonly #stream: ClientStream;
   readonly #connection: ClientConnection;
 
-  constructor(stream: ClientStream, options: ConstructorParameters<typeof CallTry>[0]) {
+  constructor(stream: ClientStream, options: ConstructorParameters<typeof CallAttempt>[0]) {
     super(options);
     this.#stream = stream;
     this.#connection = options.connection;
@@ -120,7 +120,7 @@ export class StreamTry extends CallTry {
 
   streamed(frame: Frame): string | undefined {
     const { outgoing, incoming } = this.#stream;
-    outgoing.heard();
+    outgoing.markAccepted();
     if (frame.kind === FRAME_KINDS.data) return this.#settleFault(incoming.handleData(frame));
     try {
       return outgoing.granted(decodeBody(frame.body));

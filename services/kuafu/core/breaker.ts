@@ -48,7 +48,7 @@ const OPEN_MS = 500;
 const OPEN_MS_MAX = 8_000;
 
 /** Whether the breaker lets a call through to its instance. */
-export function lets(breaker: Breaker, nowMs: number): boolean {
+export function allowsCall(breaker: Breaker, nowMs: number): boolean {
   switch (breaker.kind) {
     case 'closed':
       return true;
@@ -66,7 +66,7 @@ export function isBlank(breaker: Breaker, nowMs: number): boolean {
 
 /** Returns the breaker's state after a call to its instance starts. */
 export function begin(breaker: Breaker, nowMs: number): Breaker {
-  if (breaker.kind === 'closed' || !lets(breaker, nowMs)) return breaker;
+  if (breaker.kind === 'closed' || !allowsCall(breaker, nowMs)) return breaker;
   return { kind: 'halfOpen', probing: true, times: breaker.times };
 }
 

@@ -78,7 +78,7 @@ export class ReadWindow {
   #arrivedBytes = 0;
   #takenBytes = 0;
   /** Bytes taken at the last check of the window, and whether the reader has kept up since. */
-  #lookedAtBytes = 0;
+  #checkedAtBytes = 0;
   #keptUp = true;
   #closed = false;
 
@@ -108,8 +108,8 @@ export class ReadWindow {
     this.#takenBytes += costBytes;
     this.#unread.bytes -= costBytes;
     this.#resize();
-    const pressed = this.#unread.bytes >= this.#unread.bytesMax;
-    const windowBytes = pressed ? WINDOW_BYTES_SHRUNK : this.#windowBytes;
+    const overBudget = this.#unread.bytes >= this.#unread.bytesMax;
+    const windowBytes = overBudget ? WINDOW_BYTES_SHRUNK : this.#windowBytes;
     // One grant per quarter of the window: rare enough to cost nothing, and early enough that a fast writer never stops.
     const total = this.#takenBytes + windowBytes;
     if (total - this.#grantedBytes < windowBytes / 4) return undefined;
@@ -129,9 +129,9 @@ export class ReadWindow {
       this.#keptUp = false;
     }
     if (this.unreadBytes > this.#windowBytes / 2) this.#keptUp = false;
-    if (this.#takenBytes - this.#lookedAtBytes < this.#windowBytes) return;
+    if (this.#takenBytes - this.#checkedAtBytes < this.#windowBytes) return;
     if (this.#keptUp) this.#windowBytes = Math.min(WINDOW_BYTES_MAX, 2 * this.#windowBytes);
-    this.#lookedAtBytes = this.#takenBytes;
+    this.#checkedAtBytes = this.#takenBytes;
     this.#keptUp = true;
   }
 }

@@ -1,5 +1,5 @@
 import { FRAME_LIMITS, type Frame, type FrameHeader, type FrameLimits, HEADER_BYTES, readHeader } from './frame.ts';
-import type { HalfRead } from './half-read.ts';
+import type { PartialFrameBudget } from './partial-frame-budget.ts';
 
 const EMPTY = Buffer.alloc(0);
 /** Initial buffer size for an incomplete frame when memory is short. It grows fourfold each time it is full. */
@@ -30,7 +30,7 @@ export type DropCause = 'unknown' | 'full';
  */
 export class FrameParser {
   /** Memory budget for incomplete frames; undefined for no limit. */
-  account: HalfRead | undefined;
+  account: PartialFrameBudget | undefined;
   #limits: FrameLimits;
   readonly #onFrame: (frame: Frame) => void;
   readonly #onDropped: (header: FrameHeader, cause: DropCause) => void;
@@ -57,7 +57,7 @@ export class FrameParser {
     options: {
       limits?: FrameLimits;
       allocate?: (bytes: number) => Buffer;
-      account?: HalfRead;
+      account?: PartialFrameBudget;
       onDropped?: (header: FrameHeader, cause: DropCause) => void;
     } = {},
   ) {
@@ -71,19 +71,19 @@ export class FrameParser {
   /** The limits also apply to the current frame. */
   set limits(limits: FrameLimits) {
     const held = this.#heldBytes;
-    const wasStranger = this.#ofStranger;
+    const wasUnauthenticated = this.#unauthenticated;
     this.#limits = limits;
-    if (held > 0 && wasStranger !== this.#ofStranger) {
-      this.account?.release(held, wasStranger);
+    if (held > 0 && wasUnauthenticated !== this.#unauthenticated) {
+      this.account?.release(held, wasUnauthenticated);
       this.#heldBytes = 0;
-      if (!this.account || this.account.reserve(held, this.#ofStranger)) this.#heldBytes = held;
+      if (!this.account || this.account.reserve(held, this.#unauthenticated)) this.#heldBytes = held;
       else this.#drop('full');
     }
     const header = this.#header;
     if (header && this.#dropping === undefined && !this.#keeps(header)) this.#drop('unknown');
   }
 
-  get #ofStranger(): boolean {
+  get #unauthenticated(): boolean {
     return this.#limits.keptBytesMax !== undefined;
   }
 
@@ -93,7 +93,7 @@ export class FrameParser {
   }
 
   /** The number of the incomplete frame in the stream, starting at 1; 0 between frames. */
-  get halfRead(): number {
+  get partialFrameNumber(): number {
     return this.atBoundary ? 0 : this.#frames + 1;
   }
 
@@ -196,9 +196,9 @@ export class FrameParser {
 
   /** Returns a larger buffer with the same content; EMPTY if there is no space, and then the frame is dropped. */
   #grown(full: Buffer, wholeBytes: number, allocate: (bytes: number) => Buffer): Buffer {
-    const atOnce = !this.account || this.account.roomy(wholeBytes - full.length);
+    const atOnce = !this.account || this.account.canReserveUpFront(wholeBytes - full.length);
     const bytes = atOnce ? wholeBytes : Math.min(wholeBytes, Math.max(FIRST_BYTES, GROWTH * full.length));
-    if (this.account && !this.account.reserve(bytes - full.length, this.#ofStranger)) {
+    if (this.account && !this.account.reserve(bytes - full.length, this.#unauthenticated)) {
       this.#drop('full');
       return EMPTY;
     }
@@ -251,7 +251,7 @@ export class FrameParser {
 
   /** Releases all buffers. */
   #forget(): void {
-    this.account?.release(this.#heldBytes, this.#ofStranger);
+    this.account?.release(this.#heldBytes, this.#unauthenticated);
     this.#heldBytes = 0;
     this.#body = EMPTY;
     this.#bodyFilled = 0;

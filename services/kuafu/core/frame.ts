@@ -68,7 +68,7 @@ export interface FrameLimits {
 
 export const FRAME_LIMITS: FrameLimits = { frameBytesMax: FRAME_BYTES_MAX, bodyBytesMax: BODY_BYTES_MAX };
 /** Limits for a peer that must authenticate and has not done so yet: the calls that it may make are small. */
-export const UNKNOWN_LIMITS: FrameLimits = { ...FRAME_LIMITS, keptBytesMax: 64 * 1024 };
+export const UNAUTHENTICATED_LIMITS: FrameLimits = { ...FRAME_LIMITS, keptBytesMax: 64 * 1024 };
 export const HELLO_LIMITS: FrameLimits = { frameBytesMax: HELLO_BYTES_MAX, bodyBytesMax: HELLO_BYTES_MAX };
 
 export function writeHeader(target: Buffer, offset: number, header: FrameHeader): void {

@@ -10,37 +10,37 @@
  * Numbers are modulo 65536, and the shorter distance to the expected one counts. This works because a window never holds more than 32,768 messages
  * (each costs at least 128 bytes of at most 4 MiB).
  */
-export type Place = 'next' | 'again' | 'gap' | 'late';
+export type OrderResult = 'next' | 'again' | 'gap' | 'late';
 
 export const NUMBERS = 0x1_0000;
 
 export class MessageOrder {
-  #due = 0;
+  #expected = 0;
   #ended = false;
 
   get ended(): boolean {
     return this.#ended;
   }
 
-  stepData(number: number): Place {
-    const place = this.#place(number);
-    if (place !== 'next') return place;
-    this.#due = (this.#due + 1) % NUMBERS;
-    return place;
+  stepData(number: number): OrderResult {
+    const result = this.#classify(number);
+    if (result !== 'next') return result;
+    this.#expected = (this.#expected + 1) % NUMBERS;
+    return result;
   }
 
   /** `number`: the number of messages in the stream. */
-  stepEnd(number: number): Place {
-    const place = this.#place(number);
-    if (this.#ended) return number === this.#due ? 'again' : 'late';
+  stepEnd(number: number): OrderResult {
+    const result = this.#classify(number);
+    if (this.#ended) return number === this.#expected ? 'again' : 'late';
     // The end frame counts fewer messages than have arrived.
-    if (place === 'again') return 'late';
-    if (place === 'next') this.#ended = true;
-    return place;
+    if (result === 'again') return 'late';
+    if (result === 'next') this.#ended = true;
+    return result;
   }
 
-  #place(number: number): Place {
-    const ahead = (number - this.#due + NUMBERS) % NUMBERS;
+  #classify(number: number): OrderResult {
+    const ahead = (number - this.#expected + NUMBERS) % NUMBERS;
     if (ahead >= NUMBERS / 2) return 'again';
     if (this.#ended) return 'late';
     return ahead === 0 ? 'next' : 'gap';

@@ -24,8 +24,8 @@ const HELLO_WINDOW_BYTES_MAX = 64 * 1024 * 1024;
 /** Returns a description of the error in the peer's hello, or undefined. */
 export function helloProblem(body: unknown): string | undefined {
   if (!isRecord(body) || body.magic !== MAGIC) return 'the peer does not speak Kuafu';
-  if (body.version !== VERSION) return `the peer speaks version ${said(body.version)} of Kuafu, here it is ${VERSION}`;
-  if (windowOf(body) === undefined) return `the peer's streams begin with a window of ${said(body.windowBytes)} bytes`;
+  if (body.version !== VERSION) return `the peer speaks version ${formatValue(body.version)} of Kuafu, here it is ${VERSION}`;
+  if (windowOf(body) === undefined) return `the peer's streams begin with a window of ${formatValue(body.windowBytes)} bytes`;
   return undefined;
 }
 
@@ -102,7 +102,7 @@ function isKuafuCode(code: string): code is KuafuCode {
 }
 
 /** Formats a value for an error message, with strings in quotes to distinguish "2" from 2. */
-function said(value: unknown): string {
+function formatValue(value: unknown): string {
   return typeof value === 'string' ? `"${value}"` : String(value);
 }
 

@@ -1,9 +1,9 @@
 import type { PickRule } from '../contract.ts';
 
 /** What the client knows about each instance, by address. */
-export interface Facts {
+export interface InstanceFacts {
   tried(address: string): boolean;
-  well(address: string): boolean;
+  isHealthy(address: string): boolean;
 }
 
 export interface Choice {
@@ -25,7 +25,7 @@ export interface PickState {
  * recently responsive). If all instances are unhealthy, one is called anyway, which is how the first to recover is found. `addresses` must not be
  * empty.
  */
-export function pickInstance(rule: PickRule, addresses: readonly string[], facts: Facts, state: PickState): Choice {
+export function pickInstance(rule: PickRule, addresses: readonly string[], facts: InstanceFacts, state: PickState): Choice {
   const turn = state.turn++;
   let best = addresses[0]!;
   let bestRank = -1;
@@ -35,7 +35,7 @@ export function pickInstance(rule: PickRule, addresses: readonly string[], facts
     const fresh = !facts.tried(address);
     if (fresh) untried++;
     const stays = rule === 'one' && address === state.current;
-    const rank = (fresh ? 4 : 0) + (facts.well(address) ? 2 : 0) + (stays ? 1 : 0);
+    const rank = (fresh ? 4 : 0) + (facts.isHealthy(address) ? 2 : 0) + (stays ? 1 : 0);
     if (rank <= bestRank) continue; // ties go to the first in round-robin order
     best = address;
     bestRank = rank;

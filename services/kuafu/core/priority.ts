@@ -16,7 +16,7 @@ const LOW_SHARE = 1 / 2;
 const HIGH_RESERVE = 1 / 16;
 
 /** The part of the limit `bound` that may be in use when a call of this priority is admitted. Small limits are not reduced to zero. */
-export function roomWithin(bound: number, priority: Priority): number {
+export function limitForPriority(bound: number, priority: Priority): number {
   switch (priority) {
     case 'high':
       return bound;

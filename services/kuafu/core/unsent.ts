@@ -22,7 +22,7 @@ export const CONNECTION_UNSENT_BYTES_SHRUNK = 64 * 1024;
 export const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 const UNREAD_BYTES_SHRUNK = 1024 * 1024;
 
-export class Unsent {
+export class UnsentBudget {
   readonly bytesMax: number;
   #bytes = 0;
 
@@ -50,7 +50,7 @@ export class Unsent {
     return now;
   }
 
-  hasRoom(connectionUnsentBytes: number): boolean {
+  hasCapacity(connectionUnsentBytes: number): boolean {
     return connectionUnsentBytes < (this.full ? CONNECTION_UNSENT_BYTES_SHRUNK : CONNECTION_UNSENT_BYTES_MAX);
   }
 }

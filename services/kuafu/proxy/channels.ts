@@ -1,11 +1,11 @@
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { pause } from '../../base/pause.ts';
-import type { Farewell } from './farewell.ts';
+import type { GoAwayInjector } from './go-away-injector.ts';
 
 /** A channel that a proxy carries, and must end when it stops. */
 export interface OpenChannel {
   /** Absent until the target has been reached. */
-  farewell?: Farewell;
+  goAway?: GoAwayInjector;
   cut(reason: string): void;
 }
 
@@ -30,9 +30,9 @@ export class Channels {
   }
 
   /** Records that the channel's target is connected. If the proxy is already draining, the caller gets its go-away at once. */
-  reached(channel: OpenChannel, farewell: Farewell): void {
-    channel.farewell = farewell;
-    if (this.#leaving) farewell.leave(REASON);
+  reached(channel: OpenChannel, goAway: GoAwayInjector): void {
+    channel.goAway = goAway;
+    if (this.#leaving) goAway.leave(REASON);
   }
 
   delete(channel: OpenChannel): void {
@@ -46,7 +46,7 @@ export class Channels {
     const idle = new Promise<void>((resolve) => {
       this.#onIdle = resolve;
     });
-    for (const { farewell } of [...this.#open]) farewell?.leave(REASON);
+    for (const { goAway } of [...this.#open]) goAway?.leave(REASON);
     const grace = new AbortController();
     if (this.#open.size > 0) await Promise.race([idle, pause(graceMs, grace.signal, { clock: this.#clock })]);
     grace.abort();

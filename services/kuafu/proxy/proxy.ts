@@ -1,15 +1,15 @@
 import { type Logger, silentLogger } from '../../base/log.ts';
 import { createKuafuClient } from '../client.ts';
-import { hostOf, type PortRange, type RemoteProxy } from '../core/proxy-route.ts';
+import { normalizeHost, type PortRange, type RemoteProxy } from '../core/proxy-route.ts';
 import type { Guard, Identity } from '../guard-contract.ts';
 import { kuafuProxyService } from '../proxy-contract.ts';
 import { implement, serve } from '../server.ts';
 import type { TlsMaterial } from '../tls-contract.ts';
 import { listenAtPath } from '../transports/unix.ts';
 import { Channels } from './channels.ts';
-import { open } from './far.ts';
-import { NearChannel } from './near.ts';
-import { Reaching } from './reach.ts';
+import { Dialer } from './dialer.ts';
+import { open } from './inbound.ts';
+import { LocalChannel } from './local-channel.ts';
 
 export interface ProxyOptions {
   /** The address for processes on this host, `unix:///path`. Only its owner can access the file. */
@@ -50,22 +50,22 @@ const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const { local, listen, ports = [{ from: 1, to: 65_535 }], others, guard, cluster, identity, tls, log = silentLogger } = options;
-  const hosts = new Set(options.hosts.map(hostOf));
+  const hosts = new Set(options.hosts.map(normalizeHost));
   const kuafu = createKuafuClient({ identity, tls, log, proxy: 'none' });
-  const reaching = new Reaching({ own: new Set([...hosts, ...LOOPBACK]), others, kuafu, log });
+  const dialer = new Dialer({ own: new Set([...hosts, ...LOOPBACK]), others, kuafu, log });
   const channels = new Channels();
-  const far = { own: hosts, ports, channels, log };
+  const inbound = { own: hosts, ports, channels, log };
   const server = await serve({
     address: listen,
-    implementations: [implement(kuafuProxyService, { open: (request, context) => open(request, context, far) })],
+    implementations: [implement(kuafuProxyService, { open: (request, context) => open(request, context, inbound) })],
     guard,
     cluster,
     tls,
     limits: { callsPerConnectionMax: CHANNELS_MAX, callsMax: CHANNELS_MAX },
     log,
   });
-  const reach = reaching.reach.bind(reaching);
-  const near = await listenAtPath(local, (socket) => void new NearChannel(socket, { reach, channels, log })).catch(
+  const reach = dialer.reach.bind(dialer);
+  const localListener = await listenAtPath(local, (socket) => void new LocalChannel(socket, { reach, channels, log })).catch(
     async (error: unknown) => {
       await server.close({ graceMs: 0 });
       await kuafu.close();
@@ -76,7 +76,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
 
   const stop = async (graceMs: number): Promise<void> => {
     // New channels bypass this proxy from here on. Each open channel gets a go-away at its next frame boundary.
-    const closing = near.close();
+    const closing = localListener.close();
     const serving = server.close({ graceMs });
     await channels.drain(graceMs);
     await Promise.all([closing, serving]);

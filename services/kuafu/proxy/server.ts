@@ -3,9 +3,9 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { followService, joinCluster } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { byHost, type RemoteProxy } from '../core/proxy-route.ts';
 import { HOSTS_ATTRIBUTE, PROXY_SERVICE } from '../proxy-contract.ts';
 import { startProxy } from './proxy.ts';
@@ -22,7 +22,7 @@ export interface ProxyRoleOptions {
 export async function startProxyRole(config: RoleConfig, options: ProxyRoleOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role kuafu-proxy needs a node');
   const { cluster: name, nuwa, node, identity, guard = 'none' } = config;
-  const { hosts = hostsOfMachine(), log = createLogger({ role: PROXY_SERVICE, node: node.id }) } = options;
+  const { hosts = ownHostAddresses(), log = createLogger({ role: PROXY_SERVICE, node: node.id }) } = options;
   await mkdir(config.dataDir, { recursive: true });
   const local = config.proxy ?? `unix://${join(config.dataDir, 'proxy.sock')}`;
   const cluster = await joinCluster({ cluster: name, nuwa, creator: `${PROXY_SERVICE}/${node.id}`, identity, log });
@@ -68,10 +68,10 @@ class ProxyDirectory {
     this.#following = followService(nuwa, PROXY_SERVICE, {
       signal: this.#closing.signal,
       log,
-      up: ({ instance: machine, address, attributes }) => {
-        if (machine !== own) this.#set(machine, { machine, address, hosts: String(attributes[HOSTS_ATTRIBUTE] ?? '').split(',') });
+      up: ({ instance: node, address, attributes }) => {
+        if (node !== own) this.#set(node, { node, address, hosts: String(attributes[HOSTS_ATTRIBUTE] ?? '').split(',') });
       },
-      down: (machine) => this.#set(machine, undefined),
+      down: (node) => this.#set(node, undefined),
     }).catch((error) => {
       if (!this.#closing.signal.aborted) log.error({ reason: messageOf(error) }, 'proxy.directory.failed');
       return undefined;
@@ -87,15 +87,15 @@ class ProxyDirectory {
     await (await this.#following)?.ended;
   }
 
-  #set(machine: string, proxy: RemoteProxy | undefined): void {
-    if (proxy) this.#known.set(machine, proxy);
-    else this.#known.delete(machine);
+  #set(node: string, proxy: RemoteProxy | undefined): void {
+    if (proxy) this.#known.set(node, proxy);
+    else this.#known.delete(node);
     this.#byHost = byHost(this.#known.values());
   }
 }
 
 /** The host's name and the IP addresses of its external interfaces, except link-local ones. */
-function hostsOfMachine(): string[] {
+function ownHostAddresses(): string[] {
   const numbers = Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? []).filter(({ internal, address }) => !internal && !address.startsWith('fe80:')).map(({ address }) => address),
   );

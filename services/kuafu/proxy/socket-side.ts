@@ -24,13 +24,13 @@ export class SocketSide implements Side {
   #early: Buffer[] = [];
   #ended = false;
   #over = false;
-  #room: Promise<void> | undefined;
-  #onRoom: (() => void) | undefined;
+  #drained: Promise<void> | undefined;
+  #onDrained: (() => void) | undefined;
 
   private constructor(open: (reader: Reader) => Socket) {
     this.#socket = open(readerOf((chunk) => this.#read(chunk)));
     this.closed = new Promise((resolve) => this.#socket.once('close', () => resolve()));
-    this.#socket.on('drain', () => this.#roomy());
+    this.#socket.on('drain', () => this.#handleDrain());
     this.#socket.on('error', (error) => this.#broken(error.message));
     this.#socket.on('end', () => this.#handleEnd());
     this.#socket.on('close', () => this.#broken('the connection is closed'));
@@ -74,7 +74,7 @@ export class SocketSide implements Side {
     this.#events = events;
     const early = this.#early;
     this.#early = [];
-    const waits = early.map((chunk) => events.bytes(chunk)).filter((room) => room !== undefined);
+    const waits = early.map((chunk) => events.bytes(chunk)).filter((drained) => drained !== undefined);
     if (this.#over) return events.broken('the connection is closed');
     if (this.#ended) return events.ended();
     if (waits.length > 0) this.#resumeAfter(waits.at(-1)!);
@@ -88,8 +88,8 @@ export class SocketSide implements Side {
     if (chunk.length < SCRATCH.length / 4) socket.write(chunk);
     else socket.write(chunk, () => recycleAttachment(chunk));
     if (socket.writableLength <= UNREAD_BYTES_MAX) return undefined;
-    return (this.#room ??= new Promise((resolve) => {
-      this.#onRoom = resolve;
+    return (this.#drained ??= new Promise((resolve) => {
+      this.#onDrained = resolve;
     }));
   }
 
@@ -104,7 +104,7 @@ export class SocketSide implements Side {
   break(): void {
     this.#over = true;
     this.#socket.destroy();
-    this.#roomy();
+    this.#handleDrain();
   }
 
   /** Returns whether to continue reading the socket. */
@@ -114,15 +114,15 @@ export class SocketSide implements Side {
       this.#early.push(chunk);
       return false;
     }
-    const room = this.#events.bytes(chunk);
-    if (!room) return true;
-    this.#resumeAfter(room);
+    const drained = this.#events.bytes(chunk);
+    if (!drained) return true;
+    this.#resumeAfter(drained);
     return false;
   }
 
-  #resumeAfter(room: Promise<void>): void {
+  #resumeAfter(drained: Promise<void>): void {
     this.#socket.pause();
-    room.then(() => {
+    drained.then(() => {
       if (!this.#over) this.#socket.resume();
     });
   }
@@ -133,16 +133,16 @@ export class SocketSide implements Side {
   }
 
   #broken(reason: string): void {
-    this.#roomy();
+    this.#handleDrain();
     if (this.#over) return;
     this.#over = true;
     // After its end a socket closes by itself, which is not an error.
     if (!this.#ended) this.#events?.broken(reason);
   }
 
-  #roomy(): void {
-    this.#room = undefined;
-    this.#onRoom?.();
+  #handleDrain(): void {
+    this.#drained = undefined;
+    this.#onDrained?.();
   }
 }
 

@@ -62,8 +62,8 @@ export class StreamSide implements Side {
   async #read(events: SideEvents): Promise<void> {
     for await (const { attachment } of this.#stream.messages) {
       if (this.#over) return;
-      const room = events.bytes(attachment);
-      if (room) await room;
+      const drained = events.bytes(attachment);
+      if (drained) await drained;
     }
     if (!this.#over) events.ended();
   }

@@ -13,7 +13,7 @@ import { NONCE_BYTES } from '../core/identify.ts';
 import { type Caller, type Challenge, type Guard, NOBODY } from '../guard-contract.ts';
 
 /** The method that a request calls. */
-export interface Asked {
+export interface CalledMethod {
   /** Qualified name, such as `pangu-master.stat`. */
   readonly what: string;
   readonly method: AnyMethod;
@@ -38,30 +38,30 @@ export class Admission {
   }
 
   /** Checked before the request is parsed: why this caller may not call the method at all. */
-  refuseCaller(asked: Asked, caller: Caller, failure?: KuafuError): KuafuError | undefined {
-    const refusal = refuseCaller(asked.method.access, caller, failure?.reason);
-    return refusal && this.#refuse(asked, caller, refusal, failure?.details ?? (caller.undecided?.() ? { notRun: true } : undefined));
+  refuseCaller(called: CalledMethod, caller: Caller, failure?: KuafuError): KuafuError | undefined {
+    const refusal = refuseCaller(called.method.access, caller, failure?.reason);
+    return refusal && this.#refuse(called, caller, refusal, failure?.details ?? (caller.undecided?.() ? { notRun: true } : undefined));
   }
 
   /**
    * Checked after the request is parsed, right before the handler: why this caller may not make this request. Throws the error of `on` if the
    * request is invalid.
    */
-  refuseRequest(asked: Asked, caller: Caller, request: unknown, requestBytes: number): KuafuError | undefined {
+  refuseRequest(called: CalledMethod, caller: Caller, request: unknown, requestBytes: number): KuafuError | undefined {
     const { guard } = this;
-    const access = asked.method.access!;
+    const access = called.method.access!;
     if (typeof access === 'string') {
-      const refusal = refuseOverSubsystemLimit(access, asked.what, requestBytes, caller);
-      if (refusal) return this.#refuse(asked, caller, refusal);
-      guard.allowed(caller, asked.what, access, NO_RESOURCE);
+      const refusal = refuseOverSubsystemLimit(access, called.what, requestBytes, caller);
+      if (refusal) return this.#refuse(called, caller, refusal);
+      guard.allowed(caller, called.what, access, NO_RESOURCE);
       return undefined;
     }
     const { operation } = access;
-    const resources = this.#resources(asked, caller, request);
+    const resources = this.#resources(called, caller, request);
     const refusal = refuseResources(operation, resources, caller) ?? refuseOverLimit(operation, resources, requestBytes, caller);
-    if (refusal) return this.#refuse(asked, caller, refusal);
-    if (typeof resources === 'string') guard.allowed(caller, asked.what, operation, resources);
-    else for (const resource of resources) guard.allowed(caller, asked.what, operation, resource);
+    if (refusal) return this.#refuse(called, caller, refusal);
+    if (typeof resources === 'string') guard.allowed(caller, called.what, operation, resources);
+    else for (const resource of resources) guard.allowed(caller, called.what, operation, resource);
     return undefined;
   }
 
@@ -85,21 +85,21 @@ export class Admission {
     this.guard.refused(NOBODY, '', '', NO_RESOURCE, reason);
   }
 
-  #resources(asked: Asked, caller: Caller, request: unknown): string | readonly string[] {
-    const access = asked.method.access as { operation: string; on(request: unknown, cluster: string): string | readonly string[] };
+  #resources(called: CalledMethod, caller: Caller, request: unknown): string | readonly string[] {
+    const access = called.method.access as { operation: string; on(request: unknown, cluster: string): string | readonly string[] };
     try {
       return access.on(request, this.#cluster);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.guard.refused(caller, asked.what, operationOf(access as never), NO_RESOURCE, reason);
+      this.guard.refused(caller, called.what, operationOf(access as never), NO_RESOURCE, reason);
       throw error;
     }
   }
 
-  #refuse(asked: Asked, caller: Caller, refusal: Refusal, details?: Readonly<Record<string, unknown>>): KuafuError {
+  #refuse(called: CalledMethod, caller: Caller, refusal: Refusal, details?: Readonly<Record<string, unknown>>): KuafuError {
     const { code, operation, resource, reason, retryAfterMs } = refusal;
-    this.guard.refused(caller, asked.what, operation, resource, reason);
-    return new KuafuError(code, `${asked.what}: ${reason}`, {
+    this.guard.refused(caller, called.what, operation, resource, reason);
+    return new KuafuError(code, `${called.what}: ${reason}`, {
       details: code === 'Unauthenticated' ? { ...details } : code === 'Overloaded' ? { retryAfterMs } : { operation, resource },
     });
   }

@@ -5,7 +5,7 @@ import { priorityOf } from '../core/priority.ts';
 import type { Caller } from '../guard-contract.ts';
 import type { CallMeter } from '../meter.ts';
 
-export interface CallFacts {
+export interface ServerCallInit {
   id: number;
   requestBytes: number;
   attachment: Buffer;
@@ -43,18 +43,18 @@ export class ServerCall implements CallContext, Alarmed {
   /** Why the signal was aborted, if it was. */
   abortedWith: KuafuError | undefined;
 
-  constructor(facts: CallFacts) {
-    this.id = facts.id;
-    this.requestBytes = facts.requestBytes;
-    this.attachment = facts.attachment;
-    this.#clock = facts.clock;
-    this.#alarm = facts.alarm;
-    this.meter = facts.meter;
-    this.caller = facts.caller;
-    this.trace = facts.trace;
-    this.flags = facts.flags;
-    this.#allowedMs = facts.remainingMs;
-    this.atMs = facts.clock.monotonicMs() + facts.remainingMs;
+  constructor(init: ServerCallInit) {
+    this.id = init.id;
+    this.requestBytes = init.requestBytes;
+    this.attachment = init.attachment;
+    this.#clock = init.clock;
+    this.#alarm = init.alarm;
+    this.meter = init.meter;
+    this.caller = init.caller;
+    this.trace = init.trace;
+    this.flags = init.flags;
+    this.#allowedMs = init.remainingMs;
+    this.atMs = init.clock.monotonicMs() + init.remainingMs;
   }
 
   get signal(): AbortSignal {

@@ -35,7 +35,7 @@ const ADMISSION_TIMEOUT_MS = 5_000;
  * closed. One that has such a caller, like the connection of a host's proxy, stays open, but only one more set per second is checked.
  */
 export const REFUSED_IN_A_ROW_MAX = 32;
-const REFUSED_LOOK_MS = 1_000;
+const REFUSED_CHECK_INTERVAL_MS = 1_000;
 /** Maximum size of frames that follow waiting requests on one connection, mainly messages of streams; a window for each of a dozen streams. */
 const FOLLOWING_BYTES_MAX = 4 * 1024 * 1024;
 /** Added to the size of each frame, so that the number of empty ones is limited too. */
@@ -78,7 +78,7 @@ export class Callers {
   readonly #calls = new Map<number, Slot>();
   #followingBytes = 0;
   #refusedInARow = 0;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #checkedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CallersOptions) {
     this.#options = options;
@@ -157,11 +157,11 @@ export class Callers {
     this.#options.changed();
     for (const { frame } of slot.waiting) this.#calls.set(frame.id, slot);
     const { admission, alarm, clock } = this.#options;
-    if (tooMany && clock.monotonicMs() - this.#lookedAtMs < REFUSED_LOOK_MS) {
+    if (tooMany && clock.monotonicMs() - this.#checkedAtMs < REFUSED_CHECK_INTERVAL_MS) {
       this.#refused(number, slot, new KuafuError('Unauthenticated', 'too many credentials came over this connection that were refused'));
       return undefined;
     }
-    this.#lookedAtMs = clock.monotonicMs();
+    this.#checkedAtMs = clock.monotonicMs();
     let admitted: Promise<Caller> | Caller;
     try {
       admitted = admission.guard.admit(credentials, this.challenge);
@@ -173,8 +173,8 @@ export class Callers {
       this.#admitted(number, slot, admitted);
       return undefined;
     }
-    const late = `the guard has not decided within ${ADMISSION_TIMEOUT_MS / 1000} s`;
-    const due = (): void => this.#refused(number, slot, new Error(late), late);
+    const timeoutMessage = `the guard has not decided within ${ADMISSION_TIMEOUT_MS / 1000} s`;
+    const due = (): void => this.#refused(number, slot, new Error(timeoutMessage), timeoutMessage);
     slot.timeout = { atMs: clock.monotonicMs() + ADMISSION_TIMEOUT_MS, due };
     alarm.add(slot.timeout);
     admitted.then(
@@ -196,19 +196,19 @@ export class Callers {
   }
 
   #admitted(number: number, slot: Slot, caller: Caller): void {
-    if (this.#isOver(number, slot)) return;
+    if (this.#isStale(number, slot)) return;
     this.#refusedInARow = 0;
     slot.caller = caller;
     this.#decided(slot, 'admitted');
   }
 
   /** `fallbackMessage` is sent to the caller if the error is not a FeitianError. */
-  #refused(number: number, slot: Slot, error: unknown, told = 'the guard failed'): void {
-    if (this.#isOver(number, slot)) return;
+  #refused(number: number, slot: Slot, error: unknown, fallbackMessage = 'the guard failed'): void {
+    if (this.#isStale(number, slot)) return;
     this.#refusedInARow++;
     const known = error instanceof FeitianError;
     if (!known) this.#options.log.error({ err: error }, 'kuafu.guard.failed');
-    slot.failure = new KuafuError('Unauthenticated', known ? `${error.code}: ${error.reason}` : told, {
+    slot.failure = new KuafuError('Unauthenticated', known ? `${error.code}: ${error.reason}` : fallbackMessage, {
       details: { cause: known ? error.code : 'Internal', ...(known && error.details.undecided ? { notRun: true } : {}) },
     });
     this.#decided(slot, 'refused');
@@ -229,7 +229,7 @@ export class Callers {
   }
 
   /** Whether a decision of the guard is stale: it came too late, or the slot has new credentials. */
-  #isOver(number: number, slot: Slot): boolean {
+  #isStale(number: number, slot: Slot): boolean {
     return this.#closed || this.#slots[number] !== slot || slot.state !== 'admitting';
   }
 

@@ -1,7 +1,7 @@
 import type { Alarmed } from '../alarm.ts';
 import { encodeBody, goAwayReason, tryDecodeBody } from '../codec.ts';
 import { type AnyMethod, type KuafuCode, KuafuError, type StreamMethod } from '../contract.ts';
-import { FRAME_KINDS, FRAME_LIMITS, type Frame, type FrameHeader, UNKNOWN_LIMITS } from '../core/frame.ts';
+import { FRAME_KINDS, FRAME_LIMITS, type Frame, type FrameHeader, UNAUTHENTICATED_LIMITS } from '../core/frame.ts';
 import type { DropCause } from '../core/frame-parser.ts';
 import { type Hello, helloProblem, MAGIC, VERSION, WINDOW_BYTES, windowOf } from '../core/messages.ts';
 import { priorityOf, replyFlagsOf } from '../core/priority.ts';
@@ -10,17 +10,17 @@ import { type CallMeter, codeOf, meterOf, totals } from '../meter.ts';
 import { REFLECTION_SERVICE } from '../reflection-contract.ts';
 import { parseWith } from '../schema.ts';
 import type { Wire } from '../streams/outgoing.ts';
-import { SendRoom } from '../streams/send-room.ts';
+import { SendThrottle } from '../streams/send-throttle.ts';
 import type { Channel, ChannelEvents } from '../transport.ts';
-import { type CallFacts, ServerCall } from './call.ts';
+import { ServerCall, type ServerCallInit } from './call.ts';
 import { Callers } from './callers.ts';
 import { encodeReply } from './encode-reply.ts';
-import { encodeError, logUntold, ownError } from './error-reply.ts';
-import { FrameWatch } from './frame-watch.ts';
+import { encodeError, logHiddenError, maskDownstreamAuthError } from './error-reply.ts';
 import { callOverload, frameOverload, streamOverload } from './overload.ts';
 import { readRequest } from './read-request.ts';
-import { ReplyRoom } from './reply-room.ts';
+import { ReplyLimiter } from './reply-limiter.ts';
 import type { ServerShared } from './shared.ts';
+import { StalledFrameDetector } from './stalled-frame.ts';
 import { ServerStream } from './stream.ts';
 import { isPacked, unpack } from './unpack.ts';
 
@@ -43,14 +43,14 @@ export class ServerConnection implements ChannelEvents {
   /** Running calls by id. A call keeps its id until its result has been sent to the caller. */
   readonly #calls = new Map<number, ServerCall>();
   /** Streams whose failure has been sent to the caller, but whose handlers still run. */
-  readonly #told = new Set<ServerCall>();
+  readonly #failedEarly = new Set<ServerCall>();
   readonly #helloTimeout: Alarmed;
   /** Undefined if callers are not authenticated. */
   readonly #callers: Callers | undefined;
   /** Used by streams to write. */
   readonly #wire: Wire;
-  readonly #frameWatch: FrameWatch;
-  readonly #replies: ReplyRoom;
+  readonly #frameWatch: StalledFrameDetector;
+  readonly #replies: ReplyLimiter;
   /** Initial flow-control window of each stream to the peer. */
   #windowBytes = 0;
   #state: 'greeting' | 'open' | 'draining' | 'closed' = 'greeting';
@@ -58,9 +58,9 @@ export class ServerConnection implements ChannelEvents {
   constructor(channel: Channel, shared: ServerShared) {
     this.#channel = channel;
     this.#shared = shared;
-    this.#frameWatch = new FrameWatch(channel);
-    this.#replies = new ReplyRoom(channel, shared.unsent);
-    this.#wire = { send: (frame) => channel.send(frame), room: new SendRoom(channel, shared.unsent) };
+    this.#frameWatch = new StalledFrameDetector(channel);
+    this.#replies = new ReplyLimiter(channel, shared.unsent);
+    this.#wire = { send: (frame) => channel.send(frame), throttle: new SendThrottle(channel, shared.unsent) };
     this.#helloTimeout = { atMs: shared.clock.monotonicMs() + HELLO_TIMEOUT_MS, due: () => this.violated('no hello in time') };
     const { admission, clock, alarm, log } = shared;
     if (!admission) return;
@@ -141,7 +141,7 @@ export class ServerConnection implements ChannelEvents {
 
   violated(problem: string): void {
     if (this.#state === 'closed') return;
-    this.#shared.violations.tell(problem.replaceAll(/\d+/g, 'n'), 'warn', { peer: this.#channel.peer, problem });
+    this.#shared.violations.record(problem.replaceAll(/\d+/g, 'n'), 'warn', { peer: this.#channel.peer, problem });
     this.#channel.send({ kind: FRAME_KINDS.goAway, id: 0, body: encodeBody({ reason: problem }) });
     this.#channel.close(problem);
   }
@@ -164,11 +164,11 @@ export class ServerConnection implements ChannelEvents {
 
   /** Checks whether an incomplete frame still makes progress. */
   checkFrame(): void {
-    if (this.#frameWatch.look()) this.violated('an incomplete frame has stalled');
+    if (this.#frameWatch.check()) this.violated('an incomplete frame has stalled');
   }
 
-  roomy(): void {
-    this.#wire.room.flush();
+  drained(): void {
+    this.#wire.throttle.flush();
     this.#replies.flush();
   }
 
@@ -207,7 +207,7 @@ export class ServerConnection implements ChannelEvents {
   }
 
   #limit(): void {
-    this.#channel.setLimits(this.#callers && !this.#callers.known ? UNKNOWN_LIMITS : FRAME_LIMITS);
+    this.#channel.setLimits(this.#callers && !this.#callers.known ? UNAUTHENTICATED_LIMITS : FRAME_LIMITS);
   }
 
   #refuseUnknown(id: number, slot: number, bytes: number): void {
@@ -232,12 +232,12 @@ export class ServerConnection implements ChannelEvents {
     if (frame.number !== 0 && !this.#callers) return this.violated('a request with credentials, to a server that asked for none');
     if (this.#calls.has(id) || this.#callers?.isWaiting(id)) {
       // On a network that duplicates frames, the same call may arrive twice while it runs. It must run once.
-      if (this.#channel.doubles) return;
+      if (this.#channel.mayDuplicate) return;
       return this.violated(`a request with the id ${id} of one that is under way`);
     }
     const requestBytes = frame.body.length + frame.attachment.length;
-    const underWay = this.#calls.size + this.#told.size + (this.#callers?.waiting ?? 0);
-    const overload = callOverload(shared, underWay, requestBytes, priorityOf(frame.flags));
+    const inFlight = this.#calls.size + this.#failedEarly.size + (this.#callers?.waiting ?? 0);
+    const overload = callOverload(shared, inFlight, requestBytes, priorityOf(frame.flags));
     if (overload) return this.#refuse(id, 'Overloaded', overload, { retryAfterMs: shared.retryAfterMs });
     const callers = this.#callers;
     if (callers?.maybeWait(frame)) return;
@@ -278,7 +278,7 @@ export class ServerConnection implements ChannelEvents {
     meter.received(requestBytes);
     const { clock, alarm } = shared;
     const { attachment, flags } = frame;
-    const facts: CallFacts = { id, requestBytes, attachment, clock, alarm, remainingMs, meter, caller, trace, flags };
+    const facts: ServerCallInit = { id, requestBytes, attachment, clock, alarm, remainingMs, meter, caller, trace, flags };
     let call: ServerCall;
     if (method.kind === 'stream') {
       const full = streamOverload(shared);
@@ -297,7 +297,7 @@ export class ServerConnection implements ChannelEvents {
     );
   }
 
-  #openStream(facts: CallFacts, what: string, method: StreamMethod): ServerStream {
+  #openStream(facts: ServerCallInit, what: string, method: StreamMethod): ServerStream {
     const call: ServerStream = new ServerStream(facts, {
       what,
       method,
@@ -323,11 +323,11 @@ export class ServerConnection implements ChannelEvents {
 
   /** Fails a stream that cannot continue. The caller gets the error at once, even if the handler keeps running. */
   #failEarly(call: ServerStream, error: KuafuError): void {
-    if (call.told || call.abortedWith) return;
-    call.told = true;
+    if (call.errorSent || call.abortedWith) return;
+    call.errorSent = true;
     // The id is free from now on, although the handler may still run.
     this.#calls.delete(call.id);
-    this.#told.add(call);
+    this.#failedEarly.add(call);
     call.abort(error);
     this.#channel.withdraw(call.id);
     if (this.#state !== 'closed') this.#sendError(call.id, error);
@@ -371,18 +371,18 @@ export class ServerConnection implements ChannelEvents {
   #fail(call: ServerCall, service: string, name: string, error: unknown): void {
     this.#finish(call);
     // A handler that stops because its caller gave up throws the abort reason, possibly wrapped. Report the reason itself.
-    const told = call.abortedWith ?? ownError(error);
-    call.meter.failed(codeOf(told), call.tookMs());
-    if (told instanceof KuafuError && told.code === 'PermissionDenied')
-      this.#shared.admission?.refusedByHandler(`${service}.${name}`, call.caller, told);
-    const logged = logUntold(this.#shared.log, told, error, 'kuafu.handler.failed', { service, method: name, trace: call.trace });
-    const toldAlready = call instanceof ServerStream && call.told;
-    if (this.#state !== 'closed' && !toldAlready) this.#sendError(call.id, told, logged);
+    const reported = call.abortedWith ?? maskDownstreamAuthError(error);
+    call.meter.failed(codeOf(reported), call.tookMs());
+    if (reported instanceof KuafuError && reported.code === 'PermissionDenied')
+      this.#shared.admission?.refusedByHandler(`${service}.${name}`, call.caller, reported);
+    const logged = logHiddenError(this.#shared.log, reported, error, 'kuafu.handler.failed', { service, method: name, trace: call.trace });
+    const alreadyReported = call instanceof ServerStream && call.errorSent;
+    if (this.#state !== 'closed' && !alreadyReported) this.#sendError(call.id, reported, logged);
   }
 
   #finish(call: ServerCall): void {
     call.finish();
-    if (!this.#told.delete(call)) this.#calls.delete(call.id);
+    if (!this.#failedEarly.delete(call)) this.#calls.delete(call.id);
     this.#shared.calls--;
     totals.callsInFlight--;
     this.#shared.requestBytes -= call.requestBytes;
@@ -394,7 +394,7 @@ export class ServerConnection implements ChannelEvents {
 
   #refuseWith(id: number, error: unknown, meter: CallMeter, event = 'kuafu.refusal.failed', fields: object = {}): void {
     meter.refused(codeOf(error));
-    this.#sendError(id, error, logUntold(this.#shared.log, error, error, event, fields));
+    this.#sendError(id, error, logHiddenError(this.#shared.log, error, error, event, fields));
   }
 
   #sendError(id: number, error: unknown, logged = ''): void {

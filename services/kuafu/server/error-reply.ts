@@ -6,8 +6,8 @@ import { KuafuError } from '../contract.ts';
 import { errorToBody } from '../core/messages.ts';
 
 /** Logs an untyped error, whose details the caller must not see. Returns the id of the log entry, or '' for a typed error. */
-export function logUntold(log: Logger, told: unknown, cause: unknown, event: string, fields: object): string {
-  if (told instanceof FeitianError) return '';
+export function logHiddenError(log: Logger, reported: unknown, cause: unknown, event: string, fields: object): string {
+  if (reported instanceof FeitianError) return '';
   const logged = randomBytes(6).toString('hex');
   log.error({ err: cause, logged, ...fields }, event);
   return logged;
@@ -27,7 +27,7 @@ export function encodeError(error: unknown, logged: string): Buffer {
  * Converts `Unauthenticated` from a handler's own downstream call to `Internal`. Otherwise the caller would conclude that its own credentials were
  * rejected and that its call did not run.
  */
-export function ownError(error: unknown): unknown {
+export function maskDownstreamAuthError(error: unknown): unknown {
   if (!(error instanceof KuafuError) || error.code !== 'Unauthenticated') return error;
   return new KuafuError('Internal', `a call by the handler was refused: ${error.message}`, { cause: error });
 }

@@ -4,14 +4,14 @@ import type { Repeats } from '../../base/repeats.ts';
 import type { Alarm } from '../alarm.ts';
 import type { Implementation } from '../contract.ts';
 import type { Unread } from '../core/credit.ts';
-import type { HalfRead } from '../core/half-read.ts';
-import type { Unsent } from '../core/unsent.ts';
+import type { PartialFrameBudget } from '../core/partial-frame-budget.ts';
+import type { UnsentBudget } from '../core/unsent.ts';
 import type { CallMeter } from '../meter.ts';
-import type { Admission, Asked } from './admission.ts';
+import type { Admission, CalledMethod } from './admission.ts';
 import type { ServerConnection } from './connection.ts';
 
 /** A method of a service, with everything that a call needs in one lookup. */
-export interface ServedMethod extends Asked {
+export interface ServedMethod extends CalledMethod {
   readonly handler: Implementation['handlers'][string];
   readonly meter: CallMeter;
 }
@@ -37,8 +37,8 @@ export interface ServerShared {
   /** Unread messages of streams. */
   readonly unread: Unread;
   /** Incomplete frames. */
-  readonly halfRead: HalfRead;
+  readonly partialFrames: PartialFrameBudget;
   /** Replies and messages that peers have not read. */
-  readonly unsent: Unsent;
+  readonly unsent: UnsentBudget;
   closed(connection: ServerConnection): void;
 }

@@ -7,18 +7,18 @@ import { replyFlagsOf } from '../core/priority.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
 import { type Fault, Incoming } from '../streams/incoming.ts';
 import { Outgoing, type Wire } from '../streams/outgoing.ts';
-import { type CallFacts, ServerCall } from './call.ts';
+import { ServerCall, type ServerCallInit } from './call.ts';
 
 /** A running stream on the server; the handler gets it as its context. */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
   readonly incoming: Incoming<unknown>;
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
-  told = false;
+  errorSent = false;
   readonly #outgoing: Outgoing;
   readonly #what: string;
 
   constructor(
-    facts: CallFacts,
+    facts: ServerCallInit,
     options: {
       what: string;
       method: StreamMethod;

@@ -83,10 +83,10 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     const bytes = body.length + attachment.length;
     if (bytes > MESSAGE_BYTES_MAX) return `a message of ${bytes} bytes, the limit is ${MESSAGE_BYTES_MAX}`;
     if (this.#over) return undefined;
-    const place = this.#order.stepData(number);
-    if (place === 'again') return undefined;
-    if (place === 'late') return 'data after the end of the stream';
-    if (place === 'gap') return this.#lost();
+    const order = this.#order.stepData(number);
+    if (order === 'again') return undefined;
+    if (order === 'late') return 'data after the end of the stream';
+    if (order === 'gap') return this.#lost();
     const costBytes = costOf(body.length, attachment.length);
     const problem = this.#window.arrived(costBytes);
     if (problem !== undefined) return problem;
@@ -106,10 +106,10 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
   /** Ends the messages; `number`: how many there were. */
   handleEnd(number: number): Fault {
     if (this.#over) return undefined;
-    const place = this.#order.stepEnd(number);
-    if (place === 'late') return 'the end frame has the wrong message count';
-    if (place === 'gap') return this.#lost();
-    if (place === 'next') for (const waiting of this.#waiting.splice(0)) waiting.resolve({ done: true, value: undefined });
+    const order = this.#order.stepEnd(number);
+    if (order === 'late') return 'the end frame has the wrong message count';
+    if (order === 'gap') return this.#lost();
+    if (order === 'next') for (const waiting of this.#waiting.splice(0)) waiting.resolve({ done: true, value: undefined });
     return undefined;
   }
 

@@ -7,7 +7,7 @@ import { NUMBERS } from '../core/message-order.ts';
 import type { CallMeter } from '../meter.ts';
 import type { OutgoingFrame } from '../transport.ts';
 import { byteLength } from '../transports/outbox.ts';
-import type { SendRoom, Waiter } from './send-room.ts';
+import type { SendThrottle, Waiter } from './send-throttle.ts';
 
 /** Maximum size of messages that are queued by sends without `await`: two of the largest. Callers that await each send queue nothing. */
 export const QUEUED_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
@@ -18,7 +18,7 @@ const DONE = Promise.resolve();
 export interface Wire {
   send(frame: OutgoingFrame): void;
   /** Backpressure of the connection: a message needs capacity here in addition to credit. */
-  readonly room: SendRoom;
+  readonly throttle: SendThrottle;
 }
 
 interface Message {
@@ -56,7 +56,7 @@ export class Outgoing implements Waiter {
   #queuedBytes = 0;
   #ending: 'no' | 'wanted' | 'ended' = 'no';
   #failure: unknown;
-  #unheard: Message[] | undefined;
+  #replayBuffer: Message[] | undefined;
   #onFlushed: (() => void) | undefined;
 
   /** `what`: name of the call, for error messages. `mayReopen`: keep sent messages until `markAccepted`. */
@@ -64,7 +64,7 @@ export class Outgoing implements Waiter {
     this.#what = options.what;
     this.#meter = options.meter;
     this.#nowMs = options.nowMs;
-    if (options.mayReopen) this.#unheard = [];
+    if (options.mayReopen) this.#replayBuffer = [];
   }
 
   /** Number of sent messages, as in the end frame of the stream. */
@@ -80,33 +80,33 @@ export class Outgoing implements Waiter {
     this.#credit = new SendCredit(windowBytes);
     this.#count = 0;
     if (this.#ending === 'ended') this.#ending = 'wanted';
-    if (this.#unheard && this.#unheard.length > 0) {
-      const again = this.#unheard.map((message) => ({ message, sinceMs: 0, resolve: undefined, reject: undefined }));
-      for (const { costBytes } of this.#unheard) this.#queuedBytes += costBytes;
+    if (this.#replayBuffer && this.#replayBuffer.length > 0) {
+      const again = this.#replayBuffer.map((message) => ({ message, sinceMs: 0, resolve: undefined, reject: undefined }));
+      for (const { costBytes } of this.#replayBuffer) this.#queuedBytes += costBytes;
       this.#queue = [...again, ...this.#queue];
-      this.#unheard = [];
+      this.#replayBuffer = [];
     }
     this.#flush();
   }
 
   /** The call is closed, but may be opened again. */
   detach(): void {
-    this.#wire?.room.leave(this);
+    this.#wire?.throttle.leave(this);
     this.#wire = undefined;
   }
 
   /** Discards the replay buffer, because the peer has accepted the call. */
-  heard(): void {
-    this.#unheard = undefined;
+  markAccepted(): void {
+    this.#replayBuffer = undefined;
   }
 
   get mayReopen(): boolean {
-    return this.#unheard !== undefined;
+    return this.#replayBuffer !== undefined;
   }
 
   /** Resolves when there is credit and capacity for the next message. */
   send(body: unknown, attachment?: Attachment): Promise<void> {
-    if (this.#failure !== undefined) return quietly(this.#failure);
+    if (this.#failure !== undefined) return handledRejection(this.#failure);
     if (this.#ending !== 'no') return Promise.reject(new KuafuError('InvalidRequest', `${this.#what}: a message after the end`));
     let message: Message;
     try {
@@ -140,7 +140,7 @@ export class Outgoing implements Waiter {
   }
 
   /** Called when the connection has capacity again. */
-  roomy(): void {
+  onCapacity(): void {
     this.#flush();
   }
 
@@ -161,8 +161,8 @@ export class Outgoing implements Waiter {
     const queue = this.#queue;
     this.#queue = [];
     this.#queuedBytes = 0;
-    this.#unheard = undefined;
-    this.#wire?.room.leave(this);
+    this.#replayBuffer = undefined;
+    this.#wire?.throttle.leave(this);
     this.#wire = undefined;
     for (const sending of queue) this.#settle(sending, error);
     this.#onFlushed?.();
@@ -188,28 +188,28 @@ export class Outgoing implements Waiter {
     const waiting = new Promise<void>((resolve, reject) => {
       this.#queue.push({ message, sinceMs: this.#nowMs(), resolve, reject });
     });
-    this.#maybeWaitForRoom();
+    this.#maybeWaitForCapacity();
     waiting.catch(() => {}); // not an unhandled rejection: the call itself reports the error too
     return waiting;
   }
 
   #mayTransmit(): boolean {
-    return this.#wire !== undefined && this.#credit.leftBytes > 0 && this.#wire.room.open;
+    return this.#wire !== undefined && this.#credit.leftBytes > 0 && this.#wire.throttle.open;
   }
 
   /** Registers to be woken when the connection has capacity. New credit needs no registration, because it arrives through `granted`. */
-  #maybeWaitForRoom(): void {
-    if (this.#queue.length > 0 && this.#wire && this.#credit.leftBytes > 0) this.#wire.room.wait(this);
+  #maybeWaitForCapacity(): void {
+    if (this.#queue.length > 0 && this.#wire && this.#credit.leftBytes > 0) this.#wire.throttle.wait(this);
   }
 
   #transmit(message: Message): void {
     const { body, attachment, costBytes } = message;
     this.#credit.spend(costBytes);
-    this.#unheard?.push(message);
+    this.#replayBuffer?.push(message);
     this.#meter.sent(body.length + byteLength(attachment));
     this.#meter.messagesOut++;
     this.#wire!.send({ kind: FRAME_KINDS.data, flags: this.#flags, number: this.number, id: this.#id, body, attachment });
-    this.#wire!.room.spend(costBytes);
+    this.#wire!.throttle.spend(costBytes);
     this.#count++;
   }
 
@@ -225,7 +225,7 @@ export class Outgoing implements Waiter {
       this.#queue.shift();
       this.#settle(sending);
     }
-    this.#maybeWaitForRoom();
+    this.#maybeWaitForCapacity();
     if (this.#queuedBytes > 0) return;
     this.#onFlushed?.();
     this.#maybeEnd();
@@ -247,7 +247,7 @@ export class Outgoing implements Waiter {
   }
 }
 
-function quietly(error: unknown): Promise<never> {
+function handledRejection(error: unknown): Promise<never> {
   const rejected = Promise.reject(error);
   rejected.catch(() => {});
   return rejected;

@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 import { takeAttachmentBuffer } from '../buffers.ts';
 import { type Frame, type FrameHeader, type FrameLimits, HELLO_LIMITS } from '../core/frame.ts';
 import { type DropCause, FrameParser } from '../core/frame-parser.ts';
-import type { HalfRead } from '../core/half-read.ts';
+import type { PartialFrameBudget } from '../core/partial-frame-budget.ts';
 import { totals } from '../meter.ts';
 
 /**
@@ -55,15 +55,15 @@ export class FrameReader {
   }
 
   /** The number of the incomplete frame, see FrameParser. */
-  get halfRead(): number {
-    return this.#parser.halfRead;
+  get partialFrameNumber(): number {
+    return this.#parser.partialFrameNumber;
   }
 
   set limits(limits: FrameLimits) {
     this.#parser.limits = limits;
   }
 
-  set account(account: HalfRead | undefined) {
+  set account(account: PartialFrameBudget | undefined) {
     this.#parser.account = account;
   }
 

@@ -16,22 +16,22 @@ export interface Transports {
 }
 
 /** Sets the host's certificates, for all clients and servers of this process that have none of their own. Undefined removes them. */
-export function useMachineTls(tls: TlsMaterial | undefined): void {
-  ofMachine = tls;
+export function useHostTls(tls: TlsMaterial | undefined): void {
+  hostMaterial = tls;
   DEFAULTS.tls = tls && tlsTransport(tls);
 }
 
-let ofMachine: TlsMaterial | undefined;
+let hostMaterial: TlsMaterial | undefined;
 
-export function machineTls(): TlsMaterial | undefined {
-  return ofMachine;
+export function hostTls(): TlsMaterial | undefined {
+  return hostMaterial;
 }
 
 const DEFAULTS: Transports = { tcp: tcpTransport, unix: unixTransport, mem: processNetwork.transport() };
 
 /** The transports of one client or server: the given ones, with TLS from its certificates. */
 export function transportsWith(tls: TlsMaterial | undefined, transports: Transports = {}, strangers = false): Transports {
-  const material = tls ?? ofMachine;
+  const material = tls ?? hostMaterial;
   if (strangers && material && !transports.tls) return { ...transports, tls: tlsTransport(material, { strangers }) };
   return tls && !transports.tls ? { ...transports, tls: tlsTransport(tls) } : transports;
 }

@@ -7,11 +7,11 @@ import type { Channel, ChannelEvents, Listener, OutgoingFrame, Transport } from 
 import { Outbox } from './outbox.ts';
 
 /** The fate of one frame: a delay in milliseconds for each copy that arrives. Empty if the frame is lost. */
-export type Fate = number[];
+export type DeliveryDelays = number[];
 
 /** The faults of a simulated network, as a parameter of the in-memory transport. `from` and `to` are the names of the two ends. */
 export interface Faults {
-  fate(from: string, to: string): Fate;
+  fate(from: string, to: string): DeliveryDelays;
   /** Whether a connection attempt succeeds. */
   reachable(from: string, to: string): boolean;
 }
@@ -42,11 +42,11 @@ export class MemoryNetwork {
         const accept = this.#listeners.get(to);
         if (!accept || !this.#faults.reachable(name, to))
           throw new KuafuError('Unavailable', `no connection to ${address}: nobody listens there`);
-        const near = new MemoryChannel(this.#faults, this.#clock, name, to, this.#channels);
-        const far = new MemoryChannel(this.#faults, this.#clock, to, name, this.#channels);
-        near.join(far);
-        accept(far);
-        return near;
+        const clientEnd = new MemoryChannel(this.#faults, this.#clock, name, to, this.#channels);
+        const peerEnd = new MemoryChannel(this.#faults, this.#clock, to, name, this.#channels);
+        clientEnd.join(peerEnd);
+        accept(peerEnd);
+        return clientEnd;
       },
       listen: async (address, onChannel): Promise<Listener> => {
         const at = memoryName(address);
@@ -71,7 +71,7 @@ export class MemoryNetwork {
 class MemoryChannel implements Channel {
   readonly peer: string;
   receivedBytes = 0;
-  readonly doubles = true;
+  readonly mayDuplicate = true;
   /** Everything that is sent is delivered at once. */
   readonly unsentBytes = 0;
   readonly #faults: Faults;
@@ -92,9 +92,9 @@ class MemoryChannel implements Channel {
     this.#all = all.add(this);
   }
 
-  join(far: MemoryChannel): void {
-    this.#far = far;
-    far.#far = this;
+  join(peerEnd: MemoryChannel): void {
+    this.#far = peerEnd;
+    peerEnd.#far = this;
   }
 
   joins(a: string, b: string): boolean {
@@ -127,8 +127,8 @@ class MemoryChannel implements Channel {
 
   close(reason = 'closed here'): void {
     if (this.#closedReason !== undefined) return;
-    const far = this.#far!;
-    setImmediate(() => far.break('the peer closed the connection'));
+    const peerEnd = this.#far!;
+    setImmediate(() => peerEnd.break('the peer closed the connection'));
     this.break(reason);
   }
 
@@ -142,8 +142,8 @@ class MemoryChannel implements Channel {
     this.#events?.closed(reason);
   }
 
-  #deliver(bytes: Buffer, fate: number[]): void {
-    for (const delayMs of fate) {
+  #deliver(bytes: Buffer, delays: number[]): void {
+    for (const delayMs of delays) {
       const arrive = (): void => this.#far!.#receive(bytes);
       if (delayMs <= 0) setImmediate(arrive);
       else void this.#clock.sleep(delayMs).then(arrive);

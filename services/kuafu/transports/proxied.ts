@@ -8,11 +8,11 @@ import { KuafuError } from '../contract.ts';
 import { addressOf } from '../core/address.ts';
 import { FRAME_KINDS } from '../core/frame.ts';
 import { openingOf } from '../core/proxy-opening.ts';
-import { hostOf } from '../core/proxy-route.ts';
+import { normalizeHost } from '../core/proxy-route.ts';
 import type { TlsMaterial } from '../tls-contract.ts';
 import type { Channel, Transport } from '../transport.ts';
 import { FrameReader, readOn } from './frame-reader.ts';
-import { machineTls, type Transports, transportsWith } from './index.ts';
+import { hostTls, type Transports, transportsWith } from './index.ts';
 import { Outbox } from './outbox.ts';
 import { ProxyAbsent, ProxyWatch } from './proxy-watch.ts';
 import { SocketChannel } from './socket-channel.ts';
@@ -46,22 +46,22 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
 
   const plain: Transport = {
     async connect(address, signal) {
-      if (isHere(addressOf('tcp', address).host)) return tcpTransport.connect(address, signal);
-      const past = (until: AbortSignal): Promise<Channel> => tcpTransport.connect(address, until);
-      return watch.connect({ through: (until) => plainChannel(path, address, `${address} through ${proxy}`, until), past }, signal);
+      if (isLocalHost(addressOf('tcp', address).host)) return tcpTransport.connect(address, signal);
+      const direct = (until: AbortSignal): Promise<Channel> => tcpTransport.connect(address, until);
+      return watch.connect({ through: (until) => plainChannel(path, address, `${address} through ${proxy}`, until), direct }, signal);
     },
     listen: noListening,
   };
   const secure: Transport = {
     async connect(address, signal) {
       const { host } = addressOf('tls', address);
-      const material = tls ?? machineTls();
+      const material = tls ?? hostTls();
       if (!material) throw new KuafuError('InvalidRequest', `${address} needs certificates, but none are configured`);
-      const past = (until: AbortSignal): Promise<Channel> => secureChannel(material, address, until);
-      if (isHere(host)) return past(signal);
+      const direct = (until: AbortSignal): Promise<Channel> => secureChannel(material, address, until);
+      if (isLocalHost(host)) return direct(signal);
       const through = async (until: AbortSignal): Promise<Channel> =>
         secureChannel(material, address, until, await openSocket(path, address, until));
-      return watch.connect({ through, past }, signal);
+      return watch.connect({ through, direct }, signal);
     },
     listen: noListening,
   };
@@ -86,12 +86,12 @@ async function plainChannel(path: string, address: string, peer: string, signal:
       reject(new KuafuError('Unavailable', `no connection to ${peer}: ${messageOf(signal.reason)}`, { cause: signal.reason }));
     };
     signal.addEventListener('abort', abort);
-    const heard = (): void => {
+    const onReadable = (): void => {
       signal.removeEventListener('abort', abort);
       resolve();
     };
-    socket.once('readable', heard);
-    socket.once('close', heard);
+    socket.once('readable', onReadable);
+    socket.once('close', onReadable);
     if (signal.aborted) abort();
   });
   readOn(socket, reader);
@@ -114,9 +114,9 @@ function openSocket(path: string, address: string, signal: AbortSignal): Promise
 }
 
 /** Whether `text` is a name or IP address of this host. Determined again for each connection, because addresses can change. */
-function isHere(text: string): boolean {
-  const host = hostOf(text);
-  if (host === 'localhost' || host === hostOf(hostname())) return true;
+function isLocalHost(text: string): boolean {
+  const host = normalizeHost(text);
+  if (host === 'localhost' || host === normalizeHost(hostname())) return true;
   return Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === host));
 }
 

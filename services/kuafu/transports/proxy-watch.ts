@@ -18,15 +18,15 @@ import type { Channel, Detour } from '../transport.ts';
  * How long to wait for the proxy before also connecting directly. The local proxy itself gives a remote one a second; the rest of a connection's 3 s
  * timeout is for the direct attempt.
  */
-export const PATIENCE_MS = 1_500;
+export const PROXY_WAIT_MS = 1_500;
 /** How often a proxy that was hanging is pinged. */
-const ASK_AGAIN_MS = 5_000;
+const PING_INTERVAL_MS = 5_000;
 
 /** The two ways to connect to one target: through the proxy, or directly. */
-export interface Ways {
+export interface Routes {
   /** Resolves when the other end has responded. Rejects with ProxyAbsent if there is no proxy; any other error is final. */
   through(signal: AbortSignal): Promise<Channel & { detour?: Detour | undefined }>;
-  past(signal: AbortSignal): Promise<Channel>;
+  direct(signal: AbortSignal): Promise<Channel>;
 }
 
 export class ProxyAbsent extends Error {}
@@ -34,26 +34,26 @@ export class ProxyAbsent extends Error {}
 export class ProxyWatch {
   readonly #path: string;
   /** The ping: an opening frame that a proxy answers at once. */
-  readonly #question: Uint8Array;
+  readonly #pingFrame: Uint8Array;
   readonly #clock: Clock;
   readonly #log: Logger;
   #absent = false;
-  #leftAlone = false;
-  #askAtMs = 0;
-  #asking = false;
+  #bypassed = false;
+  #pingAtMs = 0;
+  #pinging = false;
 
-  constructor(path: string, question: Uint8Array, { clock, log }: { clock: Clock; log: Logger }) {
+  constructor(path: string, ping: Uint8Array, { clock, log }: { clock: Clock; log: Logger }) {
     this.#path = path;
-    this.#question = question;
+    this.#pingFrame = ping;
     this.#clock = clock;
     this.#log = log;
   }
 
   /** Connects through the proxy, or directly if it is down, hangs, or did so recently. */
-  async connect({ through, past }: Ways, signal: AbortSignal): Promise<Channel> {
-    if (this.#leftAlone) {
-      this.#maybeAsk();
-      return past(signal);
+  async connect({ through, direct: connectDirect }: Routes, signal: AbortSignal): Promise<Channel> {
+    if (this.#bypassed) {
+      this.#maybePing();
+      return connectDirect(signal);
     }
     const first = new AbortController();
     const second = new AbortController();
@@ -68,93 +68,93 @@ export class ProxyWatch {
     try {
       const proxied = through(first.signal).then((channel) => {
         this.#absent = false;
-        channel.detour = this.#around(past);
+        channel.detour = this.#detour(connectDirect);
         return channel;
       });
-      const late = this.#clock.sleep(PATIENCE_MS, patience.signal, { ref: false }).then(
+      const late = this.#clock.sleep(PROXY_WAIT_MS, patience.signal, { ref: false }).then(
         () => undefined,
         () => new Promise<never>(() => {}), // the race is already decided
       );
       const early = await Promise.race([proxied, late]);
       if (early) return early;
-      direct = past(second.signal).then((channel) => {
+      direct = connectDirect(second.signal).then((channel) => {
         this.#becomeSilent();
         return channel;
       });
       const channel = await firstOf(proxied, direct);
-      giveUp(channel.viaProxy ? second : first, channel.viaProxy ? direct : proxied);
+      discard(channel.viaProxy ? second : first, channel.viaProxy ? direct : proxied);
       return channel.channel;
     } catch (error) {
       if (!(error instanceof ProxyAbsent)) {
-        if (direct) giveUp(second, direct);
+        if (direct) discard(second, direct);
         throw error;
       }
       if (!this.#absent) this.#log.warn({ proxy: this.#path, reason: error.message }, 'kuafu.proxy.absent');
       this.#absent = true;
-      return direct ?? past(signal);
+      return direct ?? connectDirect(signal);
     } finally {
       patience.abort();
       signal.removeEventListener('abort', abort);
     }
   }
 
-  #around(past: Ways['past']): Detour {
-    const wanted = (): boolean => this.#leftAlone;
+  #detour(connectDirect: Routes['direct']): Detour {
+    const wanted = (): boolean => this.#bypassed;
     return {
       get wanted() {
         return wanted();
       },
       connect: (signal) => {
-        if (!this.#leftAlone && !this.#asking) this.#ask();
-        else this.#maybeAsk();
-        return past(signal);
+        if (!this.#bypassed && !this.#pinging) this.#ping();
+        else this.#maybePing();
+        return connectDirect(signal);
       },
     };
   }
 
   #becomeSilent(): void {
-    if (this.#leftAlone) return;
-    this.#leftAlone = true;
+    if (this.#bypassed) return;
+    this.#bypassed = true;
     this.#log.warn({ proxy: this.#path }, 'kuafu.proxy.silent');
-    if (!this.#asking) this.#ask();
+    if (!this.#pinging) this.#ping();
   }
 
-  #maybeAsk(): void {
-    if (this.#clock.monotonicMs() >= this.#askAtMs) this.#ask();
+  #maybePing(): void {
+    if (this.#clock.monotonicMs() >= this.#pingAtMs) this.#ping();
   }
 
   /** Pings the proxy in the background, with at most one ping at a time. */
-  #ask(): void {
-    this.#askAtMs = Number.POSITIVE_INFINITY;
-    this.#asking = true;
+  #ping(): void {
+    this.#pingAtMs = Number.POSITIVE_INFINITY;
+    this.#pinging = true;
     const socket = connectSocket({ path: this.#path }).unref();
     const settled = new AbortController();
     const settle = (answered: boolean, silent = false): void => {
       if (settled.signal.aborted) return;
       settled.abort();
       socket.destroy();
-      this.#askAtMs = this.#clock.monotonicMs() + ASK_AGAIN_MS;
-      this.#asking = false;
+      this.#pingAtMs = this.#clock.monotonicMs() + PING_INTERVAL_MS;
+      this.#pinging = false;
       if (!answered) return silent ? this.#becomeSilent() : undefined;
-      if (!this.#leftAlone) return;
-      this.#leftAlone = false;
+      if (!this.#bypassed) return;
+      this.#bypassed = false;
       this.#log.info({ proxy: this.#path }, 'kuafu.proxy.back');
     };
     socket.on('error', (error) => this.#log.debug({ proxy: this.#path, reason: messageOf(error) }, 'kuafu.proxy.asked'));
     socket.once('close', () => settle(false));
     socket.once('data', () => settle(true));
-    socket.write(this.#question);
-    this.#clock.sleep(PATIENCE_MS, settled.signal, { ref: false }).then(
+    socket.write(this.#pingFrame);
+    this.#clock.sleep(PROXY_WAIT_MS, settled.signal, { ref: false }).then(
       () => settle(false, true),
       () => {},
     );
   }
 }
 
-function giveUp(controller: AbortController, way: Promise<Channel>): void {
+function discard(controller: AbortController, attempt: Promise<Channel>): void {
   controller.abort(new Error('another way was there first'));
   // If both connections succeeded, close this one.
-  way.then(
+  attempt.then(
     (channel) => channel.close('another way was there first'),
     () => {},
   );

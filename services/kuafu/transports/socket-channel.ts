@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import { sentOf } from '../buffers.ts';
+import { recycleCallbackOf } from '../buffers.ts';
 import type { Frame, FrameLimits } from '../core/frame.ts';
-import { UNREAD_BYTES_MAX, type Unsent } from '../core/unsent.ts';
+import { UNREAD_BYTES_MAX, type UnsentBudget } from '../core/unsent.ts';
 import { WaitingFrames } from '../core/waiting-frames.ts';
 import { totals } from '../meter.ts';
 import type { Channel, ChannelAccounts, ChannelEvents, Detour, OutgoingFrame } from '../transport.ts';
@@ -46,7 +46,7 @@ export class SocketChannel implements Channel {
   #closedReason: string | undefined;
   #events: ChannelEvents | undefined;
   #early: Frame[] = [];
-  #unsent: Unsent | undefined;
+  #unsent: UnsentBudget | undefined;
   /** Bytes that this channel has charged to the budget for unsent data. */
   #counted = 0;
 
@@ -86,13 +86,13 @@ export class SocketChannel implements Channel {
     return this.#socket.writableLength + this.#outbox.bytes + this.#waiting.bytes;
   }
 
-  get halfRead(): number {
-    return this.#socket.isPaused() ? 0 : this.#reader.halfRead;
+  get partialFrameNumber(): number {
+    return this.#socket.isPaused() ? 0 : this.#reader.partialFrameNumber;
   }
 
   start(events: ChannelEvents, accounts?: ChannelAccounts): void {
     this.#events = events;
-    this.#reader.account = accounts?.halfRead;
+    this.#reader.account = accounts?.partialFrames;
     this.#unsent = accounts?.unsent;
     const early = this.#early;
     this.#early = [];
@@ -158,7 +158,7 @@ export class SocketChannel implements Channel {
 
   readonly #drained = (): void => {
     this.#flush();
-    this.#events?.roomy?.();
+    this.#events?.drained?.();
   };
 
   #maybePause(): void {
@@ -181,11 +181,11 @@ export class SocketChannel implements Channel {
     const pieces = this.#outbox.take();
     if (pieces.length === 0 || !this.#socket.writable) return;
     if (pieces.length === 1) {
-      this.#socket.write(pieces[0]!, sentOf(pieces[0]!));
+      this.#socket.write(pieces[0]!, recycleCallbackOf(pieces[0]!));
       return;
     }
     this.#socket.cork();
-    for (const piece of pieces) this.#socket.write(piece, sentOf(piece));
+    for (const piece of pieces) this.#socket.write(piece, recycleCallbackOf(piece));
     this.#socket.uncork();
   }
 

@@ -52,7 +52,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
       server.on('secureConnection', (socket) => {
         const reader = new FrameReader();
         const peer = peerOf(socket);
-        const problem = strangers && !showsOne(socket) ? undefined : certificateProblem(socket);
+        const problem = strangers && !hasPeerCertificate(socket) ? undefined : certificateProblem(socket);
         const channel = new SocketChannel(socket, reader, peer, { pauses: true, binding: bindingOf(socket) });
         if (problem === undefined) {
           readOn(socket, reader);
@@ -117,12 +117,12 @@ function peerOf({ remoteAddress = 'unknown', remotePort = 0 }: TLSSocket): strin
 /** Returns the problem with the peer's certificate, or undefined. Only certificates of the cluster's authority are accepted. */
 function certificateProblem(socket: TLSSocket): string | undefined {
   if (socket.authorized) return undefined;
-  if (!showsOne(socket)) return 'is missing';
+  if (!hasPeerCertificate(socket)) return 'is missing';
   const code = String(socket.authorizationError);
   return PROBLEMS[code] ?? `was refused: ${code}`;
 }
 
-const showsOne = (socket: TLSSocket): boolean => Object.keys(socket.getPeerCertificate()).length > 0;
+const hasPeerCertificate = (socket: TLSSocket): boolean => Object.keys(socket.getPeerCertificate()).length > 0;
 
 /** The certificates that the peer sent, starting with its own. */
 function chainOf(socket: TLSSocket): Uint8Array[] {

@@ -39,7 +39,7 @@ export const unixTransport: Transport = {
 /** `onSocket` gets each accepted socket, paused. */
 export async function listenAtPath(address: string, onSocket: (socket: Socket) => void): Promise<Listener> {
   const path = pathOf(address);
-  await clearWay(path, address);
+  await removeStaleSocket(path, address);
   const server = createServer({ pauseOnConnect: true }, onSocket);
   // The file is created within this call. During it, no new file of this process is accessible to others.
   const umask = process.umask(0o077);
@@ -63,7 +63,7 @@ function pathOf(address: string): string {
 }
 
 /** Removes the socket of a process that no longer exists. Throws if the file is not a socket, or if a server answers there. */
-async function clearWay(path: string, address: string): Promise<void> {
+async function removeStaleSocket(path: string, address: string): Promise<void> {
   const refuse = (why: string, cause?: unknown): KuafuError =>
     new KuafuError('Unavailable', `cannot listen at ${address}: ${why}`, { cause });
   const found = await lstat(path).catch((error) => {

@@ -34,35 +34,36 @@ const OPERATIONS: Readonly<Record<string, Shape>> = {
 
 /** Errors: BadArguments. */
 export function assertPath(path: string): void {
-  if (typeof path !== 'string') throw bad(`a path must be a string, not ${nameOf(path)}`);
+  if (typeof path !== 'string') throw bad(`a path must be a string, not ${describe(path)}`);
 }
 
 /** Errors: ValueTooLarge, BadArguments. */
 export function assertValue(value: Uint8Array): void {
-  if (!(value instanceof Uint8Array)) throw bad(`a value must be a Uint8Array, not ${nameOf(value)}`);
+  if (!(value instanceof Uint8Array)) throw bad(`a value must be a Uint8Array, not ${describe(value)}`);
   if (value.length > VALUE_BYTES_MAX) throw new NuwaError('ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
 }
 
 /** Errors: BadArguments. Missing options have their defaults. */
 export function assertOptions(options: object | undefined, shape: Shape): void {
   if (options === undefined) return;
-  if (typeof options !== 'object' || options === null) throw bad(`options must be an object, not ${nameOf(options)}`);
+  if (typeof options !== 'object' || options === null) throw bad(`options must be an object, not ${describe(options)}`);
   for (const field in shape) {
     const value: unknown = (options as Record<string, unknown>)[field];
-    if (value !== undefined && !fits(value, shape[field]!)) throw bad(`${field} must be ${WHAT[shape[field]!]}, not ${nameOf(value)}`);
+    if (value !== undefined && !hasKind(value, shape[field]!))
+      throw bad(`${field} must be ${EXPECTED[shape[field]!]}, not ${describe(value)}`);
   }
 }
 
 /** Errors: BadArguments, ValueTooLarge. */
 export function assertOperations(operations: readonly unknown[]): void {
-  if (!Array.isArray(operations)) throw bad(`operations must be an array, not ${nameOf(operations)}`);
+  if (!Array.isArray(operations)) throw bad(`operations must be an array, not ${describe(operations)}`);
   const { length } = operations;
   if (length < 1 || length > TRANSACTION_OPERATIONS_MAX)
     throw bad(`a transaction must have 1 to ${TRANSACTION_OPERATIONS_MAX} operations, not ${length}`);
   for (const operation of operations) {
-    if (typeof operation !== 'object' || operation === null) throw bad(`an operation must be an object, not ${nameOf(operation)}`);
+    if (typeof operation !== 'object' || operation === null) throw bad(`an operation must be an object, not ${describe(operation)}`);
     const shape = Object.hasOwn(OPERATIONS, operation.kind) ? OPERATIONS[operation.kind] : undefined;
-    if (!shape) throw bad(`the kind of an operation must be one of ${Object.keys(OPERATIONS).join(', ')}, not ${nameOf(operation.kind)}`);
+    if (!shape) throw bad(`the kind of an operation must be one of ${Object.keys(OPERATIONS).join(', ')}, not ${describe(operation.kind)}`);
     assertPath(operation.path);
     if (operation.kind === 'create' || operation.kind === 'set') assertValue(operation.value);
     assertOptions(operation, shape);
@@ -71,7 +72,7 @@ export function assertOperations(operations: readonly unknown[]): void {
 
 /** Errors: BadArguments. */
 export function assertName(what: string, name: string): void {
-  if (typeof name !== 'string') throw bad(`the name of ${what} must be a string, not ${nameOf(name)}`);
+  if (typeof name !== 'string') throw bad(`the name of ${what} must be a string, not ${describe(name)}`);
 }
 
 /** Errors: BadArguments. */
@@ -80,13 +81,15 @@ export function assertConnect(options: { addresses: readonly string[]; cluster: 
   assertOptions(options, CONNECT);
   const { addresses, cluster, creator } = options;
   if (!Array.isArray(addresses) || !addresses.every((address) => typeof address === 'string'))
-    throw bad(`addresses must be an array of strings, not ${Array.isArray(addresses) ? 'an array with other values' : nameOf(addresses)}`);
+    throw bad(
+      `addresses must be an array of strings, not ${Array.isArray(addresses) ? 'an array with other values' : describe(addresses)}`,
+    );
   if (addresses.length === 0) throw bad('addresses is empty');
   assertName('a cluster', cluster);
   assertName('a creator', creator);
 }
 
-const WHAT: Readonly<Record<Kind, string>> = {
+const EXPECTED: Readonly<Record<Kind, string>> = {
   boolean: 'true or false',
   string: 'a string',
   integer: 'a whole number',
@@ -95,7 +98,7 @@ const WHAT: Readonly<Record<Kind, string>> = {
   mode: 'exclusive or shared',
 };
 
-function fits(value: unknown, kind: Kind): boolean {
+function hasKind(value: unknown, kind: Kind): boolean {
   if (kind === 'integer') return Number.isSafeInteger(value);
   if (kind === 'positive') return Number.isSafeInteger(value) && (value as number) > 0;
   if (kind === 'signal') return value instanceof AbortSignal;
@@ -103,7 +106,7 @@ function fits(value: unknown, kind: Kind): boolean {
   return typeof value === kind;
 }
 
-function nameOf(value: unknown): string {
+function describe(value: unknown): string {
   if (value === null || typeof value === 'number') return String(value);
   if (typeof value === 'string') return JSON.stringify(value.slice(0, 40));
   return Array.isArray(value) ? 'an array' : typeof value;

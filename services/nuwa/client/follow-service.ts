@@ -55,13 +55,13 @@ export function followService(
   return keepFollowing(nuwa, directory, {
     signal,
     log,
-    take(news) {
-      if (news.kind === 'snapshot') {
-        const present = new Set(news.nodes.map(({ path }) => nameOf(path)));
+    take(update) {
+      if (update.kind === 'snapshot') {
+        const present = new Set(update.nodes.map(({ path }) => nameOf(path)));
         for (const instance of [...registrations.keys()]) if (!present.has(instance)) remove(instance);
-        for (const { path, value, createRevision } of news.nodes) put(path, value, createRevision);
+        for (const { path, value, createRevision } of update.nodes) put(path, value, createRevision);
       } else {
-        const { kind, path, value, revision } = news.event;
+        const { kind, path, value, revision } = update.event;
         if (kind === 'deleted') remove(nameOf(path));
         else put(path, value!, (kind === 'changed' && registrations.get(nameOf(path))) || revision);
       }

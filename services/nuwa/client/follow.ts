@@ -26,35 +26,35 @@ export async function* followNodes(options: {
   log: Logger;
 }): AsyncGenerator<Followed, undefined> {
   const { watches, path, recursive, signal, log } = options;
-  const over = (): boolean => signal?.aborted === true || watches.closed;
+  const isDone = (): boolean => signal?.aborted === true || watches.closed;
   const depth: Depth = recursive ? 'all' : 'children';
-  const inPicture = recursive ? () => true : childOf(path);
-  let place: number | undefined;
+  const inScope = recursive ? () => true : childOf(path);
+  let lastRevision: number | undefined;
   let seen: SeenNodes | undefined;
-  for (let failures = 0; !over(); ) {
+  for (let failures = 0; !isDone(); ) {
     try {
-      if (place === undefined) {
+      if (lastRevision === undefined) {
         const snapshot = await watches.snapshot(path, depth);
-        if (over()) return;
-        place = snapshot.revision;
+        if (isDone()) return;
+        lastRevision = snapshot.revision;
         seen = new SeenNodes(snapshot);
-        yield { kind: 'snapshot', nodes: snapshot.nodes, revision: place };
+        yield { kind: 'snapshot', nodes: snapshot.nodes, revision: lastRevision };
       }
-      for await (const event of watches.watch(path, { recursive: true, afterRevision: place, signal, depth })) {
-        place = event.revision;
+      for await (const event of watches.watch(path, { recursive: true, afterRevision: lastRevision, signal, depth })) {
+        lastRevision = event.revision;
         failures = 0;
         if (seen && event.revision > seen.readTo) seen = undefined;
-        if (inPicture(event.path) && !seen?.has(event)) yield { kind: 'event', event };
+        if (inScope(event.path) && !seen?.has(event)) yield { kind: 'event', event };
       }
       return;
     } catch (error) {
-      if (over()) return;
+      if (isDone()) return;
       if (error instanceof CompactedError) {
         log.warn({ path, ...error.details }, 'nuwa.follow.compacted');
-        place = error.snapshot.revision;
+        lastRevision = error.snapshot.revision;
         seen = new SeenNodes(error.snapshot);
-        yield { kind: 'snapshot', nodes: error.snapshot.nodes, revision: place };
-      } else if (error instanceof NuwaError || (place === undefined && isRefusal(error))) {
+        yield { kind: 'snapshot', nodes: error.snapshot.nodes, revision: lastRevision };
+      } else if (error instanceof NuwaError || (lastRevision === undefined && isRefusal(error))) {
         throw error; // permanent, such as an invalid path
       } else {
         log.warn({ path, err: error }, 'nuwa.follow.failed');

@@ -12,23 +12,23 @@ import type { Followed, NuwaClient } from '../contract.ts';
 export async function keepFollowing(
   nuwa: Pick<NuwaClient, 'follow'>,
   path: string,
-  { recursive = false, signal, log, take }: { recursive?: boolean; signal: AbortSignal; log: Logger; take(news: Followed): void },
+  { recursive = false, signal, log, take }: { recursive?: boolean; signal: AbortSignal; log: Logger; take(changes: Followed): void },
 ): Promise<{ ended: Promise<void> }> {
-  const news = childrenOnly(nuwa.follow(path, { recursive, signal }), path);
-  const first = await news.next();
+  const changes = childrenOnly(nuwa.follow(path, { recursive, signal }), path);
+  const first = await changes.next();
   if (first.done) return { ended: Promise.resolve() };
   take(first.value);
-  const goOn = async (): Promise<void> => {
-    for await (const next of news) take(next);
+  const consumeRest = async (): Promise<void> => {
+    for await (const next of changes) take(next);
   };
-  const ended = goOn().catch((error: unknown) => log.error({ path, error: messageOf(error) }, 'nuwa.following.ended'));
+  const ended = consumeRest().catch((error: unknown) => log.error({ path, error: messageOf(error) }, 'nuwa.following.ended'));
   return { ended };
 }
 
 /** Removes the directory itself from the snapshots and events. */
 export async function* childrenOnly(followed: AsyncIterable<Followed>, path: string): AsyncGenerator<Followed, undefined> {
-  for await (const news of followed) {
-    if (news.kind === 'snapshot') yield { ...news, nodes: news.nodes.filter((node) => node.path !== path) };
-    else if (news.event.path !== path) yield news;
+  for await (const changes of followed) {
+    if (changes.kind === 'snapshot') yield { ...changes, nodes: changes.nodes.filter((node) => node.path !== path) };
+    else if (changes.event.path !== path) yield changes;
   }
 }

@@ -68,7 +68,7 @@ export class ServiceDirectory {
         this.#listing = new AbortController();
         this.#listedAtMs = performance.now();
         const followed = this.#nuwa.follow(this.#path, { signal: this.#listing.signal });
-        for await (const news of childrenOnly(followed, this.#path)) this.#take(news);
+        for await (const update of childrenOnly(followed, this.#path)) this.#take(update);
       } while (this.#listing.signal.aborted);
       this.#following = false; // the client was closed
     } catch (error) {
@@ -78,14 +78,14 @@ export class ServiceDirectory {
     }
   }
 
-  #take(news: Followed): void {
+  #take(update: Followed): void {
     const nameOf = (path: string): string => path.slice(this.#path.length + 1);
-    if (news.kind === 'snapshot') {
+    if (update.kind === 'snapshot') {
       this.#listed = true;
       this.#byInstance.clear();
-      for (const { path, value } of news.nodes) this.#note(nameOf(path), value);
+      for (const { path, value } of update.nodes) this.#note(nameOf(path), value);
     } else {
-      const { kind, path, value } = news.event;
+      const { kind, path, value } = update.event;
       if (kind === 'deleted') {
         this.#byInstance.delete(nameOf(path));
         this.#skipped.delete(nameOf(path));

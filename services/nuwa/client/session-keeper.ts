@@ -33,7 +33,7 @@ export class SessionKeeper implements NuwaSession {
   readonly #listeners = new Set<(state: NuwaSession['state']) => void>();
   #state: NuwaSession['state'] = 'live';
   /** When the last answered keep-alive was sent. The server renewed the session at that time or later. */
-  #heardAtMs = 0;
+  #renewedAtMs = 0;
 
   constructor(options: { rpc: NuwaRpc; ttlMs: number; creator: string; log: Logger; clock?: Clock }) {
     this.ttlMs = options.ttlMs;
@@ -51,7 +51,7 @@ export class SessionKeeper implements NuwaSession {
 
   get state(): NuwaSession['state'] {
     // After the process was suspended, the state must not be `live` before the loop has run again.
-    const silentMs = this.#clock.monotonicMs() - this.#heardAtMs;
+    const silentMs = this.#clock.monotonicMs() - this.#renewedAtMs;
     return this.#state === 'live' && silentMs > this.ttlMs ? 'jeopardy' : this.#state;
   }
 
@@ -63,7 +63,7 @@ export class SessionKeeper implements NuwaSession {
 
   async open(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     await this.#rpc.openSession({ session: this.id, ttlMs: this.ttlMs, creator: this.#creator }, { timeoutMs, signal });
-    this.#heardAtMs = this.#clock.monotonicMs();
+    this.#renewedAtMs = this.#clock.monotonicMs();
     void this.#keepAlive();
   }
 
@@ -81,7 +81,7 @@ export class SessionKeeper implements NuwaSession {
    * Like `write`, but retries with the same request number until there is a reply or the session has ended. For changes whose result must be known,
    * such as creating a node that blocks other clients.
    */
-  writeThrough<T>(call: (id: RequestId) => Promise<T>): Promise<T> {
+  writeUntilAnswered<T>(call: (id: RequestId) => Promise<T>): Promise<T> {
     return this.write(async (id) => {
       for (let tries = 1; ; tries++) {
         this.ended.throwIfAborted();
@@ -115,17 +115,17 @@ export class SessionKeeper implements NuwaSession {
     for (;;) {
       await pause(unansweredSinceMs === undefined ? thirdMs : thirdMs / 10, signal);
       if (signal.aborted || this.#state === 'expired') return;
-      const askedAtMs = this.#clock.monotonicMs();
+      const sentAtMs = this.#clock.monotonicMs();
       try {
         await this.#rpc.keepAlive({ session: this.id }, { timeoutMs: thirdMs, tryTimeoutMs, patient, signal });
-        this.#heardAtMs = askedAtMs;
+        this.#renewedAtMs = sentAtMs;
         unansweredSinceMs = undefined;
         this.#become('live');
       } catch (error) {
         if (signal.aborted) return;
         if (hasCode(error, 'NoSession')) return this.#become('expired');
         if (!isOutage(error)) this.#log.error({ err: error, session: this.id }, 'nuwa.session.keep-alive-failed');
-        unansweredSinceMs ??= askedAtMs;
+        unansweredSinceMs ??= sentAtMs;
         if (this.#clock.monotonicMs() - unansweredSinceMs >= thirdMs) this.#become('jeopardy');
       }
     }

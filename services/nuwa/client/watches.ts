@@ -7,7 +7,7 @@ import { CompactedError, type NodesSnapshot, type NuwaEvent, POLL_WAIT_MS_MAX } 
 import { type Batch, Feed, type Follower } from '../core/client/feed.ts';
 import { isOutage, type NuwaRpc, TRY_TIMEOUT_MS } from './rpc.ts';
 import { type Depth, takeSnapshot } from './snapshot.ts';
-import { Watching } from './watching.ts';
+import { WatchIterator } from './watch-iterator.ts';
 
 /**
  * A client's watches are long polls, which any server can answer, and feeds distribute the results (core/client/feed.ts). The client keeps the
@@ -40,7 +40,7 @@ export class Watches {
   readonly closing: AbortSignal;
   readonly #seenRevision: () => number;
   readonly #feeds = new Map<string, SharedFeed>();
-  readonly #watching = new Map<Follower, Watching>();
+  readonly #watching = new Map<Follower, WatchIterator>();
   /** One controller for each pending long poll. Aborting it causes a new poll to be sent. */
   readonly #waits = new Set<AbortController>();
   #moving = false;
@@ -70,15 +70,15 @@ export class Watches {
     begin.catch(() => {}); // whoever iterates gets the error
     return {
       [Symbol.asyncIterator]: () =>
-        new Watching({
+        new WatchIterator({
           begin,
           fresh: afterRevision === undefined,
           signals: signal ? [signal, this.closing] : [this.closing],
           join: (follower, watching) => this.#join(path, recursive, follower, watching),
           leave: (follower) => this.#leave(path, recursive, follower),
-          poll: (place, until) => this.#poll(path, recursive, place, 0, until),
+          poll: (position, until) => this.#poll(path, recursive, position, 0, until),
           feedRevision: () => this.#feeds.get(keyOf(path, recursive))?.feed.revision,
-          compacted: (place, cause, until) => this.#compacted(path, depth, place, cause, until),
+          compacted: (position, cause, until) => this.#compacted(path, depth, position, cause, until),
         }),
     };
   }
@@ -132,7 +132,7 @@ export class Watches {
     return undefined;
   }
 
-  #join(path: string, recursive: boolean, follower: Follower, watching: Watching): boolean {
+  #join(path: string, recursive: boolean, follower: Follower, watching: WatchIterator): boolean {
     const key = keyOf(path, recursive);
     const known = this.#feeds.get(key);
     const shared = known ?? { feed: new Feed(), stopping: new AbortController() };
@@ -163,7 +163,7 @@ export class Watches {
     try {
       while (!stopping.signal.aborted) {
         const batch = await this.#wait(path, recursive, feed.revision!, stopping.signal);
-        if (batch) feed.spread(batch, wake);
+        if (batch) feed.publish(batch, wake);
         this.#endIfUnused(key, shared); // all followers may have been too slow
       }
     } catch {
@@ -176,13 +176,13 @@ export class Watches {
   }
 
   /** A poll that waits for changes. Returns undefined when it was ended early. */
-  async #wait(path: string, recursive: boolean, place: number, until: AbortSignal): Promise<Batch | undefined> {
+  async #wait(path: string, recursive: boolean, position: number, until: AbortSignal): Promise<Batch | undefined> {
     const wait = new AbortController();
     const abort = (): void => wait.abort();
     until.addEventListener('abort', abort);
     this.#waits.add(wait);
     try {
-      return await this.#poll(path, recursive, place, POLL_WAIT_MS_MAX, wait.signal);
+      return await this.#poll(path, recursive, position, POLL_WAIT_MS_MAX, wait.signal);
     } finally {
       this.#waits.delete(wait);
       until.removeEventListener('abort', abort);
@@ -195,17 +195,17 @@ export class Watches {
     if (this.#feeds.get(key) === shared) this.#feeds.delete(key);
   }
 
-  async #compacted(path: string, depth: Depth, place: number, cause: unknown, until: AbortSignal): Promise<CompactedError | undefined> {
+  async #compacted(path: string, depth: Depth, position: number, cause: unknown, until: AbortSignal): Promise<CompactedError | undefined> {
     const details: Record<string, unknown> = hasCode(cause, 'Compacted') ? { ...cause.details } : {};
     const notOfThisGroup = details.revision !== undefined;
     for (let tries = 1; !until.aborted && !this.closing.aborted; tries++) {
       try {
         const snapshot = await this.snapshot(path, depth);
         // A shared snapshot that started too early is useless. But if the group never reached `position`, every snapshot is older than it.
-        if (snapshot.revision < place && !notOfThisGroup) continue;
+        if (snapshot.revision < position && !notOfThisGroup) continue;
         const reason = notOfThisGroup
-          ? `revision ${place} does not belong to this group`
-          : `changes after revision ${place} are no longer kept`;
+          ? `revision ${position} does not belong to this group`
+          : `changes after revision ${position} are no longer kept`;
         return new CompactedError(reason, snapshot, { cause, details });
       } catch (error) {
         if (until.aborted) return undefined;

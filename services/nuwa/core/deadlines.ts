@@ -27,7 +27,7 @@ export class Deadlines<Key> {
   }
 
   /** Adds a key, or moves it to an earlier deadline. A later deadline does not have to be reported. */
-  file(key: Key, deadlineMs: number): void {
+  schedule(key: Key, deadlineMs: number): void {
     const bucket = Math.floor(deadlineMs / this.#widthMs);
     const before = this.#bucketOf.get(key);
     if (before !== undefined) {
@@ -60,7 +60,7 @@ export class Deadlines<Key> {
     const moved: [Key, number][] = [];
     const visited: number[] = [];
     const last = Math.floor(nowMs / this.#widthMs);
-    const full = (): boolean => due.length >= bounds.dueMax || due.length + moved.length >= bounds.looksMax;
+    const full = (): boolean => due.length >= bounds.dueMax || due.length + moved.length >= bounds.checksMax;
     while (this.#heap.length > 0 && this.#heap[0]! <= last && !full()) {
       const bucket = pop(this.#heap);
       visited.push(bucket);
@@ -76,7 +76,7 @@ export class Deadlines<Key> {
       if (this.#buckets.get(bucket)!.size > 0) push(this.#heap, bucket);
       else this.#buckets.delete(bucket);
     }
-    for (const [key, deadlineMs] of moved) this.file(key, deadlineMs);
+    for (const [key, deadlineMs] of moved) this.schedule(key, deadlineMs);
     return due;
   }
 }
@@ -84,10 +84,10 @@ export class Deadlines<Key> {
 /** Limits for one call: number of keys returned, and number of keys checked. */
 export interface DueBounds {
   dueMax: number;
-  looksMax: number;
+  checksMax: number;
 }
 
-const NO_BOUNDS: DueBounds = { dueMax: Number.POSITIVE_INFINITY, looksMax: Number.POSITIVE_INFINITY };
+const NO_BOUNDS: DueBounds = { dueMax: Number.POSITIVE_INFINITY, checksMax: Number.POSITIVE_INFINITY };
 
 function push(heap: number[], value: number): void {
   let at = heap.length;

@@ -40,7 +40,7 @@ export interface Claim {
 }
 
 /** Founding state of the server that receives a claim. */
-export interface Standing {
+export interface FoundingState {
   readonly id: ServerId;
   readonly birth: string;
   readonly mayVote: boolean;
@@ -58,7 +58,7 @@ export type ClaimAnswer =
   /** This server was configured with a different group. */
   | { readonly kind: 'otherGroup'; readonly members: readonly ServerId[] };
 
-export function answerClaim({ birth, births, mayVote, members }: Standing, claim: Claim): ClaimAnswer {
+export function answerClaim({ birth, births, mayVote, members }: FoundingState, claim: Claim): ClaimAnswer {
   if (mayVote) return births.get(claim.from) === claim.birth ? { kind: 'known', birth } : { kind: 'taken' };
   return sameMembers(members, claim.members) ? { kind: 'known', birth } : { kind: 'otherGroup', members };
 }
@@ -73,11 +73,11 @@ export class Founding {
   readonly births = new Map<ServerId, string>();
   #refusal: { by: ServerId; answer: ClaimAnswer } | undefined;
 
-  constructor({ id, members }: Pick<Standing, 'id' | 'members'>) {
+  constructor({ id, members }: Pick<FoundingState, 'id' | 'members'>) {
     this.others = members.filter((each) => each !== id);
   }
 
-  hear(from: ServerId, answer: ClaimAnswer): void {
+  recordAnswer(from: ServerId, answer: ClaimAnswer): void {
     if (answer.kind === 'known') this.births.set(from, answer.birth);
     else this.#refusal ??= { by: from, answer };
   }

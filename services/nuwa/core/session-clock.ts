@@ -17,14 +17,14 @@ export class SessionClock {
   readonly #deadlines = new Deadlines<string>(BUCKET_MS);
   /** The internal time at the last check, and the real time of that check. */
   #ownMs = 0;
-  #lookedAtMs: number | undefined;
+  #checkedAtMs: number | undefined;
   #everyMs = Number.POSITIVE_INFINITY;
 
   /** Renews a session, or adds a new one. @returns false if it is unknown, expired or being closed */
   touch(state: TreeState, id: string, nowMs: number): boolean {
     const session = state.sessions.get(id);
     if (!session) return false;
-    this.#lookedAtMs ??= nowMs;
+    this.#checkedAtMs ??= nowMs;
     const deadlineMs = this.#ownTime(nowMs) + session.ttlMs;
     const entry = this.#entries.get(id);
     if (entry) {
@@ -32,16 +32,16 @@ export class SessionClock {
       return !entry.closing;
     }
     this.#entries.set(id, { deadlineMs, closing: false });
-    this.#deadlines.file(id, deadlineMs);
+    this.#deadlines.schedule(id, deadlineMs);
     return true;
   }
 
   /** Returns the expired sessions, and marks them as closing. `everyMs`: the longest usual time between two calls. */
   due(state: TreeState, nowMs: number, everyMs: number): string[] {
     this.#everyMs = everyMs;
-    this.#lookedAtMs ??= nowMs;
+    this.#checkedAtMs ??= nowMs;
     this.#ownMs = this.#ownTime(nowMs);
-    this.#lookedAtMs = nowMs;
+    this.#checkedAtMs = nowMs;
     if (this.#entries.size !== state.sessions.size) this.#reconcile(state);
     const due: string[] = [];
     for (const id of this.#deadlines.due(this.#ownMs, (id) => this.#entries.get(id)!.deadlineMs)) {
@@ -63,7 +63,7 @@ export class SessionClock {
   }
 
   #ownTime(nowMs: number): number {
-    return this.#ownMs + Math.min(Math.max(0, nowMs - this.#lookedAtMs!), this.#everyMs);
+    return this.#ownMs + Math.min(Math.max(0, nowMs - this.#checkedAtMs!), this.#everyMs);
   }
 
   #reconcile(state: TreeState): void {
@@ -79,7 +79,7 @@ export class SessionClock {
       this.#entries.set(id, { deadlineMs: this.#ownMs + ttlMs, closing: false });
       // At the beginning of a term all sessions start at once. Spread them over the second half of their TTL, so that they are not all checked at the
       // same time.
-      this.#deadlines.file(id, this.#ownMs + (ttlMs * (SPREAD + (found++ % SPREAD))) / (2 * SPREAD));
+      this.#deadlines.schedule(id, this.#ownMs + (ttlMs * (SPREAD + (found++ % SPREAD))) / (2 * SPREAD));
     }
   }
 }

@@ -1,6 +1,6 @@
 import type { ClaimAnswer } from '../core/founding.ts';
 import type { ServerId } from '../core/raft/types.ts';
-import { INSTEAD } from '../log/damage.ts';
+import { RECOVERY_ADVICE } from '../log/damage.ts';
 
 /** This server must not join its group under this name, because it may have voted or acknowledged entries before it lost its files. */
 export class FilesLost extends Error {
@@ -13,8 +13,8 @@ export class FilesLost extends Error {
 
 function whyOf(id: ServerId, by: ServerId, answer: ClaimAnswer): string {
   if (answer.kind === 'otherGroup') {
-    const told = answer.members.length === 0 ? 'waits to be added to one' : `was started for the group ${answer.members.join(', ')}`;
-    return `the servers are configured with different groups; ${by} ${told}. Start all servers of a new group with the same --nuwa-members`;
+    const state = answer.members.length === 0 ? 'waits to be added to one' : `was started for the group ${answer.members.join(', ')}`;
+    return `the servers are configured with different groups; ${by} ${state}. Start all servers of a new group with the same --nuwa-members`;
   }
-  return `the group already exists, and these are not the files of its server ${id}. ${INSTEAD}`;
+  return `the group already exists, and these are not the files of its server ${id}. ${RECOVERY_ADVICE}`;
 }

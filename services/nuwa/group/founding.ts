@@ -5,7 +5,7 @@ import { pause } from '../../base/pause.ts';
 import { createKuafuClient } from '../../kuafu/client.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
-import { answerClaim, type Claim, type ClaimAnswer, Founding, type Standing } from '../core/founding.ts';
+import { answerClaim, type Claim, type ClaimAnswer, Founding, type FoundingState } from '../core/founding.ts';
 import type { GroupConfig, ServerId } from '../core/raft/types.ts';
 import type { Birth } from '../log/birth.ts';
 import { nuwaPeerService } from '../peer-contract.ts';
@@ -15,7 +15,7 @@ export interface FounderOptions {
   cluster: string;
   id: ServerId;
   /** The initial members of the group, as configured for this server. Empty if it is added to an existing group. */
-  begins: GroupConfig;
+  initialConfig: GroupConfig;
   birth: Birth;
   clock: Clock;
   identity?: Identity;
@@ -24,9 +24,9 @@ export interface FounderOptions {
 
 const CLAIM_TIMEOUT_MS = 2_000;
 /** Delay before a claim is retried at a server that does not answer. If that server sends its own claim, the retry happens at once. */
-const AGAIN_MS = 250;
+const RETRY_MS = 250;
 /** Interval between log warnings while servers have not answered. */
-const TELL_MS = 10_000;
+const WARN_INTERVAL_MS = 10_000;
 
 /** Bootstraps a new group on this server: answers the other servers' claims to their names, and makes its own. The rules are in core/founding.ts. */
 export class Founder {
@@ -57,7 +57,7 @@ export class Founder {
 
   answer(claim: Claim): ClaimAnswer {
     this.#wake.get(claim.from)?.();
-    return answerClaim(this.#standing, claim);
+    return answerClaim(this.#foundingState, claim);
   }
 
   /**
@@ -68,29 +68,29 @@ export class Founder {
     const { clock, identity, log, birth } = this.#options;
     const founding = this.#founding;
     const kuafu = createKuafuClient({ identity, log });
-    const over = new AbortController();
+    const finished = new AbortController();
     const startMs = clock.monotonicMs();
-    const until = AbortSignal.any([signal, over.signal]);
+    const until = AbortSignal.any([signal, finished.signal]);
     let asked = 0;
     const onAsked = (): void => {
       if (++asked === founding.others.length) firstAsked();
     };
     try {
-      void this.#tellWaiting(until);
+      void this.#warnWhileWaiting(until);
       await Promise.all(founding.others.map((id) => this.#claimAt(kuafu, id, until, onAsked)));
       signal.throwIfAborted();
       await birth.becomeVoter(founding.births);
       log.info({ birth: birth.id, tookMs: Math.round(clock.monotonicMs() - startMs) }, 'nuwa.founded');
     } finally {
-      over.abort();
+      finished.abort();
       firstAsked();
       await kuafu.close();
     }
   }
 
   async #claimAt(kuafu: KuafuClient, to: ServerId, signal: AbortSignal, onAsked: () => void): Promise<void> {
-    const { cluster, id, begins, birth, clock } = this.#options;
-    const { address } = begins.members.find((member) => member.id === to)!;
+    const { cluster, id, initialConfig, birth, clock } = this.#options;
+    const { address } = initialConfig.members.find((member) => member.id === to)!;
     const peer = kuafu.service(nuwaPeerService, address);
     const claim = { cluster, from: id, to, birth: birth.id, members: [...this.#members] };
     for (let tries = 1; ; tries++) {
@@ -99,7 +99,7 @@ export class Founder {
       this.#wake.set(to, () => sleeping.abort());
       try {
         const answer = await peer.claim(claim, { timeoutMs: CLAIM_TIMEOUT_MS, signal });
-        this.#founding.hear(to, answer);
+        this.#founding.recordAnswer(to, answer);
         if (tries === 1) onAsked();
         if (answer.kind === 'known') return;
       } catch (error) {
@@ -108,24 +108,24 @@ export class Founder {
       }
       const { refusal } = this.#founding;
       if (refusal) throw new FilesLost(id, refusal.by, refusal.answer);
-      await pause(AGAIN_MS, AbortSignal.any([signal, sleeping.signal]), { clock }); // the loop checks which signal aborted
+      await pause(RETRY_MS, AbortSignal.any([signal, sleeping.signal]), { clock }); // the loop checks which signal aborted
     }
   }
 
-  async #tellWaiting(signal: AbortSignal): Promise<void> {
+  async #warnWhileWaiting(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
     for (;;) {
-      await pause(TELL_MS, signal, { clock, ref: false });
+      await pause(WARN_INTERVAL_MS, signal, { clock, ref: false });
       if (signal.aborted) return;
       log.warn({ for: this.#founding.waitsFor, problems: Object.fromEntries(this.#problems) }, 'nuwa.founding.waits');
     }
   }
 
   get #members(): ServerId[] {
-    return this.#options.begins.members.map(({ id }) => id);
+    return this.#options.initialConfig.members.map(({ id }) => id);
   }
 
-  get #standing(): Standing {
+  get #foundingState(): FoundingState {
     const { id, birth } = this.#options;
     return { id, birth: birth.id, mayVote: birth.mayVote, members: this.#members, births: birth.births };
   }

@@ -14,17 +14,17 @@ import { Disk } from './disk.ts';
 import { Listeners } from './listeners.ts';
 import { notLeader } from './not-leader.ts';
 import type { GroupOptions } from './options.ts';
-import { type Down, partOf, Refused } from './part.ts';
+import { type DownReason, participationOf, Refused } from './participation.ts';
+import { type OnAlive, type OnReadable, type OnReply, PendingRequests } from './pending-requests.ts';
 import type { NuwaGroup } from './port.ts';
 import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
 import { Voting } from './voting.ts';
-import { type Answered, type Lives, type Ready, Waiting } from './waiting.ts';
 
 /** Two election timeouts: by then, a group that is able to elect a leader has done so. */
 const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
 /** A session with a shorter TTL keeps the server ticking at full rate, because its client cannot wait for batched ticks (ticker.ts). */
-const RESTFUL_TTL_MS = 4_000;
+const BATCHED_TICKS_TTL_MS_MIN = 4_000;
 
 /**
  * Connects a member (core/member) to real sockets and files. It works in turns. Everything that arrives in one turn of the event loop, from peers,
@@ -41,7 +41,7 @@ export class Group implements NuwaGroup {
   readonly #member: Member;
   readonly #disk: Disk;
   readonly #voting: Voting;
-  readonly #waiting = new Waiting();
+  readonly #waiting = new PendingRequests();
   readonly #onEvents = new Listeners<readonly NuwaEvent[]>();
   readonly #onMissed = new Listeners<void>();
   readonly #onLeader = new Listeners<void>();
@@ -50,19 +50,19 @@ export class Group implements NuwaGroup {
   readonly #leaving = new AbortController();
   #links: Links | undefined;
   /** Why this server does not take part in its group, as a code and as a message. */
-  #down: Down | undefined = 'starting';
+  #down: DownReason | undefined = 'starting';
   #whyDown: string | undefined;
   #stopped: Promise<void> | undefined;
   #turnQueued = false;
   // Events that arrived in this turn.
-  #happened: MemberEvent[] = [];
+  #turnEvents: MemberEvent[] = [];
   #commands: Command[] = [];
-  #answered: Answered[] = [];
-  #readers: Ready[] = [];
+  #answered: OnReply[] = [];
+  #readers: OnReadable[] = [];
   /** Sessions whose clients were active since the last tick. */
   readonly #touched = new Set<string>();
   readonly #afterWrite = new AfterWrite();
-  #configShown: object | undefined;
+  #appliedConfig: object | undefined;
   #leaderlessTicks = 0;
   #now: Now = { monotonicMs: 0, wallMs: 0 };
 
@@ -77,7 +77,7 @@ export class Group implements NuwaGroup {
       clock,
       onWritten: (seq, tookMs) => {
         this.counts.sync.observe(tookMs);
-        this.#happen({ kind: 'written', seq });
+        this.#enqueue({ kind: 'written', seq });
       },
       onFailed: (error) => this.#becomeUnwritable(error),
     });
@@ -87,12 +87,12 @@ export class Group implements NuwaGroup {
       clock,
       log,
       appliedIndex: () => member.state.index,
-      onMade: ({ index }) => this.#happen({ kind: 'compacted', index }),
+      onMade: ({ index }) => this.#enqueue({ kind: 'compacted', index }),
       onFetched: (loaded) => {
         if (this.#down) this.#disk.release();
-        else this.#happen({ kind: 'snapshotLoaded', ...loaded });
+        else this.#enqueue({ kind: 'snapshotLoaded', ...loaded });
       },
-      onFetchFailed: () => this.#happen({ kind: 'snapshotFailed' }),
+      onFetchFailed: () => this.#enqueue({ kind: 'snapshotFailed' }),
     });
   }
 
@@ -158,17 +158,17 @@ export class Group implements NuwaGroup {
     this.#down = undefined;
     const onLost = (peer: ServerId): void => {
       this.counts.peersLost++;
-      this.#happen({ kind: 'peerLost', peer });
+      this.#enqueue({ kind: 'peerLost', peer });
     };
     this.#links = new Links({ cluster, id: this.id, ownAddress, clock, identity, log, onLost });
-    this.#showConfig();
+    this.#applyConfig();
     if (this.#down) return;
     this.#ticker.start();
   }
 
   /** Starts an election. */
   campaign(): void {
-    this.#happen({ kind: 'campaign' });
+    this.#enqueue({ kind: 'campaign' });
   }
 
   onTick(listener: () => void): () => void {
@@ -186,13 +186,13 @@ export class Group implements NuwaGroup {
     this.#ticker.stop();
     this.#loseAll();
     await this.#links?.close();
-    if (this.#happened.some(({ kind }) => kind === 'snapshotLoaded')) this.#disk.release();
+    if (this.#turnEvents.some(({ kind }) => kind === 'snapshotLoaded')) this.#disk.release();
     await this.#disk.hold();
   }
 
   // ---- requests of clients ----
 
-  submit(command: Command, answered: Answered): void {
+  submit(command: Command, answered: OnReply): void {
     this.counts.proposals++;
     if (this.#down) return this.#unanswered(() => answered(undefined));
     const problem = commandProblem(command);
@@ -202,17 +202,17 @@ export class Group implements NuwaGroup {
     this.#queueTurn();
   }
 
-  read(ready: Ready): void {
+  read(ready: OnReadable): void {
     this.counts.reads++;
     if (this.#down) return this.#unanswered(() => ready(false));
     this.#readers.push(ready);
     this.#queueTurn();
   }
 
-  keepAlive(session: string, answered: Lives): void {
+  keepAlive(session: string, answered: OnAlive): void {
     if (this.#down) return this.#unanswered(() => answered(undefined));
     this.#wakeIfShort(session);
-    this.#happen({ kind: 'keepAlive', id: this.#waiting.keepAlive(answered), session });
+    this.#enqueue({ kind: 'keepAlive', id: this.#waiting.keepAlive(answered), session });
   }
 
   touch(session: string): void {
@@ -221,7 +221,7 @@ export class Group implements NuwaGroup {
   }
 
   #wakeIfShort(session: string): void {
-    if ((this.state.sessions.get(session)?.ttlMs ?? 0) >= RESTFUL_TTL_MS) return;
+    if ((this.state.sessions.get(session)?.ttlMs ?? 0) >= BATCHED_TICKS_TTL_MS_MIN) return;
     if (this.#ticker.wake()) this.#queueTurn();
   }
 
@@ -238,37 +238,37 @@ export class Group implements NuwaGroup {
   }
 
   changeMembers(change: MemberChange): Promise<void> {
-    return this.#order((id) => this.#happen({ kind: 'changeMembers', id, change }));
+    return this.#adminRequest((id) => this.#enqueue({ kind: 'changeMembers', id, change }));
   }
 
   transferLeadership(to: ServerId): Promise<void> {
-    return this.#order((id) => this.#happen({ kind: 'transfer', id, to }));
+    return this.#adminRequest((id) => this.#enqueue({ kind: 'transfer', id, to }));
   }
 
   status(): ReturnType<NuwaGroup['status']> {
     const { storage } = this.#options;
     const status = this.#member.status();
     // A server that no longer takes part is not a leader, whatever its role was when it stopped.
-    const standing = this.#down ? ({ role: 'follower', leader: undefined, progress: [] } as const) : {};
+    const roleOverride = this.#down ? ({ role: 'follower', leader: undefined, progress: [] } as const) : {};
     const problems = [this.#whyDown ?? this.#voting.problem, ...this.snapshots.problems].filter((problem) => problem !== undefined);
     const files = { snapshotIndex: storage.newestSnapshot().index, logBytes: storage.logBytes, writable: this.writable };
-    return { ...status, ...standing, ...files, part: partOf(this.#down, this.#voting), problems };
+    return { ...status, ...roleOverride, ...files, part: participationOf(this.#down, this.#voting), problems };
   }
 
   // ---- for peers ----
 
   receive(from: ServerId, address: string, messages: readonly PeerMessage[], voter: boolean): void {
     if (this.#down) return;
-    this.#links!.heard(from, address);
-    for (const message of this.#voting.heard(from, messages, voter)) this.#happened.push({ kind: 'receive', from, message });
+    this.#links!.noteAddress(from, address);
+    for (const message of this.#voting.filterMessages(from, messages, voter)) this.#turnEvents.push({ kind: 'receive', from, message });
     this.#queueTurn();
   }
 
   // ---- turns ----
 
-  #happen(event: MemberEvent): void {
+  #enqueue(event: MemberEvent): void {
     if (this.#down) return;
-    this.#happened.push(event);
+    this.#turnEvents.push(event);
     this.#queueTurn();
   }
 
@@ -284,28 +284,28 @@ export class Group implements NuwaGroup {
   #turn(): void {
     const { clock } = this.#options;
     this.#now = { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() };
-    const did: MemberEffects[] = [];
-    const happened = this.#happened;
-    this.#happened = [];
-    for (let ticks = this.#ticksBefore(happened); ticks > 0; ticks--) this.#step({ kind: 'tick' }, did);
-    for (const event of happened) this.#step(event, did);
+    const allEffects: MemberEffects[] = [];
+    const turnEvents = this.#turnEvents;
+    this.#turnEvents = [];
+    for (let ticks = this.#ticksBefore(turnEvents); ticks > 0; ticks--) this.#step({ kind: 'tick' }, allEffects);
+    for (const event of turnEvents) this.#step(event, allEffects);
     if (this.#down) return;
     if (this.#commands.length > 0) {
       const commands = this.#commands;
       const firstId = this.#waiting.changes(this.#answered, this.#now.monotonicMs);
       this.#commands = [];
       this.#answered = [];
-      this.#step({ kind: 'submit', firstId, commands }, did);
+      this.#step({ kind: 'submit', firstId, commands }, allEffects);
     }
     if (this.#readers.length > 0) {
       const id = this.#waiting.reads(this.#readers);
       this.#readers = [];
-      this.#step({ kind: 'read', ids: [id] }, did);
+      this.#step({ kind: 'read', ids: [id] }, allEffects);
     }
     for (const { to, message } of this.#afterWrite.take(this.#disk.writtenSeq)) this.#links!.send(to, message);
     this.#disk.flush();
     this.#links!.flush();
-    this.#tell(did);
+    this.#notifyClients(allEffects);
     this.snapshots.maybeMake();
   }
 
@@ -313,23 +313,23 @@ export class Group implements NuwaGroup {
    * The number of ticks to step before the turn's events. Ticks are batched while the group is idle: it has a leader, and only reads and keep-alives
    * arrive.
    */
-  #ticksBefore(happened: readonly MemberEvent[]): number {
+  #ticksBefore(turnEvents: readonly MemberEvent[]): number {
     const { leader } = this.#member;
-    if (leader === undefined || this.#commands.length > 0 || happened.some(({ kind }) => kind !== 'receive' && kind !== 'keepAlive'))
+    if (leader === undefined || this.#commands.length > 0 || turnEvents.some(({ kind }) => kind !== 'receive' && kind !== 'keepAlive'))
       this.#ticker.wake();
-    const isFollowing = happened.some((event) => event.kind === 'receive' && event.from === leader);
+    const isFollowing = turnEvents.some((event) => event.kind === 'receive' && event.from === leader);
     return this.#ticker.take({ isLeader: leader === this.id, isFollowing });
   }
 
-  #step(event: MemberEvent, did: MemberEffects[]): void {
+  #step(event: MemberEvent, allEffects: MemberEffects[]): void {
     if (event.kind === 'tick' && this.#touched.size > 0) {
       const sessions = [...this.#touched];
       this.#touched.clear();
-      this.#step({ kind: 'touch', sessions }, did);
+      this.#step({ kind: 'touch', sessions }, allEffects);
     }
     const effects = this.#member.step(event, this.#now);
     if (event.kind === 'snapshotLoaded') this.#disk.release();
-    did.push(effects);
+    allEffects.push(effects);
     const { write, messages, afterWrite, fetchSnapshot } = effects;
     if (write) this.#disk.write(write);
     for (const { to, message } of messages) this.#links!.send(to, message);
@@ -339,19 +339,19 @@ export class Group implements NuwaGroup {
       this.snapshots.fetch(from, this.#links!.addressOf(from), index, this.#links!.kuafu);
     }
     if (event.kind === 'tick' || event.kind === 'snapshotLoaded' || write?.entries.some(({ kind }) => kind === 'config'))
-      this.#showConfig();
+      this.#applyConfig();
     if (event.kind !== 'tick') return;
     this.#leaderlessTicks = this.#member.leader === undefined ? this.#leaderlessTicks + 1 : 0;
-    this.#onTick.tell();
+    this.#onTick.emit();
   }
 
   /** Notifies clients after the messages to peers were sent, because answering clients takes time for which peers need not wait. */
-  #tell(did: readonly MemberEffects[]): void {
-    for (const effects of did) {
-      if (effects.eventsMissed) this.#onMissed.tell();
-      if (effects.events.length > 0) this.#onEvents.tell(effects.events);
+  #notifyClients(allEffects: readonly MemberEffects[]): void {
+    for (const effects of allEffects) {
+      if (effects.eventsMissed) this.#onMissed.emit();
+      if (effects.events.length > 0) this.#onEvents.emit(effects.events);
     }
-    for (const effects of did) {
+    for (const effects of allEffects) {
       this.#waiting.settle(effects, this.#now.monotonicMs, this.counts);
       if (effects.leaderChanged) this.#leaderChanged();
     }
@@ -362,33 +362,33 @@ export class Group implements NuwaGroup {
     this.counts.leaderChanges++;
     if (role === 'leader') this.counts.led++;
     this.#options.log.info({ role, term, leader }, 'nuwa.leader.changed');
-    this.#onLeader.tell();
+    this.#onLeader.emit();
   }
 
-  #showConfig(): void {
+  #applyConfig(): void {
     const { config } = this.#member.status();
-    if (config === this.#configShown) return;
-    this.#configShown = config;
+    if (config === this.#appliedConfig) return;
+    this.#appliedConfig = config;
     this.#links!.configure(config);
     const refusal = this.#voting.refusal(config);
     if (refusal !== undefined) this.refuse(refusal);
   }
 
-  #order(ask: (id: number) => void): Promise<void> {
+  #adminRequest(start: (id: number) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#down || this.leader !== this.id) return reject(notLeader(this));
-      const id = this.#waiting.order((problem, lost) => {
+      const id = this.#waiting.adminRequest((problem, lost) => {
         if (lost) reject(notLeader(this));
         else if (problem !== undefined) reject(new NuwaError('BadMembers', problem));
         else resolve();
       });
-      ask(id);
+      start(id);
     });
   }
 
-  #unanswered(tell: () => void): void {
+  #unanswered(reply: () => void): void {
     this.counts.unanswered++;
-    tell();
+    reply();
   }
 
   /**
@@ -406,14 +406,14 @@ export class Group implements NuwaGroup {
     this.#leave('refused', why);
   }
 
-  #leave(down: Down, why: string): void {
+  #leave(down: DownReason, why: string): void {
     this.#down = down;
     this.#whyDown = why;
     this.#leaving.abort(down === 'refused' ? new Refused(why) : undefined);
     this.#ticker.stop();
     void this.#links?.close();
     this.#loseAll();
-    this.#onLeader.tell();
+    this.#onLeader.emit();
   }
 
   #loseAll(): void {

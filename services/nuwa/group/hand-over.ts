@@ -19,15 +19,15 @@ export async function handOver(group: Group, clock: Clock, log: Logger): Promise
     .filter(({ id, active }) => active && voters.has(id) && group.reaches(id))
     .sort((a, b) => b.matchIndex - a.matchIndex);
   if (!best) return;
-  const enough = new AbortController();
+  const stopWaiting = new AbortController();
   // When the whole group stops, the target may stop before it takes over.
-  const forget = group.onTick(() => {
-    if (!group.reaches(best.id)) enough.abort();
+  const unsubscribe = group.onTick(() => {
+    if (!group.reaches(best.id)) stopWaiting.abort();
   });
   const transferred = group.transferLeadership(best.id).catch((error: unknown) => {
     log.warn({ to: best.id, problem: messageOf(error) }, 'nuwa.leader.hand-over-failed');
   });
-  await Promise.race([transferred, pause(HAND_OVER_MS_MAX, enough.signal, { clock })]);
-  forget();
-  enough.abort();
+  await Promise.race([transferred, pause(HAND_OVER_MS_MAX, stopWaiting.signal, { clock })]);
+  unsubscribe();
+  stopWaiting.abort();
 }

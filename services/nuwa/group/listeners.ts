@@ -1,14 +1,14 @@
-export class Listeners<Told> {
-  readonly #listeners = new Set<(told: Told) => void>();
+export class Listeners<Value> {
+  readonly #listeners = new Set<(value: Value) => void>();
 
   /** @returns a function that removes the listener */
-  add(listener: (told: Told) => void): () => void {
-    const own = (told: Told): void => listener(told);
+  add(listener: (value: Value) => void): () => void {
+    const own = (value: Value): void => listener(value);
     this.#listeners.add(own);
     return () => void this.#listeners.delete(own);
   }
 
-  tell(told: Told): void {
-    for (const listener of this.#listeners) listener(told);
+  emit(value: Value): void {
+    for (const listener of this.#listeners) listener(value);
   }
 }

@@ -27,14 +27,14 @@ export function campaignWhileLeaderless(group: Group): void {
  * Finds out whether a server with new files may join its group (core/founding.ts). Rejects with FilesLost if a running server refuses it. If some are
  * not running yet, this returns, and the server joins or is refused once they have answered.
  */
-export async function beginGroup(founder: Founder, group: Group, takePart: () => void, signal: AbortSignal): Promise<void> {
+export async function beginGroup(founder: Founder, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};
   const asked = new Promise<void>((resolve) => {
     firstAsked = resolve;
   });
   let waited = true;
   const founded = founder.found(signal, firstAsked).then(() => {
-    if (!signal.aborted) takePart();
+    if (!signal.aborted) joinGroup();
   });
   founded.catch((error: unknown) => {
     if (!waited && !signal.aborted) group.refuse(messageOf(error));

@@ -3,7 +3,7 @@ import type { PeerMessage } from '../core/member/types.ts';
 import { memberOf } from '../core/raft/members.ts';
 import type { GroupConfig, ServerId } from '../core/raft/types.ts';
 import type { Birth } from '../log/birth.ts';
-import { INSTEAD } from '../log/damage.ts';
+import { RECOVERY_ADVICE } from '../log/damage.ts';
 
 /** Keeps a server that was added but not yet promoted from acting as a voter: see core/founding.ts. */
 export class Voting {
@@ -23,11 +23,11 @@ export class Voting {
   }
 
   /** Drops a peer's election messages while this server may not vote. `voter`: whether the peer believes that this server is a voter. */
-  heard(from: ServerId, messages: readonly PeerMessage[], voter: boolean): readonly PeerMessage[] {
+  filterMessages(from: ServerId, messages: readonly PeerMessage[], voter: boolean): readonly PeerMessage[] {
     if (this.#birth.mayVote) return messages;
     if (voter && this.#mistakenBy === undefined) this.#log.error({ by: from, problem: this.#mistaken(from) }, 'nuwa.mistaken');
     if (voter) this.#mistakenBy = from;
-    return messages.filter((message) => !asksToElect(message));
+    return messages.filter((message) => !isElectionMessage(message));
   }
 
   /** The reason why a server with this configuration in its log must stop taking part, if there is one. */
@@ -40,10 +40,10 @@ export class Voting {
   }
 
   #mistaken(by: string): string {
-    return `according to ${by}, ${this.#id} is a voter, but these are not the files of that voter. ${INSTEAD}`;
+    return `according to ${by}, ${this.#id} is a voter, but these are not the files of that voter. ${RECOVERY_ADVICE}`;
   }
 }
 
-function asksToElect(message: PeerMessage): boolean {
+function isElectionMessage(message: PeerMessage): boolean {
   return message.kind === 'raft' && (message.message.kind === 'vote' || message.message.kind === 'timeoutNow');
 }

@@ -4,7 +4,7 @@ import { newId } from '../../base/ids.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import { LogDamage } from './damage.ts';
 import type { FileSystem } from './file-system.ts';
-import { BIRTH, type Listing, writeAll, writeAside } from './files.ts';
+import { BIRTH, type Listing, writeAll, writeAtomically } from './files.ts';
 import { Reached } from './reached.ts';
 
 /** Contents of the file `birth`: the random id of this incarnation of a server's files, and its voting state (see core/founding.ts). */
@@ -62,11 +62,11 @@ export async function openBirth(
   if ((await files.list(dir)).includes(BIRTH)) {
     const record = decodeBirth(await files.readFile(path));
     if (!record) throw new LogDamage(path, 'it is damaged');
-    const lost = lostOf(record, { holds, reached });
+    const lost = missingFiles(record, { holds, reached });
     if (lost !== undefined) throw new LogDamage(path, lost);
     return record;
   }
-  const lost = lostBeside({ segments, snapshots, reached });
+  const lost = missingWithoutBirth({ segments, snapshots, reached });
   if (lost !== undefined) throw new LogDamage(path, lost);
   if (segments.length > 0) await new Reached(dir, reached, files).note(segments.at(-1)!);
   const record = { id: newId('birth'), mayVote: holds, births: {} };
@@ -75,21 +75,25 @@ export async function openBirth(
 }
 
 /** Describes the files that must exist with this birth but are missing, if any. */
-export function lostOf({ mayVote }: BirthRecord, { holds, reached }: { holds: boolean; reached: number }): string | undefined {
+export function missingFiles({ mayVote }: BirthRecord, { holds, reached }: { holds: boolean; reached: number }): string | undefined {
   if (!mayVote) return undefined;
   if (!holds) return 'its snapshot and log are missing';
   return reached > 0 ? undefined : 'its file reached-… is missing, so the end of the log may be lost';
 }
 
 /** Like `missingFiles`, for when the birth file itself is missing. Servers of older versions have neither birth nor reached-…, but always a log. */
-export function lostBeside({ segments, snapshots, reached }: Pick<Listing, 'segments' | 'snapshots' | 'reached'>): string | undefined {
+export function missingWithoutBirth({
+  segments,
+  snapshots,
+  reached,
+}: Pick<Listing, 'segments' | 'snapshots' | 'reached'>): string | undefined {
   if (reached > 0) return 'it is missing, although its log exists';
   if (segments.length > 0 || snapshots.length === 0) return undefined;
   return 'it is missing, and so are the log and the file reached-… that belong to the snapshot';
 }
 
 export function saveBirth(dir: string, record: BirthRecord, files: FileSystem): Promise<void> {
-  return writeAside(dir, BIRTH, (file) => writeAll(file, encodeBirth(record), 0), files);
+  return writeAtomically(dir, BIRTH, (file) => writeAll(file, encodeBirth(record), 0), files);
 }
 
 /** A line of JSON, followed by its checksum. */

@@ -104,7 +104,12 @@ export async function writePieces(
 const PIECE_BYTES = 1024 * 1024;
 
 /** Creates a file atomically and durably: writes it under a temporary name, syncs it, renames it, and syncs the directory. */
-export async function writeAside(dir: string, name: string, write: (file: OpenFile) => Promise<unknown>, files: FileSystem): Promise<void> {
+export async function writeAtomically(
+  dir: string,
+  name: string,
+  write: (file: OpenFile) => Promise<unknown>,
+  files: FileSystem,
+): Promise<void> {
   const temporary = join(dir, `${name}.tmp`);
   try {
     const file = await files.open(temporary, 'wx');
@@ -150,7 +155,7 @@ export async function writeAll(file: OpenFile, bytes: Uint8Array, position: numb
 }
 
 /** Throws if the disk has less than `bytes` of free space. */
-export async function assertRoom(dir: string, bytes: number, files: FileSystem): Promise<void> {
+export async function assertFreeSpace(dir: string, bytes: number, files: FileSystem): Promise<void> {
   const free = await files.freeBytes(dir);
   if (free < bytes) throw new Error(`${dir} has ${free} bytes free, but ${bytes} are needed`);
 }

@@ -5,7 +5,7 @@ import type { FileSystem, OpenFile } from './file-system.ts';
  * only once. So a later successful sync proves nothing about the lost data, and nothing more must be written after a failure.
  */
 export function withFinalSyncs(files: FileSystem, onFailed: (error: unknown) => void): FileSystem {
-  const telling = (sync: Promise<void>): Promise<void> =>
+  const reportFailure = (sync: Promise<void>): Promise<void> =>
     sync.catch((error: unknown) => {
       onFailed(error);
       throw error;
@@ -17,8 +17,8 @@ export function withFinalSyncs(files: FileSystem, onFailed: (error: unknown) => 
         read: (into, offset, length, position) => file.read(into, offset, length, position),
         write: (bytes, offset, length, position) => file.write(bytes, offset, length, position),
         truncate: (length) => file.truncate(length),
-        sync: () => telling(file.sync()),
-        datasync: () => telling(file.datasync()),
+        sync: () => reportFailure(file.sync()),
+        datasync: () => reportFailure(file.datasync()),
         stat: () => file.stat(),
         close: () => file.close(),
       } satisfies OpenFile;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { acquireLock } from '../../base/file-lock.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SnapshotMark } from '../core/raft/types.ts';
-import { runSnapshotter, type SnapshotOrder } from '../snapshotter/run.ts';
+import { runSnapshotter, type SnapshotRequest } from '../snapshotter/run.ts';
 import { type FileSystem, nodeFiles } from './file-system.ts';
 
 /** The file system, directory lock and snapshot process that a storage uses. Tests replace them. */
@@ -12,7 +12,7 @@ export interface StorageHost {
   /** Locks the directory for this process. @returns a function that releases it */
   lock(dir: string): Promise<() => Promise<void>>;
   /** Makes the requested snapshot file. If it rejects, nothing is left of the file. */
-  makeSnapshot(order: SnapshotOrder & { log: Logger; signal: AbortSignal }): Promise<SnapshotMark>;
+  makeSnapshot(order: SnapshotRequest & { log: Logger; signal: AbortSignal }): Promise<SnapshotMark>;
 }
 
 export const nodeHost: StorageHost = { files: nodeFiles, lock: lockDirectory, makeSnapshot: runSnapshotter };

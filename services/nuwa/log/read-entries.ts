@@ -18,34 +18,39 @@ export async function* readEntries(
   { afterIndex, throughIndex }: { afterIndex: number; throughIndex: number },
   files: FileSystem = nodeFiles,
 ): AsyncGenerator<Entry> {
-  const steps = await stepsBack(files, dir, segments);
-  let step = 0;
+  const truncations = await findTruncations(files, dir, segments);
+  let next = 0;
   let position = 0;
   let last = afterIndex;
-  for await (const { entry, where } of writtenEntries(files, dir, segments)) {
+  for await (const { entry, where: segmentReader } of writtenEntries(files, dir, segments)) {
     if (last === throughIndex) return;
-    while (step < steps.length && steps[step]!.position <= position) step++;
+    while (next < truncations.length && truncations[next]!.position <= position) next++;
     position++;
-    const voided = step < steps.length && steps[step]!.indexMin <= entry.index;
+    const voided = next < truncations.length && truncations[next]!.indexMin <= entry.index;
     if (voided || entry.index <= afterIndex) continue;
-    if (entry.index !== last + 1) throw where.damage(`entry ${entry.index} follows ${last}`);
+    if (entry.index !== last + 1) throw segmentReader.damage(`entry ${entry.index} follows ${last}`);
     last = entry.index;
     yield entry;
   }
 }
 
 /** The positions at which the index went back, each with the lowest index written from there on. Earlier entries from that index on are invalid. */
-async function stepsBack(files: FileSystem, dir: string, segments: readonly number[]): Promise<{ position: number; indexMin: number }[]> {
-  const steps: { position: number; indexMin: number }[] = [];
+async function findTruncations(
+  files: FileSystem,
+  dir: string,
+  segments: readonly number[],
+): Promise<{ position: number; indexMin: number }[]> {
+  const truncations: { position: number; indexMin: number }[] = [];
   let position = 0;
   let last = 0;
   for await (const { entry } of writtenEntries(files, dir, segments)) {
-    if (entry.index <= last) steps.push({ position, indexMin: entry.index });
+    if (entry.index <= last) truncations.push({ position, indexMin: entry.index });
     last = entry.index;
     position++;
   }
-  for (let i = steps.length - 2; i >= 0; i--) steps[i]!.indexMin = Math.min(steps[i]!.indexMin, steps[i + 1]!.indexMin);
-  return steps;
+  for (let i = truncations.length - 2; i >= 0; i--)
+    truncations[i]!.indexMin = Math.min(truncations[i]!.indexMin, truncations[i + 1]!.indexMin);
+  return truncations;
 }
 
 /** All entries in the order in which they were written, including invalid ones. */

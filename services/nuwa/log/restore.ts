@@ -36,12 +36,13 @@ export async function restoreFiles(
 ): Promise<LoadedSnapshot> {
   const { files } = host;
   await makeDir(dir, files);
-  const there = await files.list(dir);
-  if (there.length > 0 && !there.includes(RESTORING)) throw new Error(`${dir} is not empty; restore each server into an empty directory`);
+  const existing = await files.list(dir);
+  if (existing.length > 0 && !existing.includes(RESTORING))
+    throw new Error(`${dir} is not empty; restore each server into an empty directory`);
   const mark = await files.open(join(dir, RESTORING), 'w', 0o600);
   await mark.close();
   await syncDir(dir, files);
-  for (const name of there) if (name !== RESTORING) await files.remove(join(dir, name));
+  for (const name of existing) if (name !== RESTORING) await files.remove(join(dir, name));
   const storage = await openStorage({ dir, initialConfig: config, restoring: true }, log, clock, host);
   let loaded: LoadedSnapshot;
   try {

@@ -4,7 +4,7 @@ import type { SnapshotMark } from '../core/raft/types.ts';
 import { type NodeRow, nodeRows, type SessionRow, SnapshotRestorer, sessionRows } from '../core/tree/snapshot.ts';
 import { decode, encode } from './codec.ts';
 import { type FileSystem, nodeFiles } from './file-system.ts';
-import { writeAside } from './files.ts';
+import { writeAtomically } from './files.ts';
 import { SALT_BYTES } from './frame.ts';
 import { FrameFileReader, FrameFileWriter } from './frame-file.ts';
 import type { LoadedSnapshot } from './port.ts';
@@ -101,7 +101,7 @@ async function writeFrames(
 ): Promise<void> {
   const headFrame = frame(HEAD, encode(head));
   const salt = createHash('sha256').update(headFrame).digest().subarray(0, SALT_BYTES);
-  await writeAside(
+  await writeAtomically(
     dir,
     name,
     async (file) => {
@@ -118,7 +118,7 @@ async function writeFrames(
   );
 }
 
-interface Takers {
+interface RowHandlers {
   head?: (head: SnapshotHead) => void;
   session?: (row: SessionRow) => void;
   node?: (row: NodeRow) => void;
@@ -126,14 +126,14 @@ interface Takers {
 }
 
 /** Passes on all rows in order, and checks that the file is complete and intact. */
-async function readRows(files: FileSystem, path: string, take: Takers): Promise<SnapshotHead & { bytes: number }> {
+async function readRows(files: FileSystem, path: string, handlers: RowHandlers): Promise<SnapshotHead & { bytes: number }> {
   const reader = await FrameFileReader.open(files, path, SNAPSHOT_KIND);
   try {
     const head = await readHead(reader);
     const ids = new Set<string>();
     let nodes = 0;
     let events = 0;
-    take.head?.(head);
+    handlers.head?.(head);
     for (let frames = 1; ; frames++) {
       const { offset } = reader;
       const payload = await reader.next();
@@ -144,16 +144,16 @@ async function readRows(files: FileSystem, path: string, take: Takers): Promise<
         break;
       }
       try {
-        if (payload[0] === NODES) nodes += readNodeRows(payload.subarray(1), take.node ?? ignore);
+        if (payload[0] === NODES) nodes += readNodeRows(payload.subarray(1), handlers.node ?? ignore);
         else if (payload[0] === SESSIONS) {
           for (const row of decode(payload.subarray(1)) as SessionRow[]) {
             ids.add(row[0]);
-            take.session?.(row);
+            handlers.session?.(row);
           }
         } else if (payload[0] === EVENTS) {
           for (const event of decode(payload.subarray(1)) as NuwaEvent[]) {
             events++;
-            take.event?.(event);
+            handlers.event?.(event);
           }
         } else throw new Error(`a frame of unknown kind ${payload[0]}`);
       } catch (error) {
@@ -162,8 +162,8 @@ async function readRows(files: FileSystem, path: string, take: Takers): Promise<
     }
     if (reader.offset !== reader.fileBytes) throw reader.damage('there is data after its end');
     const found = `${ids.size} sessions, ${nodes} nodes, ${events} events`;
-    const said = `${head.sessions} sessions, ${head.nodes} nodes, ${head.events} events`;
-    if (found !== said) throw reader.damage(`according to its head it has ${said}, but it has ${found}, up to its end`);
+    const declared = `${head.sessions} sessions, ${head.nodes} nodes, ${head.events} events`;
+    if (found !== declared) throw reader.damage(`according to its head it has ${declared}, but it has ${found}, up to its end`);
     return { ...head, bytes: reader.fileBytes };
   } finally {
     await reader.close();

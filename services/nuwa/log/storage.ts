@@ -9,7 +9,7 @@ import { Birth, type BirthRecord, openBirth, saveBirth } from './birth.ts';
 import { LogDamage } from './damage.ts';
 import type { FileSystem, OpenFile } from './file-system.ts';
 import {
-  assertRoom,
+  assertFreeSpace,
   listFiles,
   makeDir,
   missingSegment,
@@ -91,7 +91,7 @@ export async function openStorage(
   }
 }
 
-interface Opening {
+interface StorageInit {
   dir: string;
   log: Logger;
   clock: Clock;
@@ -137,7 +137,7 @@ class StorageFiles implements Storage {
   readonly #closing = new AbortController();
   #making: Promise<unknown> = Promise.resolve();
 
-  constructor({ dir, log, clock, host, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest }: Opening) {
+  constructor({ dir, log, clock, host, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest }: StorageInit) {
     this.#dir = dir;
     this.#log = log;
     this.#makeFile = host.makeSnapshot;
@@ -262,21 +262,22 @@ class StorageFiles implements Storage {
     bytes: number,
     read: (offset: number, bytes: number) => Promise<Uint8Array>,
   ): Promise<LoadedSnapshot> {
-    const aside = `fetched-${index}.tmp`;
+    const temporaryName = `fetched-${index}.tmp`;
     try {
-      await assertRoom(this.#dir, bytes + this.#logBytesMax, this.#files);
-      await writePieces(join(this.#dir, aside), bytes, read, this.#files);
-      const loaded = await loadSnapshot(join(this.#dir, aside), this.#files);
-      if (loaded.mark.index !== index) throw new LogDamage(join(this.#dir, aside), `it has index ${loaded.mark.index}, not ${index}`);
+      await assertFreeSpace(this.#dir, bytes + this.#logBytesMax, this.#files);
+      await writePieces(join(this.#dir, temporaryName), bytes, read, this.#files);
+      const loaded = await loadSnapshot(join(this.#dir, temporaryName), this.#files);
+      if (loaded.mark.index !== index)
+        throw new LogDamage(join(this.#dir, temporaryName), `it has index ${loaded.mark.index}, not ${index}`);
       await this.#inTurn(async () => {
         await this.#rotate();
         const name = { index, segment: this.#open.number };
-        await this.#become(name, loaded.mark.term, bytes, aside);
+        await this.#become(name, loaded.mark.term, bytes, temporaryName);
         this.#open.maxIndex = 0;
       });
       return loaded;
     } catch (error) {
-      await this.#files.remove(join(this.#dir, aside)).catch(() => {});
+      await this.#files.remove(join(this.#dir, temporaryName)).catch(() => {});
       throw error;
     }
   }
@@ -337,7 +338,7 @@ class StorageFiles implements Storage {
     const { index: newestIndex } = this.newestSnapshot();
     if (index <= newestIndex) return snapshotMark(join(this.#dir, snapshotFile(this.#newest)), this.#files);
     // Space for the old and the new tree, and for the log that grows meanwhile.
-    await assertRoom(this.#dir, 2 * this.#newest.bytes + 2 * this.logBytes, this.#files);
+    await assertFreeSpace(this.#dir, 2 * this.#newest.bytes + 2 * this.logBytes, this.#files);
     // The snapshotter only reads closed segments.
     await this.#inTurn(() => this.#rotate());
     const next = this.#segments.find(({ maxIndex }) => maxIndex > index) ?? this.#open;
@@ -355,12 +356,12 @@ class StorageFiles implements Storage {
   }
 
   /** Makes a complete snapshot the current one, and deletes what it replaces. The rename is the point of no return. */
-  async #become(name: SnapshotName, term: number, bytes: number, aside: string): Promise<void> {
+  async #become(name: SnapshotName, term: number, bytes: number, temporaryName: string): Promise<void> {
     // Meanwhile a snapshot from another server may have replaced the log that this one continues with.
     if (name.index <= this.#newest.index || name.segment < this.#newest.segment)
       throw new Error(`a snapshot of ${name.index} is older than the current one of ${this.#newest.index}`);
     const replaced = this.#newest;
-    await this.#files.rename(join(this.#dir, aside), join(this.#dir, snapshotFile(name)));
+    await this.#files.rename(join(this.#dir, temporaryName), join(this.#dir, snapshotFile(name)));
     await syncDir(this.#dir, this.#files);
     this.#newest = { ...name, term, bytes };
     const before = this.#segments.filter(({ number }) => number < name.segment).map(({ number }) => segmentFile(number));

@@ -4,22 +4,22 @@ import { NuwaError, type nuwaService } from '../contract.ts';
 import { memberOf } from '../core/raft/members.ts';
 import type { MemberChange, ServerId } from '../core/raft/types.ts';
 import type { Group } from '../group/group.ts';
-import { look, type NuwaContext } from './context.ts';
+import { type NuwaContext, readTree } from './context.ts';
 
 export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['changeMembers'] {
   const { group } = nuwa;
   return async ({ kind, id, address }) => {
     const change = changeOf(kind, id, address);
-    if (kind === 'promote') await consented(nuwa, id);
+    if (kind === 'promote') await obtainConsent(nuwa, id);
     await group.changeMembers(change);
     return { members: [...group.status().config.members] };
   };
 }
 
 /** Gets a learner's consent to its promotion, after a linearizable read has confirmed that this server leads and so has the current configuration. */
-async function consented(nuwa: NuwaContext, id: string): Promise<void> {
+async function obtainConsent(nuwa: NuwaContext, id: string): Promise<void> {
   if (nuwa.group.leader !== nuwa.group.id) return; // changeMembers refuses it with NotLeader
-  await look(nuwa, false, () => {});
+  await readTree(nuwa, false, () => {});
   await askConsent(nuwa.group, id);
 }
 

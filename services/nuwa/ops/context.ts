@@ -9,8 +9,8 @@ import { isSystemPath, SYSTEM_PATH } from '../core/tree/system-path.ts';
 import type { Founder } from '../group/founding.ts';
 import type { Group } from '../group/group.ts';
 import type { Watchers } from '../watchers.ts';
-import type { KeptDoor } from '../zookeeper/keep-door.ts';
-import type { Answers } from './answers.ts';
+import type { RetryingListener } from '../zookeeper/retrying-listener.ts';
+import type { AnswerThrottle } from './answer-throttle.ts';
 
 /** The state of a server that its RPC handlers share. */
 export interface NuwaContext {
@@ -19,17 +19,17 @@ export interface NuwaContext {
   readonly clock: Clock;
   /** Bootstraps a new group; reports which servers it still waits for. */
   readonly founder?: Pick<Founder, 'waitsFor'>;
-  readonly answers: Answers;
+  readonly answers: AnswerThrottle;
   /** State of the ZooKeeper port; undefined if it is not enabled. */
-  readonly zookeeper: () => Pick<KeptDoor, 'address' | 'problem'> | undefined;
+  readonly zookeeper: () => Pick<RetryingListener, 'address' | 'problem'> | undefined;
 }
 
 /** Submits a change in a session of the caller. This also renews the session. */
 export async function submitWrite(nuwa: NuwaContext, write: Write, caller: Caller): Promise<Done> {
   if (write.kind === 'create') assertNoSystemNode(write);
   else if (write.kind === 'transaction') for (const each of write.operations) if (each.kind === 'create') assertNoSystemNode(each);
-  const asking = assertOwnSession(nuwa, write.session, caller);
-  if (asking) await asking;
+  const pendingCheck = assertOwnSession(nuwa, write.session, caller);
+  if (pendingCheck) await pendingCheck;
   nuwa.group.touch(write.session);
   return submit(nuwa, write);
 }
@@ -51,7 +51,7 @@ export function assertOwnSession(nuwa: NuwaContext, session: string, caller: Cal
   if (caller === NOBODY) return undefined;
   const known = nuwa.group.state.sessions.get(session);
   if (known) return assertOwn(known, caller);
-  return look(nuwa, false, ({ sessions }) => {
+  return readTree(nuwa, false, ({ sessions }) => {
     const found = sessions.get(session);
     if (!found) throw new NuwaError('NoSession', `session ${session} is unknown or expired`);
     assertOwn(found, caller);
@@ -70,29 +70,33 @@ export const holderOf = (caller: Caller): { holder?: string } => (caller === NOB
 export function submit({ group, answers }: NuwaContext, command: Command): Promise<Done> {
   return new Promise((resolve, reject) => {
     group.submit(command, (reply) =>
-      answers.give(() => {
+      answers.schedule(() => {
         if (reply?.kind === 'done') resolve(reply);
         else if (reply)
           reject(new NuwaError(reply.code, reply.reason, { details: { revision: reply.revision, operation: reply.operation } }));
-        else reject(away(group));
+        else reject(noResultError(group));
       }),
     );
   });
 }
 
 /** Calls `read` with the tree once the read is linearizable, or at once with `stale`. */
-export function look<Seen>({ group, answers }: NuwaContext, stale: boolean | undefined, see: (state: TreeState) => Seen): Promise<Seen> {
+export function readTree<Result>(
+  { group, answers }: NuwaContext,
+  stale: boolean | undefined,
+  read: (state: TreeState) => Result,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     const ready = (ok: boolean): void => {
-      if (!ok) return reject(away(group));
+      if (!ok) return reject(noResultError(group));
       try {
-        resolve(see(group.state));
+        resolve(read(group.state));
       } catch (error) {
         reject(error);
       }
     };
-    if (stale) answers.give(() => ready(true));
-    else group.read((ok) => answers.give(() => ready(ok)));
+    if (stale) answers.schedule(() => ready(true));
+    else group.read((ok) => answers.schedule(() => ready(ok)));
   });
 }
 
@@ -106,7 +110,7 @@ export function findNode(state: TreeState, path: string): TreeNode {
 }
 
 /** The error when the group gives no result. A single server that cannot write will not recover, so its clients get Unwritable and do not retry. */
-export function away(group: Group): Error {
+export function noResultError(group: Group): Error {
   if (!group.writable && group.alone) return new NuwaError('Unwritable', `${group.id} can no longer write its log`);
   return unavailable(group);
 }

@@ -3,7 +3,7 @@ import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { viewChildren, viewNode } from '../core/tree/read.ts';
 import { changeMembers } from './change-members.ts';
-import { assertOwnSession, findNode, holderOf, look, type NuwaContext, submit, submitWrite, unavailable } from './context.ts';
+import { assertOwnSession, findNode, holderOf, type NuwaContext, readTree, submit, submitWrite, unavailable } from './context.ts';
 import { poll } from './poll.ts';
 import { status } from './status.ts';
 
@@ -19,8 +19,8 @@ export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServic
       return { revision };
     },
     async keepAlive({ session }, { caller }) {
-      const asking = assertOwnSession(nuwa, session, caller);
-      if (asking) await asking;
+      const pendingCheck = assertOwnSession(nuwa, session, caller);
+      if (pendingCheck) await pendingCheck;
       return await new Promise((resolve, reject) => {
         group.keepAlive(session, (lives) => {
           if (lives) resolve({ revision: group.state.revision });
@@ -55,9 +55,9 @@ export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServic
       const { revision, results } = await submitWrite(nuwa, { kind: 'transaction', ...id, operations }, caller);
       return { revision, results: (results ?? []).map(({ path, version }) => ({ path, version })) };
     },
-    get: ({ path, stale }) => look(nuwa, stale, (state) => ({ node: viewNode(path, findNode(state, path)), revision: state.revision })),
+    get: ({ path, stale }) => readTree(nuwa, stale, (state) => ({ node: viewNode(path, findNode(state, path)), revision: state.revision })),
     list: ({ path, after, limit, stale }) =>
-      look(nuwa, stale, (state) => ({
+      readTree(nuwa, stale, (state) => ({
         ...viewChildren(path, findNode(state, path), after, PAGE_BYTES_MAX, limit),
         revision: state.revision,
       })),

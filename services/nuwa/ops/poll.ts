@@ -1,7 +1,7 @@
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { parsePath } from '../core/tree/path.ts';
-import { look, type NuwaContext, unavailable } from './context.ts';
+import { type NuwaContext, readTree, unavailable } from './context.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The reply must be sent before the caller's deadline. */
@@ -23,18 +23,18 @@ export function poll(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['po
         details: { oldestRevision: group.events.oldestRevision },
       });
     }
-    if (afterRevision > group.events.revision) await look(nuwa, false, ({ revision }) => assertReached(revision, afterRevision));
-    const now = group.events.after(afterRevision, path, recursive, BATCH_BYTES_MAX);
-    if (now.events.length > 0) return now;
+    if (afterRevision > group.events.revision) await readTree(nuwa, false, ({ revision }) => assertReached(revision, afterRevision));
+    const immediate = group.events.after(afterRevision, path, recursive, BATCH_BYTES_MAX);
+    if (immediate.events.length > 0) return immediate;
     if (group.cutOff) throw unavailable(group);
     const waitedMs = Math.max(0, Math.min(waitMs, context.remainingMs() - MARGIN_MS));
     const unchangedTo = await watchers.wait(path, recursive, waitedMs, context.signal);
     // The event ring may have dropped changes of other paths meanwhile, which do not matter here.
-    const place = Math.max(now.revision, Math.min(unchangedTo, group.events.revision));
+    const fromRevision = Math.max(immediate.revision, Math.min(unchangedTo, group.events.revision));
     // If more changes arrived at once than the ring can keep, the caller learns that with its next poll.
-    const then = group.events.reaches(place) ? group.events.after(place, path, recursive, BATCH_BYTES_MAX) : now;
-    if (then.events.length === 0 && group.cutOff) throw unavailable(group);
-    return then;
+    const afterWait = group.events.reaches(fromRevision) ? group.events.after(fromRevision, path, recursive, BATCH_BYTES_MAX) : immediate;
+    if (afterWait.events.length === 0 && group.cutOff) throw unavailable(group);
+    return afterWait;
   };
 }
 

@@ -8,20 +8,20 @@ export function status(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['
 }
 
 function statusOf({ group, watchers, zookeeper, founder }: NuwaContext, uptimeMs: number): ServerStatus {
-  const { config, progress, problems, ...standing } = group.status();
+  const { config, progress, problems, ...memberStatus } = group.status();
   const waitsFor = founder?.waitsFor;
   const { revision, nodes } = group.state;
-  const door = zookeeper();
-  const told = [...(problems.length > 0 ? problems : [waitsFor]), door?.problem];
+  const listener = zookeeper();
+  const allProblems = [...(problems.length > 0 ? problems : [waitsFor]), listener?.problem];
   return {
-    ...standing,
+    ...memberStatus,
     revision,
     nodes,
-    problems: told.filter((problem) => problem !== undefined),
+    problems: allProblems.filter((problem) => problem !== undefined),
     watches: watchers.size,
     members: [...config.members],
     progress: [...progress],
-    zookeeper: door?.address,
+    zookeeper: listener?.address,
     uptimeMs: Math.round(uptimeMs),
   };
 }

@@ -24,7 +24,7 @@ export interface PeerReceiver {
 export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuwaPeerService> {
   // Each peer has two open calls that listen to this signal.
   setMaxListeners(0, receiver.leaving);
-  const assertMeant = (cluster: string, to: string): void => {
+  const assertAddressee = (cluster: string, to: string): void => {
     if (cluster === receiver.cluster && to === receiver.id) return;
     throw new KuafuError('InvalidRequest', `this is ${receiver.id} of ${receiver.cluster}, not ${to} of ${cluster}`);
   };
@@ -41,7 +41,7 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
     receiver.receive(from, address, decoded, voter);
   };
   /** Resolves when the call has ended, or this server leaves its group. */
-  const over = (signal: AbortSignal): Promise<void> =>
+  const untilEnded = (signal: AbortSignal): Promise<void> =>
     new Promise((resolve) => {
       const end = (): void => {
         receiver.leaving.removeEventListener('abort', end);
@@ -51,36 +51,36 @@ export function peerHandlers(receiver: PeerReceiver): ServiceHandlers<typeof nuw
     });
   return {
     async deliver({ cluster, from, to, address, messages, voter = false }) {
-      assertMeant(cluster, to);
+      assertAddressee(cluster, to);
       assertTakesPart();
       receive(from, address, messages, voter);
       return {};
     },
 
     async pipe({ cluster, from, to, address }, context) {
-      assertMeant(cluster, to);
+      assertAddressee(cluster, to);
       assertTakesPart();
-      await Promise.race([over(context.signal), readPipe(context, (messages, voter) => receive(from, address, messages, voter))]);
+      await Promise.race([untilEnded(context.signal), readPipe(context, (messages, voter) => receive(from, address, messages, voter))]);
       return {};
     },
 
     async claim({ cluster, from, to, birth, members }) {
-      assertMeant(cluster, to);
+      assertAddressee(cluster, to);
       const answer = receiver.claim({ from, birth, members });
       return answer.kind === 'otherGroup' ? { kind: answer.kind, members: [...answer.members] } : answer;
     },
 
     async consent({ cluster, to }) {
-      assertMeant(cluster, to);
+      assertAddressee(cluster, to);
       assertTakesPart();
       await receiver.consent();
       return {};
     },
 
     async attend({ cluster, to }, { signal }) {
-      assertMeant(cluster, to);
+      assertAddressee(cluster, to);
       assertTakesPart();
-      await over(signal);
+      await untilEnded(signal);
       return {};
     },
   };

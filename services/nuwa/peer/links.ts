@@ -35,7 +35,7 @@ export class Links {
   readonly #options: LinksOptions;
   readonly kuafu: KuafuClient;
   readonly #links = new Map<ServerId, Link>();
-  readonly #heard = new Map<ServerId, string>();
+  readonly #announced = new Map<ServerId, string>();
   #configured = new Map<ServerId, string>();
   #voters = new Set<ServerId>();
   #closed = false;
@@ -46,7 +46,7 @@ export class Links {
   }
 
   addressOf(id: ServerId): string | undefined {
-    return this.#heard.get(id) ?? this.#configured.get(id);
+    return this.#announced.get(id) ?? this.#configured.get(id);
   }
 
   peer(to: ServerId): Peer | undefined {
@@ -64,22 +64,22 @@ export class Links {
     this.#voters = new Set(members.filter(({ role }) => role === 'voter').map(({ id }) => id));
     this.#configured = new Map(members.filter(({ id }) => id !== this.#options.id).map(({ id, address }) => [id, address]));
     for (const [id, address] of this.#configured) {
-      if (before.get(id) !== address) this.#heard.delete(id);
+      if (before.get(id) !== address) this.#announced.delete(id);
       this.#link(id);
     }
     for (const [id, link] of this.#links) {
-      if (this.#configured.has(id) || this.#heard.has(id)) continue;
+      if (this.#configured.has(id) || this.#announced.has(id)) continue;
       link.close();
       this.#links.delete(id);
     }
     // Keep a removed server until the next change, so that it can still be told about its removal.
-    for (const id of before.keys()) if (!this.#configured.has(id)) this.#heard.delete(id);
+    for (const id of before.keys()) if (!this.#configured.has(id)) this.#announced.delete(id);
   }
 
-  heard(from: ServerId, address: string): void {
-    if (this.#heard.get(from) === address) return;
+  noteAddress(from: ServerId, address: string): void {
+    if (this.#announced.get(from) === address) return;
     if (this.#links.size >= LINKS_MAX && !this.#configured.has(from)) return;
-    this.#heard.set(from, address);
+    this.#announced.set(from, address);
     this.#link(from);
   }
 

@@ -5,8 +5,8 @@ import { type Barrier, NuwaError, type NuwaNode } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import {
   childrenOf,
+  ensureContainer,
   ignore,
-  makePlace,
   orAbort,
   type RecipeContext,
   removeOwn,
@@ -104,7 +104,7 @@ export class DoubleBarrier implements Barrier {
         const { revision } = await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations }));
         return { path, revision };
       } catch (error) {
-        if (hasCode(error, 'NoNode')) await makePlace(this.#context, this.#path);
+        if (hasCode(error, 'NoNode')) await ensureContainer(this.#context, this.#path);
         else if (hasCode(error, 'Conflict')) await this.#untilRoundOver(until);
         else throw error;
       }
@@ -112,7 +112,7 @@ export class DoubleBarrier implements Barrier {
   }
 
   async #untilRoundOver(until: AbortSignal): Promise<void> {
-    const { ready, parties, revision } = await this.#look(until);
+    const { ready, parties, revision } = await this.#readState(until);
     if (!ready) return;
     if (parties.length === 0) await this.#endRound(ready.createRevision);
     else await untilDeleted(this.#context, ready.path, revision, until);
@@ -121,7 +121,7 @@ export class DoubleBarrier implements Barrier {
   /** @returns the revision of `ready`, or undefined if our node was deleted although our session is alive */
   async #untilReady(mine: { path: string; revision: number }, until: AbortSignal): Promise<number | undefined> {
     for (;;) {
-      const { ready, parties, revision } = await this.#look(until);
+      const { ready, parties, revision } = await this.#readState(until);
       if (!parties.some(({ path }) => path === mine.path)) return undefined;
       if (ready) return ready.createRevision;
       if (parties.length < this.#parties) await untilCreated(this.#context, this.#ready, revision, until);
@@ -137,7 +137,7 @@ export class DoubleBarrier implements Barrier {
 
   async #untilAllLeft({ path, round }: { path: string; round: number }, until: AbortSignal): Promise<void> {
     for (;;) {
-      const { ready, parties, revision } = await this.#look(until);
+      const { ready, parties, revision } = await this.#readState(until);
       if (ready?.createRevision !== round) return; // the party that entered first saw all others leave and ended the round
       const others = parties.filter((party) => party.path !== path);
       if (others.length === 0) return this.#endRound(round, parties[0]?.path);
@@ -160,7 +160,7 @@ export class DoubleBarrier implements Barrier {
     await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations })).catch(ignore('Conflict', 'NoNode'));
   }
 
-  async #look(until: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {
+  async #readState(until: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {
     const { children, revision } = await childrenOf(this.#context, this.#path, until);
     const parties = children.filter(({ path }) => path.startsWith(childPath(this.#path, 'party-')));
     return { ready: children.find(({ path }) => path === this.#ready), parties, revision };
@@ -178,7 +178,7 @@ export class DoubleBarrier implements Barrier {
   #giveUp(path: string): void {
     const withdraw = async (): Promise<void> => {
       await removeOwn(this.#context, path);
-      const { ready, parties } = await this.#look(this.#context.session.ended);
+      const { ready, parties } = await this.#readState(this.#context.session.ended);
       if (ready && parties.length === 0) await this.#endRound(ready.createRevision);
     };
     this.#inBackground(withdraw());

@@ -26,7 +26,7 @@ export interface RecipeContext {
  * NoSession.
  */
 export function writeOwn<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
-  return context.session.writeThrough(call);
+  return context.session.writeUntilAnswered(call);
 }
 
 /** Deletes a node. Succeeds if it no longer exists. */
@@ -35,7 +35,7 @@ export async function removeOwn(context: RecipeContext, path: string): Promise<v
 }
 
 /** Creates the container for the nodes of a recipe. It is deleted automatically some time after the last of them. */
-export async function makePlace(context: RecipeContext, path: string): Promise<void> {
+export async function ensureContainer(context: RecipeContext, path: string): Promise<void> {
   const make = (id: RequestId) => context.rpc.create({ ...id, path, value: new Uint8Array(), container: true, parents: true });
   await writeOwn(context, make).catch(ignore('NodeExists'));
 }
@@ -83,15 +83,15 @@ async function untilEvent(
   until: AbortSignal,
   happened: (nodes: readonly NuwaNode[]) => boolean,
 ): Promise<void> {
-  for (let place = afterRevision; ; ) {
+  for (let position = afterRevision; ; ) {
     try {
-      for await (const { kind } of context.watches.watch(path, { afterRevision: place, signal: until })) if (kind === wanted) return;
+      for await (const { kind } of context.watches.watch(path, { afterRevision: position, signal: until })) if (kind === wanted) return;
       until.throwIfAborted();
       throw new NuwaError('NoSession', 'the client was closed');
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
       if (happened(error.snapshot.nodes)) return;
-      place = error.snapshot.revision;
+      position = error.snapshot.revision;
     }
   }
 }
@@ -122,19 +122,19 @@ export async function withinSession<T>(
 }
 
 /** Resolves like `promise`, unless the signal aborts first. A later result of the promise is passed to `onLate`. */
-export function orAbort<T>(promise: Promise<T>, signal: AbortSignal, late: (value: T) => void): Promise<T> {
+export function orAbort<T>(promise: Promise<T>, signal: AbortSignal, onLate: (value: T) => void): Promise<T> {
   return new Promise((resolve, reject) => {
-    let given = false;
-    const give = (how: () => void): void => {
+    let settled = false;
+    const settle = (how: () => void): void => {
       signal.removeEventListener('abort', abort);
-      given = true;
+      settled = true;
       how();
     };
-    const abort = (): void => give(() => reject(signal.reason));
+    const abort = (): void => settle(() => reject(signal.reason));
     signal.addEventListener('abort', abort);
     promise.then(
-      (value) => (given ? late(value) : give(() => resolve(value))),
-      (error) => given || give(() => reject(error)),
+      (value) => (settled ? onLate(value) : settle(() => resolve(value))),
+      (error) => settled || settle(() => reject(error)),
     );
     if (signal.aborted) abort();
   });

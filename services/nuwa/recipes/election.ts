@@ -3,7 +3,7 @@ import { assertValue } from '../client/arguments.ts';
 import { followNodes } from '../client/follow.ts';
 import { type Leadership, NuwaError, type NuwaNode } from '../contract.ts';
 import { orAbort, type RecipeContext, withinSession, writeOwn } from './context.ts';
-import { acquire, Held, modeOf } from './lock.ts';
+import { acquire, GrantedLock, modeOf } from './lock.ts';
 
 /**
  * An election is the exclusive lock of its path (lock.ts). The holder is the leader, and the value of its node is public, for example its
@@ -19,7 +19,7 @@ export async function elect(
   return new Leader(context, await acquire(context, path, 'exclusive', value, options.signal));
 }
 
-class Leader extends Held implements Leadership {
+class Leader extends GrantedLock implements Leadership {
   async setValue(value: Uint8Array): Promise<void> {
     const { context, path, token } = this;
     assertValue(value);
@@ -33,27 +33,27 @@ class Leader extends Held implements Leadership {
   }
 }
 
-type Seen = { value: Uint8Array; token: number } | undefined;
+type ObservedLeader = { value: Uint8Array; token: number } | undefined;
 
 /** Yields the current leader, and then each change of the leader or its value. */
-export async function* observe(context: RecipeContext, path: string, signal?: AbortSignal): AsyncGenerator<Seen, undefined> {
+export async function* observe(context: RecipeContext, path: string, signal?: AbortSignal): AsyncGenerator<ObservedLeader, undefined> {
   const candidates = new Map<string, { value: Uint8Array; token: number }>();
-  let told: Seen;
+  let lastYielded: ObservedLeader;
   let first = true;
-  for await (const news of followNodes({ watches: context.watches, path, recursive: false, signal, log: context.log })) {
-    if (news.kind === 'snapshot') {
+  for await (const update of followNodes({ watches: context.watches, path, recursive: false, signal, log: context.log })) {
+    if (update.kind === 'snapshot') {
       candidates.clear();
-      for (const node of news.nodes)
+      for (const node of update.nodes)
         if (isCandidate(node, path)) candidates.set(node.path, { value: node.value, token: node.createRevision });
-    } else if (isCandidate(news.event, path)) {
-      const { kind, path: node, revision, value } = news.event;
+    } else if (isCandidate(update.event, path)) {
+      const { kind, path: node, revision, value } = update.event;
       if (kind === 'deleted') candidates.delete(node);
       else candidates.set(node, { value: value!, token: kind === 'created' ? revision : (candidates.get(node)?.token ?? revision) });
     }
     const leader = leaderOf(candidates);
-    if (!first && leader?.token === told?.token && leader?.value === told?.value) continue;
+    if (!first && leader?.token === lastYielded?.token && leader?.value === lastYielded?.value) continue;
     first = false;
-    told = leader;
+    lastYielded = leader;
     yield leader && { ...leader };
   }
 }
@@ -62,8 +62,8 @@ function isCandidate(node: Pick<NuwaNode, 'path'>, path: string): boolean {
   return node.path !== path && modeOf(node) === 'exclusive';
 }
 
-function leaderOf(candidates: ReadonlyMap<string, { value: Uint8Array; token: number }>): Seen {
-  let leader: Seen;
+function leaderOf(candidates: ReadonlyMap<string, { value: Uint8Array; token: number }>): ObservedLeader {
+  let leader: ObservedLeader;
   for (const candidate of candidates.values()) if (!leader || candidate.token < leader.token) leader = candidate;
   return leader;
 }

@@ -1,7 +1,7 @@
 import { newId } from '../../base/ids.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
-import { childrenOf, makePlace, orAbort, type RecipeContext, removeOwn, untilDeleted, withinSession, writeOwn } from './context.ts';
+import { childrenOf, ensureContainer, orAbort, type RecipeContext, removeOwn, untilDeleted, withinSession, writeOwn } from './context.ts';
 
 /**
  * A lock is a queue of nodes below its path, as in ZooKeeper's recipes (Hunt et al., "ZooKeeper: wait-free coordination for internet-scale
@@ -32,7 +32,7 @@ import { childrenOf, makePlace, orAbort, type RecipeContext, removeOwn, untilDel
  */
 export async function lock(context: RecipeContext, path: string, options: LockOptions = {}): Promise<HeldLock> {
   const { mode = 'exclusive', holder = '', signal } = options;
-  return new Held(context, await acquire(context, path, mode, new TextEncoder().encode(holder), signal));
+  return new GrantedLock(context, await acquire(context, path, mode, new TextEncoder().encode(holder), signal));
 }
 
 export type Mode = 'exclusive' | 'shared';
@@ -68,14 +68,14 @@ async function enterQueue(context: RecipeContext, path: string, mode: Mode, valu
   const name = childPath(path, `${mode}-${newId()}-`);
   for (;;) {
     const made = await writeOwn(context, (id) => context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true })).catch(
-      (error) => noPlace(error),
+      (error) => ignoreNoNode(error),
     );
     if (made) return { path: made.path, token: made.revision };
-    await makePlace(context, path);
+    await ensureContainer(context, path);
   }
 }
 
-function noPlace(error: unknown): undefined {
+function ignoreNoNode(error: unknown): undefined {
   if (!(error instanceof NuwaError) || error.code !== 'NoNode') throw error;
 }
 
@@ -108,7 +108,7 @@ function excludes(earlier: Mode | undefined, mode: Mode): boolean {
 }
 
 /** A granted lock. It is lost when its session is in jeopardy or expires, or when its node is deleted. Held or lost, it ends with `release`. */
-export class Held implements HeldLock {
+export class GrantedLock implements HeldLock {
   readonly token: number;
   protected readonly context: RecipeContext;
   protected readonly path: string;
@@ -121,17 +121,17 @@ export class Held implements HeldLock {
     this.path = path;
     this.token = token;
     const { session } = context;
-    const look = (state: NuwaSession['state']): void => {
+    const onSessionState = (state: NuwaSession['state']): void => {
       if (state !== 'live') this.#lose(`session ${session.id} is ${state === 'jeopardy' ? 'in jeopardy' : state}`);
     };
     const onEnd = (): void => this.#lose(`session ${session.id} has ended`);
-    const stopListening = session.onState(look);
+    const stopListening = session.onState(onSessionState);
     session.ended.addEventListener('abort', onEnd);
     this.#watching.signal.addEventListener('abort', () => {
       stopListening();
       session.ended.removeEventListener('abort', onEnd);
     });
-    look(session.state);
+    onSessionState(session.state);
     if (session.ended.aborted) onEnd();
     void this.#watchNode();
   }

@@ -1,11 +1,11 @@
 import { messageOf } from '../../base/errors.ts';
 import { makeSnapshotFile } from './make.ts';
-import type { SnapshotOrder, SnapshotterMessage } from './run.ts';
+import type { SnapshotRequest, SnapshotterMessage } from './run.ts';
 
 /** The process that makes a snapshot: gets one request and sends one reply. If its server dies, it exits. */
 process.once('disconnect', () => process.exit(1));
 
-process.once('message', (order: SnapshotOrder) => {
+process.once('message', (order: SnapshotRequest) => {
   const answer = (message: SnapshotterMessage): void => {
     process.send!(message, () => process.exit(message.kind === 'made' ? 0 : 1));
   };

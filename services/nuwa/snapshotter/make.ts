@@ -8,7 +8,7 @@ import { type FileSystem, nodeFiles } from '../log/file-system.ts';
 import { snapshotFile } from '../log/files.ts';
 import { readEntries } from '../log/read-entries.ts';
 import { checkSnapshot, loadSnapshot, writeSnapshot } from '../log/snapshot-file.ts';
-import type { SnapshotOrder } from './run.ts';
+import type { SnapshotRequest } from './run.ts';
 
 /** Size of the events that are stored with a snapshot. Watchers that are behind by less than this can continue after a restart. */
 const EVENTS_BYTES_MAX = 8 * 1024 * 1024;
@@ -18,7 +18,7 @@ const NO_COMMANDS: readonly Command[] = [];
  * Writes a new snapshot file from the newest snapshot and the entries after it, up to `index`. Does not modify existing files. The new file is
  * read again and checked, because the log that it replaces will be deleted.
  */
-export async function makeSnapshotFile({ dir, index, from, to }: SnapshotOrder, files: FileSystem = nodeFiles): Promise<SnapshotMark> {
+export async function makeSnapshotFile({ dir, index, from, to }: SnapshotRequest, files: FileSystem = nodeFiles): Promise<SnapshotMark> {
   const { mark: before, state, events } = await loadSnapshot(join(dir, snapshotFile(from.snapshot)), files);
   const tree = new MemberTree({ ...MEMBER_RING, bytesMax: EVENTS_BYTES_MAX }, state, events);
   let mark = before;

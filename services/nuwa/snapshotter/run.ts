@@ -20,7 +20,7 @@ import type { SnapshotName } from '../log/files.ts';
  * host, while the log grows. It also has an advantage: each snapshot is made from the previous one, so any damage that would make a restart fail is
  * found now, while the server still has the tree in memory.
  */
-export interface SnapshotOrder {
+export interface SnapshotRequest {
   dir: string;
   /** All entries up to this index. */
   index: number;
@@ -34,14 +34,14 @@ export type SnapshotterMessage = { kind: 'made'; mark: SnapshotMark } | { kind: 
 
 /** Nice value. Other processes on the host come first, but a busy host must not starve snapshots, because the log grows meanwhile. */
 const PRIORITY = 5;
-const LAST_WORDS_MAX = 2_000;
+const STDERR_TAIL_MAX = 2_000;
 
 /** Resolves when the file is complete, on disk and checked. If it rejects, the process has ended and the file is deleted. */
 export async function runSnapshotter({
   log,
   signal,
   ...order
-}: SnapshotOrder & { log: Logger; signal: AbortSignal }): Promise<SnapshotMark> {
+}: SnapshotRequest & { log: Logger; signal: AbortSignal }): Promise<SnapshotMark> {
   signal.throwIfAborted();
   const { program, execArgv } = programOf();
   const child = fork(program, [], { execArgv, serialization: 'advanced', stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
@@ -49,7 +49,7 @@ export async function runSnapshotter({
     child.kill('SIGKILL');
   };
   signal.addEventListener('abort', kill);
-  lower(child);
+  lowerPriority(child);
   log.debug({ index: order.index, childPid: child.pid }, 'nuwa.snapshotter.started');
   try {
     const ended = endOf(child);
@@ -69,7 +69,7 @@ export async function runSnapshotter({
 }
 
 /** Called right after the start, because later threads inherit the priority. */
-function lower({ pid }: ChildProcess): void {
+function lowerPriority({ pid }: ChildProcess): void {
   try {
     if (pid !== undefined) setPriority(pid, PRIORITY);
   } catch {
@@ -87,13 +87,13 @@ function answerOf(child: ChildProcess): () => SnapshotterMessage | undefined {
 
 /** Resolves when the process has ended and all its output was read, or if it could not be started. */
 function endOf(child: ChildProcess): Promise<{ problem: string }> {
-  let lastWords = '';
+  let stderrTail = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    lastWords = (lastWords + text).slice(-LAST_WORDS_MAX);
+    stderrTail = (stderrTail + text).slice(-STDERR_TAIL_MAX);
   });
   return new Promise((resolve) => {
     child.once('error', ({ message }) => resolve({ problem: message }));
-    child.once('close', (code, killedBy) => resolve({ problem: `${killedBy ?? `code ${code}`} ${lastWords}`.trimEnd() }));
+    child.once('close', (code, killedBy) => resolve({ problem: `${killedBy ?? `code ${code}`} ${stderrTail}`.trimEnd() }));
   });
 }
 

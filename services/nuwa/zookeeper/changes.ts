@@ -1,7 +1,7 @@
 import type { Acl } from '../contract.ts';
 import { NO_BYTES } from '../core/tree/bytes.ts';
 import type { Change, Check, Done, Refused } from '../core/tree/command.ts';
-import { isFeitians } from './feitian-nodes.ts';
+import { isInternalPath } from './feitian-nodes.ts';
 import { ERRORS, errorOf, MODES, OPS, readAcl, writeStat } from './protocol.ts';
 import { systemProblem } from './system-nodes.ts';
 import { Malformed, type Reader, type Writer } from './wire.ts';
@@ -45,7 +45,7 @@ export function readChange(op: number, reader: Reader, identities: readonly stri
  * a read.
  */
 function problemOf(operation: Change | Check): number | undefined {
-  if (isFeitians(operation.path)) return ERRORS.noAuth;
+  if (isInternalPath(operation.path)) return ERRORS.noAuth;
   return operation.kind === 'check' ? undefined : systemProblem(operation);
 }
 
@@ -90,11 +90,11 @@ function readCreate(op: number, reader: Reader, identities: readonly string[]): 
 function expandAuth(acl: Acl, identities: readonly string[]): Acl {
   if (!acl.some(({ scheme }) => scheme === 'auth')) return acl;
   // `world` is left out, because it includes everybody. Without any other identity the ACL becomes empty, and is refused.
-  const shown = identities.filter((identity) => !identity.startsWith('world:'));
-  if (shown.length === 0) return [];
+  const authenticated = identities.filter((identity) => !identity.startsWith('world:'));
+  if (authenticated.length === 0) return [];
   return acl.flatMap((entry) => {
     if (entry.scheme !== 'auth') return [entry];
-    return shown.map((identity) => {
+    return authenticated.map((identity) => {
       const at = identity.indexOf(':');
       return { permissions: entry.permissions, scheme: identity.slice(0, at), id: identity.slice(at + 1) };
     });

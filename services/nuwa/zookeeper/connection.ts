@@ -2,17 +2,17 @@ import { randomBytes, randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Change, Check, Command, Reply } from '../core/tree/command.ts';
 import { digestOf } from '../digest.ts';
-import type { Worker } from '../shares.ts';
+import type { Worker } from '../time-slicer.ts';
 import { type ChangeRequest, readChange, readMulti, writeMultiDone, writeMultiRefused } from './changes.ts';
 import { type ConnectRequest, isUserAndPassword, newSessionHex, type OpenedSession, readConnect, writeConnected } from './connecting.ts';
-import type { DoorShared } from './door.ts';
 import { REQUEST_OVERHEAD_BYTES } from './flow.ts';
 import { answerOf } from './four-letters.ts';
 import { Intake } from './intake.ts';
+import type { ListenerShared } from './listener.ts';
 import { Outbox } from './outbox.ts';
 import { ERRORS, errorOf, OPS, sessionOf, XIDS } from './protocol.ts';
-import { type Look, readLook } from './reads.ts';
-import { type Slot, Turns } from './turns.ts';
+import { decodeRead, type Read } from './reads.ts';
+import { RequestQueue, type Slot } from './request-queue.ts';
 import { readWatchRequest } from './watch-requests.ts';
 import { ConnectionWatches, type Notified, WatchesFull } from './watches.ts';
 import { Malformed, type Reader, type Writer } from './wire.ts';
@@ -35,7 +35,7 @@ const IDENTITIES_MAX = 16;
  */
 export class Connection implements Notified, Worker {
   readonly #socket: Socket;
-  readonly #door: DoorShared;
+  readonly #shared: ListenerShared;
   readonly #outbox: Outbox;
   readonly watches: ConnectionWatches;
   #state: 'greeting' | 'joining' | 'open' | 'closed' = 'greeting';
@@ -45,7 +45,7 @@ export class Connection implements Notified, Worker {
   /** Distinguishes changes of this connection from those of earlier connections of the same session. */
   readonly #number = 1 + randomInt(2 ** 31);
   readonly #intake: Intake;
-  readonly #turns: Turns;
+  readonly #requests: RequestQueue;
   /** Reads of this turn. They share one request to the group. */
   #reads: Slot[] = [];
   /** Reads that are answered from the local state. */
@@ -57,28 +57,28 @@ export class Connection implements Notified, Worker {
   sent = 0;
   readonly peer: string;
 
-  constructor(socket: Socket, door: DoorShared) {
+  constructor(socket: Socket, shared: ListenerShared) {
     this.#socket = socket;
-    this.#door = door;
+    this.#shared = shared;
     this.peer = `${socket.remoteAddress}:${socket.remotePort}`;
-    this.watches = new ConnectionWatches(door.watches, this);
-    this.#turns = new Turns(({ atMs }) => {
-      door.latency.note(performance.now() - atMs);
+    this.watches = new ConnectionWatches(shared.watches, this);
+    this.#requests = new RequestQueue(({ atMs }) => {
+      shared.latency.note(performance.now() - atMs);
       // Set this as soon as the client stops reading, so that no further answers are written.
-      this.#turns.stalled = this.#outbox.stalledAtMs !== undefined;
+      this.#requests.stalled = this.#outbox.stalledAtMs !== undefined;
     });
-    this.#outbox = new Outbox(socket, door.flow, () => {
-      this.#turns.stalled = false;
-      this.#door.shares.want(this);
+    this.#outbox = new Outbox(socket, shared.flow, () => {
+      this.#requests.stalled = false;
+      this.#shared.slicer.schedule(this);
     });
-    this.#intake = new Intake(socket, door.flow, this.#turns);
+    this.#intake = new Intake(socket, shared.flow, this.#requests);
     socket.on('data', (chunk) => this.#receive(chunk));
     socket.on('error', () => this.close('the connection was lost'));
     socket.on('close', () => this.close('the client disconnected'));
   }
 
   get outstanding(): number {
-    return this.#turns.outstanding;
+    return this.#requests.outstanding;
   }
 
   get session(): string {
@@ -98,16 +98,16 @@ export class Connection implements Notified, Worker {
   }
 
   /** Called periodically. Closes the connection if a time limit has passed, or its session has expired or moved. */
-  look(nowMs: number): void {
-    const { unreadMsMax } = this.#door.flow.bounds;
+  check(nowMs: number): void {
+    const { unreadMsMax } = this.#shared.flow.bounds;
     const { stalledAtMs } = this.#outbox;
     if (stalledAtMs !== undefined && nowMs - stalledAtMs > unreadMsMax) return this.close('the client does not read its replies');
     if (this.#intake.overdue(nowMs)) return this.close('a request was not completed in time');
-    const session = this.#door.group.state.sessions.get(this.#session);
+    const session = this.#shared.group.state.sessions.get(this.#session);
     if (this.#session !== '' && !session) return this.close('its session expired');
     if (session && session.connection !== this.#number) return this.close('its session moved to another connection');
     // We are not reading from this client, so it cannot renew its session. Do it for the client.
-    if (this.#intake.waits && stalledAtMs === undefined && session) this.#door.group.touch(this.#session);
+    if (this.#intake.paused && stalledAtMs === undefined && session) this.#shared.group.touch(this.#session);
   }
 
   /** Closes the connection after sending pending answers. The session continues until it expires. */
@@ -116,12 +116,12 @@ export class Connection implements Notified, Worker {
     this.#outbox.end();
     this.#state = 'closed';
     this.watches.clear();
-    this.#turns.end();
+    this.#requests.end();
     this.#reads = [];
     this.#localReads = [];
     this.#intake.end();
-    this.#door.shares.forget(this);
-    this.#door.closed(this, why);
+    this.#shared.slicer.forget(this);
+    this.#shared.closed(this, why);
     this.#socket.end();
     const linger = setTimeout(() => this.#socket.destroy(), 1_000).unref();
     this.#socket.once('close', () => clearTimeout(linger));
@@ -133,44 +133,44 @@ export class Connection implements Notified, Worker {
     if (this.#state === 'closed') return;
     this.#receivedAtMs = performance.now();
     this.#intake.push(chunk, this.#receivedAtMs);
-    if (this.#session !== '') this.#door.group.touch(this.#session);
-    const { shares } = this.#door;
-    shares.want(this);
+    if (this.#session !== '') this.#shared.group.touch(this.#session);
+    const { slicer: shares } = this.#shared;
+    shares.schedule(this);
     // The connection is queued for a time slice, so apply backpressure to the client.
-    if (shares.has(this)) this.#intake.maybeWait();
+    if (shares.has(this)) this.#intake.maybePause();
   }
 
   /** Writes the answers that are ready, which frees capacity, and then processes new requests. Repeats this while requests are answered at once. */
   work(untilMs: number): boolean {
     let steps = 0;
-    const goOn = (): boolean => steps++ === 0 || performance.now() < untilMs;
+    const hasTime = (): boolean => steps++ === 0 || performance.now() < untilMs;
     try {
       do {
-        this.#turns.answerReady(goOn);
-        this.#takeRequests(goOn);
-        this.#askReads();
-      } while (this.#turns.anyReady && goOn());
+        this.#requests.answerReady(hasTime);
+        this.#takeRequests(hasTime);
+        this.#confirmReads();
+      } while (this.#requests.anyReady && hasTime());
     } catch (error) {
       this.#handleFailure(error);
     }
     if (!this.#open) return false;
-    this.#intake.goOnOrWait();
-    return this.#turns.anyReady || this.#mayTake;
+    this.#intake.resumeOrPause();
+    return this.#requests.anyReady || this.#mayTake;
   }
 
   /** Clients may send requests together with the first packet. They wait until the session is open. */
   get #mayTake(): boolean {
-    return this.#open && this.#state !== 'joining' && this.#intake.behind && this.#intake.mayAsk;
+    return this.#open && this.#state !== 'joining' && this.#intake.hasBacklog && this.#intake.withinLimits;
   }
 
-  #takeRequests(goOn: () => boolean): void {
-    while (this.#mayTake && goOn()) {
+  #takeRequests(hasTime: () => boolean): void {
+    while (this.#mayTake && hasTime()) {
       if (this.greeting && this.#fourLetters()) return;
       const packet = this.#intake.next(this.greeting ? CONNECT_BYTES_MAX : PACKET_BYTES_MAX, this.#receivedAtMs);
       if (!packet) return;
       this.#packetBytes = packet.left + REQUEST_OVERHEAD_BYTES;
       this.received++;
-      this.#door.received++;
+      this.#shared.received++;
       this.#handle(packet);
     }
   }
@@ -178,7 +178,7 @@ export class Connection implements Notified, Worker {
   /** Errors only close this connection, because this may run inside the group's own turn. */
   #handleFailure(error: unknown): void {
     if (error instanceof Malformed || error instanceof WatchesFull) return this.close(error.message);
-    this.#door.log.error({ err: error, peer: this.peer }, 'nuwa.zookeeper.request-failed');
+    this.#shared.log.error({ err: error, peer: this.peer }, 'nuwa.zookeeper.request-failed');
     this.close('a request could not be answered');
   }
 
@@ -188,7 +188,7 @@ export class Connection implements Notified, Worker {
 
   #fourLetters(): boolean {
     const { word } = this.#intake;
-    const text = word === undefined ? undefined : answerOf(word, this.#door);
+    const text = word === undefined ? undefined : answerOf(word, this.#shared);
     if (text === undefined) return false;
     this.#socket.end(text);
     this.close('four letters');
@@ -207,7 +207,7 @@ export class Connection implements Notified, Worker {
   #handleConnect(reader: Reader): void {
     const request = readConnect(reader);
     this.#state = 'joining';
-    const { group } = this.#door;
+    const { group } = this.#shared;
     if (request.seenZxid <= group.state.revision) return this.#join(request);
     // The client has seen a later change than this server has applied. Either this server lags behind, or the client was connected to another group,
     // or to this one before it was restored.
@@ -219,7 +219,7 @@ export class Connection implements Notified, Worker {
   }
 
   #join(request: ConnectRequest): void {
-    const { group, ttlMs: bounds } = this.#door;
+    const { group, ttlMs: bounds } = this.#shared;
     const { sessionHex, password, isNew } = request;
     const ttlMs = Math.min(Math.max(request.timeoutMs, bounds.min), bounds.max);
     const open = { kind: 'openSession', creator: `zookeeper ${this.peer}`, connection: this.#number, ttlMs } as const;
@@ -250,8 +250,8 @@ export class Connection implements Notified, Worker {
     this.#sessionHex = session.sessionHex;
     this.#session = sessionOf(session.sessionHex);
     this.#state = 'open';
-    this.#door.opened(this);
-    this.#door.shares.want(this);
+    this.#shared.opened(this);
+    this.#shared.slicer.schedule(this);
   }
 
   // ---- requests ----
@@ -264,8 +264,8 @@ export class Connection implements Notified, Worker {
     if (op === OPS.check) return this.#submitCheck(xid, readChange(op, reader, this.identities)!);
     const change = readChange(op, reader, this.identities);
     if (change) return this.#submitChange(xid, change);
-    const look = readLook(op, reader) ?? readWatchRequest(op, reader);
-    if (look) return this.#look(xid, look, op === OPS.sync);
+    const read = decodeRead(op, reader) ?? readWatchRequest(op, reader);
+    if (read) return this.#queueRead(xid, read, op === OPS.sync);
     this.#answered(() => this.#reply(xid, ERRORS.unimplemented));
   }
 
@@ -329,37 +329,37 @@ export class Connection implements Notified, Worker {
     });
   }
 
-  #look(xid: number, look: Look, isSync: boolean): void {
+  #queueRead(xid: number, read: Read, isSync: boolean): void {
     const slot = this.#wait(true, () => {
-      const { state } = this.#door.group;
-      const seen = look({
+      const { state } = this.#shared.group;
+      const result = read({
         state,
         identities: this.identities,
         watches: this.watches,
         sessionHex: this.#sessionHex,
         from: this.#socket.remoteAddress ?? '',
       });
-      if (typeof seen === 'number') this.#reply(xid, seen);
-      else this.#reply(xid, ERRORS.ok, seen);
+      if (typeof result === 'number') this.#reply(xid, result);
+      else this.#reply(xid, ERRORS.ok, result);
     });
     // `sync` must always ask the group, because its purpose is to make later local reads current.
-    if (this.#door.localReads && !isSync) this.#localReads.push(slot);
+    if (this.#shared.localReads && !isSync) this.#localReads.push(slot);
     else this.#reads.push(slot);
   }
 
   /** One request to the group for all reads that arrived together. */
-  #askReads(): void {
+  #confirmReads(): void {
     const [reads, localReads] = [this.#reads, this.#localReads];
     this.#reads = [];
     this.#localReads = [];
     for (const slot of localReads) slot.ready = true;
     if (reads.length > 0)
-      this.#door.group.read((ok) => {
+      this.#shared.group.read((ok) => {
         if (!this.#open) return;
         if (!ok) return this.close('the group cannot be reached');
         // Later reads in the queue will show a newer state, which is just as correct.
         for (const slot of reads) slot.ready = true;
-        this.#door.shares.want(this);
+        this.#shared.slicer.schedule(this);
       });
   }
 
@@ -371,36 +371,36 @@ export class Connection implements Notified, Worker {
 
   #submit(command: Command, slot: Slot, answer?: (reply: Reply) => void): void {
     slot.submit = () => {
-      this.#door.group.submit(command, (reply) => {
+      this.#shared.group.submit(command, (reply) => {
         if (!this.#open) return;
         if (!reply) return this.close('the result of a change is unknown');
         // As in ZooKeeper, there is no answer: the client has already moved, or must reconnect.
         if (reply.kind === 'refused' && reply.code === 'SessionMoved') return this.close('its session moved to another connection');
         if (answer) slot.answer = () => answer(reply);
         slot.ready = true;
-        this.#door.shares.want(this);
+        this.#shared.slicer.schedule(this);
       });
     };
-    this.#turns.submitReady();
+    this.#requests.submitReady();
   }
 
   // ---- answers ----
 
   #wait(isRead: boolean, answer?: () => void): Slot {
-    return this.#turns.wait({ isRead, bytes: this.#packetBytes, atMs: this.#receivedAtMs }, answer);
+    return this.#requests.wait({ isRead, bytes: this.#packetBytes, atMs: this.#receivedAtMs }, answer);
   }
 
   #answered(answer: () => void): void {
     this.#wait(false, answer).ready = true;
   }
 
-  #reply(xid: number, error: number, body?: (writer: Writer) => void, zxid = this.#door.group.state.revision): void {
+  #reply(xid: number, error: number, body?: (writer: Writer) => void, zxid = this.#shared.group.state.revision): void {
     this.#outbox.reply(xid, zxid, error, body);
     this.#countSent();
   }
 
   #countSent(): void {
     this.sent++;
-    this.#door.sent++;
+    this.#shared.sent++;
   }
 }

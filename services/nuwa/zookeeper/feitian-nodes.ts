@@ -8,6 +8,6 @@ import { isUnder } from '../core/tree/path.ts';
  *
  * The nodes below GUESTS_PATH are not Feitian's own. ACLs protect them.
  */
-export function isFeitians(path: string): boolean {
+export function isInternalPath(path: string): boolean {
   return FEITIAN_PATHS.some((own) => isUnder(path, own, true)) && !path.startsWith(`${GUESTS_PATH}/`);
 }

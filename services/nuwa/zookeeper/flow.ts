@@ -52,16 +52,16 @@ const FEW_BYTES = 64 * KIB;
 export const REQUEST_OVERHEAD_BYTES = 256;
 
 /** A connection from which the server has stopped reading. */
-export interface Waiting {
+export interface PausedConnection {
   /** Continues to read if possible. @returns whether it no longer needs to wait here */
-  maybeReadOn(): boolean;
+  maybeResume(): boolean;
 }
 
-export class DoorFlow {
+export class FlowControl {
   readonly bounds: FlowBounds;
   #heldBytes = 0;
   #unreadBytes = 0;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<PausedConnection>();
 
   constructor(bounds: Partial<FlowBounds> = {}) {
     this.bounds = { ...FLOW_BOUNDS, ...bounds };
@@ -99,18 +99,18 @@ export class DoorFlow {
     this.#unreadBytes += bytes;
   }
 
-  wait(who: Waiting): void {
-    this.#waiting.add(who);
+  wait(connection: PausedConnection): void {
+    this.#waiting.add(connection);
   }
 
-  forget(who: Waiting): void {
-    this.#waiting.delete(who);
+  forget(connection: PausedConnection): void {
+    this.#waiting.delete(connection);
   }
 
   #wake(): void {
-    for (const who of this.#waiting) {
-      if (!who.maybeReadOn()) return;
-      this.#waiting.delete(who);
+    for (const connection of this.#waiting) {
+      if (!connection.maybeResume()) return;
+      this.#waiting.delete(connection);
     }
   }
 }

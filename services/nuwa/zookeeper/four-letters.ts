@@ -1,23 +1,23 @@
 import { hostname } from 'node:os';
-import type { DoorShared } from './door.ts';
+import type { ListenerShared } from './listener.ts';
 
 /** Answers one of ZooKeeper's four-letter words, an admin command that a client sends instead of a connect request. Undefined for an unknown word. */
-export function answerOf(word: string, door: DoorShared): string | undefined {
+export function answerOf(word: string, shared: ListenerShared): string | undefined {
   switch (word) {
     case 'ruok':
-      return door.group.writable ? 'imok' : 'This server cannot write its files.\n';
+      return shared.group.writable ? 'imok' : 'This server cannot write its files.\n';
     case 'isro':
       return 'rw';
     case 'stat':
-      return `${version()}${clients(door)}\n${facts(door)}`;
+      return `${version()}${clients(shared)}\n${serverStats(shared)}`;
     case 'srvr':
-      return `${version()}${facts(door)}`;
+      return `${version()}${serverStats(shared)}`;
     case 'envi':
       return `Environment:\nzookeeper.version=${VERSION}, built on Nuwa\nhost.name=${hostname()}\nos.name=${process.platform}\n`;
     case 'cons':
-      return clients(door);
+      return clients(shared);
     case 'mntr':
-      return monitor(door);
+      return monitor(shared);
     default:
       return undefined;
   }
@@ -30,44 +30,44 @@ function version(): string {
   return `Zookeeper version: ${VERSION}, built on Nuwa\n`;
 }
 
-function clients({ connections }: DoorShared): string {
+function clients({ connections }: ListenerShared): string {
   const lines = [...connections].map(
     ({ peer, outstanding, received, sent }) => ` /${peer}[1](queued=${outstanding},recved=${received},sent=${sent})\n`,
   );
   return `Clients:\n${lines.join('')}`;
 }
 
-function facts(door: DoorShared): string {
-  const { latency, group } = door;
+function serverStats(shared: ListenerShared): string {
+  const { latency, group } = shared;
   const { state } = group;
   return [
     `Latency min/avg/max: ${wholeMs(latency.minMs)}/${latency.meanMs.toFixed(4)}/${wholeMs(latency.maxMs)}`,
-    `Received: ${door.received}`,
-    `Sent: ${door.sent}`,
-    `Connections: ${door.connections.size}`,
-    `Outstanding: ${outstanding(door)}`,
+    `Received: ${shared.received}`,
+    `Sent: ${shared.sent}`,
+    `Connections: ${shared.connections.size}`,
+    `Outstanding: ${outstanding(shared)}`,
     `Zxid: 0x${state.revision.toString(16)}`,
-    `Mode: ${modeOf(door)}`,
+    `Mode: ${modeOf(shared)}`,
     `Node count: ${state.nodes + 1}`,
     '',
   ].join('\n');
 }
 
-function monitor(door: DoorShared): string {
-  const { group, watches, connections, latency, flow } = door;
+function monitor(shared: ListenerShared): string {
+  const { group, watches, connections, latency, flow } = shared;
   const { state } = group;
   let ephemerals = 0;
   for (const session of state.sessions.values()) ephemerals += session.ephemerals.size;
   const values: Record<string, string | number> = {
     zk_version: VERSION,
-    zk_server_state: modeOf(door),
+    zk_server_state: modeOf(shared),
     zk_avg_latency: latency.meanMs.toFixed(4),
     zk_max_latency: wholeMs(latency.maxMs),
     zk_min_latency: wholeMs(latency.minMs),
-    zk_packets_received: door.received,
-    zk_packets_sent: door.sent,
+    zk_packets_received: shared.received,
+    zk_packets_sent: shared.sent,
     zk_num_alive_connections: connections.size,
-    zk_outstanding_requests: outstanding(door),
+    zk_outstanding_requests: outstanding(shared),
     zk_znode_count: state.nodes + 1,
     zk_watch_count: watches.size,
     zk_ephemerals_count: ephemerals,
@@ -81,13 +81,13 @@ function monitor(door: DoorShared): string {
     .join('');
 }
 
-function modeOf({ group }: DoorShared): string {
+function modeOf({ group }: ListenerShared): string {
   const { role, config } = group.status();
   if (config.members.length === 1) return 'standalone';
   return role === 'leader' ? 'leader' : 'follower';
 }
 
-function outstanding({ connections }: DoorShared): number {
+function outstanding({ connections }: ListenerShared): number {
   let count = 0;
   for (const connection of connections) count += connection.outstanding;
   return count;

@@ -1,33 +1,33 @@
 import type { Socket } from 'node:net';
-import type { DoorFlow, Waiting } from './flow.ts';
+import type { FlowControl, PausedConnection } from './flow.ts';
 import { Packets } from './packets.ts';
-import type { Turns } from './turns.ts';
+import type { RequestQueue } from './request-queue.ts';
 import type { Reader } from './wire.ts';
 
 /** Space is reserved only for incomplete requests larger than this. Smaller ones arrive with one or two reads from the socket. */
 const SMALL_BYTES = 64 * 1024;
 
 /** The incoming side of a connection, with its flow control (flow.ts). */
-export class Intake implements Waiting {
+export class Intake implements PausedConnection {
   readonly #socket: Socket;
-  readonly #flow: DoorFlow;
-  readonly #turns: Turns;
+  readonly #flow: FlowControl;
+  readonly #requests: RequestQueue;
   readonly #packets = new Packets();
   /** Space reserved for an incomplete packet, and since when. */
-  #begunBytes = 0;
-  #begunAtMs = 0;
+  #partialBytes = 0;
+  #partialSinceMs = 0;
   /** The amount that was last reported to the flow control. */
   #countedBytes = 0;
   #ended = false;
 
-  constructor(socket: Socket, flow: DoorFlow, turns: Turns) {
+  constructor(socket: Socket, flow: FlowControl, requests: RequestQueue) {
     this.#socket = socket;
     this.#flow = flow;
-    this.#turns = turns;
+    this.#requests = requests;
   }
 
   push(chunk: Buffer, nowMs: number): void {
-    if (this.#packets.begun === 0) this.#begunAtMs = nowMs;
+    if (this.#packets.partialBytes === 0) this.#partialSinceMs = nowMs;
     this.#packets.push(chunk);
   }
 
@@ -38,35 +38,35 @@ export class Intake implements Waiting {
   next(bytesMax: number, nowMs: number): Reader | undefined {
     const packet = this.#packets.next(bytesMax);
     if (packet) {
-      this.#begunBytes = 0;
-      this.#begunAtMs = nowMs;
+      this.#partialBytes = 0;
+      this.#partialSinceMs = nowMs;
     }
     return packet;
   }
 
   /** Whether the server has stopped reading from this connection, because of its own requests or those of all clients. */
-  get waits(): boolean {
+  get paused(): boolean {
     return this.#socket.isPaused();
   }
 
   /** Whether a request has been incomplete for too long. */
   overdue(nowMs: number): boolean {
-    return !this.waits && this.#packets.begun > 0 && nowMs - this.#begunAtMs > this.#flow.bounds.requestMsMax;
+    return !this.paused && this.#packets.partialBytes > 0 && nowMs - this.#partialSinceMs > this.#flow.bounds.requestMsMax;
   }
 
   /** Whether complete requests are waiting to be processed. */
-  get behind(): boolean {
-    return this.#packets.untaken;
+  get hasBacklog(): boolean {
+    return this.#packets.mayHavePacket;
   }
 
   /** Whether one more request may be processed without exceeding the limits. */
-  get mayAsk(): boolean {
+  get withinLimits(): boolean {
     const { requestsMax, heldBytesMax } = this.#flow.bounds;
-    return this.#turns.outstanding <= requestsMax && this.#turns.heldBytes <= heldBytesMax;
+    return this.#requests.outstanding <= requestsMax && this.#requests.heldBytes <= heldBytesMax;
   }
 
   /** Call this after requests arrived. Stops reading if necessary. */
-  maybeWait(): void {
+  maybePause(): void {
     if (this.#ended) return;
     this.#count();
     if (this.#mayRead()) return;
@@ -77,25 +77,25 @@ export class Intake implements Waiting {
   answered(): void {
     if (this.#ended) return;
     this.#count();
-    if (this.waits) this.maybeReadOn();
+    if (this.paused) this.maybeResume();
   }
 
   /** Pauses or resumes reading. Call this after the connection's time slice. */
-  goOnOrWait(): void {
-    if (this.waits) this.answered();
-    else this.maybeWait();
+  resumeOrPause(): void {
+    if (this.paused) this.answered();
+    else this.maybePause();
   }
 
-  maybeReadOn(): boolean {
-    if (this.#ended || !this.waits) return true;
+  maybeResume(): boolean {
+    if (this.#ended || !this.paused) return true;
     if (!this.#mayRead()) return false;
-    this.#begunAtMs = performance.now();
+    this.#partialSinceMs = performance.now();
     this.#socket.resume();
     return true;
   }
 
   end(): void {
-    this.#begunBytes = 0;
+    this.#partialBytes = 0;
     this.#ended = true;
     this.#count();
     this.#flow.forget(this);
@@ -106,23 +106,23 @@ export class Intake implements Waiting {
    * block the others for as long as its own answers take.
    */
   #mayRead(): boolean {
-    if (this.behind || !this.mayAsk) return false;
-    if (this.#begunBytes > 0 || this.#takesRoom()) return true;
+    if (this.hasBacklog || !this.withinLimits) return false;
+    if (this.#partialBytes > 0 || this.#tryReserve()) return true;
     this.#flow.wait(this);
     return false;
   }
 
-  #takesRoom(): boolean {
-    const { begun } = this.#packets;
+  #tryReserve(): boolean {
+    const { partialBytes: begun } = this.#packets;
     if (begun <= SMALL_BYTES) return !this.#flow.full;
     if (!this.#flow.fits(begun)) return false;
-    this.#begunBytes = begun;
+    this.#partialBytes = begun;
     this.#count();
     return true;
   }
 
   #count(): void {
-    const bytes = this.#turns.heldBytes + this.#begunBytes + (this.behind && !this.#ended ? this.#packets.heldBytes : 0);
+    const bytes = this.#requests.heldBytes + this.#partialBytes + (this.hasBacklog && !this.#ended ? this.#packets.heldBytes : 0);
     const more = bytes - this.#countedBytes;
     this.#countedBytes = bytes;
     if (more !== 0) this.#flow.countHeld(more);

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { DoorFlow } from './flow.ts';
+import type { FlowControl } from './flow.ts';
 import { replyHeader } from './protocol.ts';
 import { Writer } from './wire.ts';
 
@@ -12,7 +12,7 @@ const FLUSH_BYTES = 128 * 1024;
 /** The outgoing side of a connection: sends all answers of a turn with one write, and stops when the client does not read. */
 export class Outbox {
   readonly #socket: Socket;
-  readonly #flow: DoorFlow;
+  readonly #flow: FlowControl;
   readonly #writer = new Writer();
   #flushPlanned = false;
   #ended = false;
@@ -23,7 +23,7 @@ export class Outbox {
   #eventBytes = 0;
 
   /** `drained`: the client has read everything and gets answers again. */
-  constructor(socket: Socket, flow: DoorFlow, drained: () => void) {
+  constructor(socket: Socket, flow: FlowControl, drained: () => void) {
     this.#socket = socket;
     this.#flow = flow;
     socket.on('drain', () => {

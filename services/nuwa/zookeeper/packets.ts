@@ -17,12 +17,12 @@ export class Packets {
   }
 
   /** Size of the incomplete packet, including its length field. 0 if there is none, or its length is not known yet. */
-  get begun(): number {
+  get partialBytes(): number {
     return this.#needed > LENGTH_BYTES ? this.#needed : 0;
   }
 
   /** Whether there may be a complete packet. */
-  get untaken(): boolean {
+  get mayHavePacket(): boolean {
     return this.#bytes >= this.#needed;
   }
 

@@ -4,9 +4,9 @@ import type { TreeNode } from '../core/tree/node.ts';
 import { parsePath } from '../core/tree/path.ts';
 import type { TreeState } from '../core/tree/state.ts';
 import { multiHeader } from './changes.ts';
-import { isFeitians } from './feitian-nodes.ts';
+import { isInternalPath } from './feitian-nodes.ts';
 import { ERRORS, EVENTS, OPS, sessionOf, writeAcl, writeStat } from './protocol.ts';
-import { seenAt, seenBelow, seenNames, seenStat } from './system-nodes.ts';
+import { countVisibleBelow, visibleNames, visibleNodeAt, visibleStat } from './system-nodes.ts';
 import { type ConnectionWatches, notificationOf, WatchesFull, type ZkWatchKind } from './watches.ts';
 import { Malformed, type Reader, type Writer } from './wire.ts';
 
@@ -14,7 +14,7 @@ import { Malformed, type Reader, type Writer } from './wire.ts';
 const READ_MANY_BYTES_MAX = 16 * 1024 * 1024;
 
 /** What a read can access: the tree, and the state of the client's connection. */
-export interface Looking {
+export interface ReadContext {
   state: TreeState;
   identities: readonly string[];
   watches: ConnectionWatches;
@@ -24,23 +24,23 @@ export interface Looking {
 }
 
 /** Reads the tree and sets the requested watches. Returns an error code, or a function that writes the body of the reply. */
-export type Look = (looking: Looking) => number | ((writer: Writer) => void);
+export type Read = (context: ReadContext) => number | ((writer: Writer) => void);
 
 /** Decodes a request that changes nothing; undefined for other requests. It is decoded at once and executed when its turn comes. */
-export function readLook(op: number, reader: Reader): Look | undefined {
+export function decodeRead(op: number, reader: Reader): Read | undefined {
   switch (op) {
     case OPS.exists: {
       const path = reader.string();
-      return lookExists(path, reader.bool());
+      return existsRead(path, reader.bool());
     }
     case OPS.getData: {
       const path = reader.string();
-      return lookData(path, reader.bool());
+      return dataRead(path, reader.bool());
     }
     case OPS.getChildren:
     case OPS.getChildren2: {
       const path = reader.string();
-      return lookChildren(path, reader.bool(), op === OPS.getChildren2);
+      return childrenRead(path, reader.bool(), op === OPS.getChildren2);
     }
     case OPS.getAcl: {
       const path = reader.string();
@@ -50,7 +50,7 @@ export function readLook(op: number, reader: Reader): Look | undefined {
           const mayChange = allows(node, PERMISSIONS.admin, identities);
           return (writer) => {
             writeAcl(writer, mayChange ? node.acl : withoutSecrets(node.acl));
-            writeStat(writer, seenStat(path, node));
+            writeStat(writer, visibleStat(path, node));
           };
         });
     }
@@ -59,13 +59,13 @@ export function readLook(op: number, reader: Reader): Look | undefined {
       return () => (writer) => writer.string(path);
     }
     case OPS.multiRead:
-      return lookMany(reader);
+      return multiRead(reader);
     case OPS.getAllChildrenNumber: {
       const path = reader.string();
       return ({ state, identities }) =>
         withNode(state, path, (node) => {
           if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
-          const count = seenBelow(path, node);
+          const count = countVisibleBelow(path, node);
           return (writer) => writer.int(count);
         });
     }
@@ -81,17 +81,17 @@ export function readLook(op: number, reader: Reader): Look | undefined {
   }
 }
 
-function lookExists(path: string, watch: boolean): Look {
+function existsRead(path: string, watch: boolean): Read {
   return ({ state, watches }) => {
-    if (isFeitians(path)) return ERRORS.noAuth;
-    const node = seenAt(state, path);
+    if (isInternalPath(path)) return ERRORS.noAuth;
+    const node = visibleNodeAt(state, path);
     if (!node && parsePath(path).problem) return ERRORS.badArguments;
     if (watch && !watches.add(node ? 'data' : 'exist', path)) return ERRORS.quotaExceeded;
-    return node ? (writer) => writeStat(writer, seenStat(path, node)) : ERRORS.noNode;
+    return node ? (writer) => writeStat(writer, visibleStat(path, node)) : ERRORS.noNode;
   };
 }
 
-function lookData(path: string, watch: boolean): Look {
+function dataRead(path: string, watch: boolean): Read {
   return ({ state, identities, watches }) =>
     withNode(state, path, (node) => {
       if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
@@ -99,39 +99,39 @@ function lookData(path: string, watch: boolean): Look {
       return (writer) => {
         if (node.hasValue) writer.buffer(node.value);
         else writer.noBuffer();
-        writeStat(writer, seenStat(path, node));
+        writeStat(writer, visibleStat(path, node));
       };
     });
 }
 
-function lookChildren(path: string, watch: boolean, withStat: boolean): Look {
+function childrenRead(path: string, watch: boolean, withStat: boolean): Read {
   return ({ state, identities, watches }) =>
     withNode(state, path, (node) => {
       if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
       if (watch && !watches.add('child', path)) return ERRORS.quotaExceeded;
       return (writer) => {
-        writer.vector(seenNames(path, node), (name) => writer.string(name));
-        if (withStat) writeStat(writer, seenStat(path, node));
+        writer.vector(visibleNames(path, node), (name) => writer.string(name));
+        if (withStat) writeStat(writer, visibleStat(path, node));
       };
     });
 }
 
-function lookMany(reader: Reader): Look {
-  const parts: { op: number; look: Look }[] = [];
+function multiRead(reader: Reader): Read {
+  const parts: { op: number; look: Read }[] = [];
   for (;;) {
     const op = reader.int();
     const done = reader.bool();
     reader.int();
     if (done) break;
-    const look = op === OPS.getData || op === OPS.getChildren ? readLook(op, reader) : undefined;
-    if (!look) throw new Malformed(`operation ${op} among several reads`);
-    parts.push({ op, look });
+    const read = op === OPS.getData || op === OPS.getChildren ? decodeRead(op, reader) : undefined;
+    if (!read) throw new Malformed(`operation ${op} among several reads`);
+    parts.push({ op, look: read });
   }
-  return (looking) => {
-    const seen = parts.map(({ op, look }) => ({ op, result: look(looking) }));
+  return (context) => {
+    const results = parts.map(({ op, look: read }) => ({ op, result: read(context) }));
     return (writer) => {
       const begin = writer.pending;
-      for (const { op, result } of seen) {
+      for (const { op, result } of results) {
         if (typeof result === 'number') writeReadError(writer, result);
         // A request may ask for the same large value a hundred thousand times.
         else if (writer.pending - begin > READ_MANY_BYTES_MAX) writeReadError(writer, ERRORS.quotaExceeded);
@@ -155,10 +155,10 @@ function withoutSecrets(acl: Acl): Acl {
   return acl.map((entry) => (entry.scheme === 'digest' ? { ...entry, id: `${entry.id.split(':', 1)[0]}:x` } : entry));
 }
 
-function withNode<T>(state: TreeState, path: string, look: (node: TreeNode) => T): T | number {
-  if (isFeitians(path)) return ERRORS.noAuth;
-  const node = seenAt(state, path);
-  if (node) return look(node);
+function withNode<T>(state: TreeState, path: string, read: (node: TreeNode) => T): T | number {
+  if (isInternalPath(path)) return ERRORS.noAuth;
+  const node = visibleNodeAt(state, path);
+  if (node) return read(node);
   return parsePath(path).problem ? ERRORS.badArguments : ERRORS.noNode;
 }
 
@@ -166,7 +166,7 @@ function withNode<T>(state: TreeState, path: string, look: (node: TreeNode) => T
  * A reconnected client, possibly from another server, sends the nodes that it watched and the last change that it saw (`setWatches`,
  * `setWatches2`). Changes since then are reported at once, and the remaining watches are set again.
  */
-export function readSetWatches(op: number, reader: Reader): Look {
+export function readSetWatches(op: number, reader: Reader): Read {
   const seenZxid = reader.long();
   const paths = (): string[] => reader.vector(() => reader.string());
   const data = paths();
@@ -177,28 +177,28 @@ export function readSetWatches(op: number, reader: Reader): Look {
   return ({ state, watches }) => {
     const missed: [type: number, path: string][] = [];
     const set = (kind: ZkWatchKind, path: string): void => {
-      if (parsePath(path).problem || isFeitians(path)) return;
+      if (parsePath(path).problem || isInternalPath(path)) return;
       if (!watches.add(kind, path)) throw new WatchesFull('a reconnected client has too many watches');
     };
     for (const path of data) {
-      const node = seenAt(state, path);
+      const node = visibleNodeAt(state, path);
       if (!node) missed.push([EVENTS.deleted, path]);
       else if (node.modifyRevision > seenZxid) missed.push([EVENTS.changed, path]);
       else set('data', path);
     }
     for (const path of exist) {
-      if (seenAt(state, path)) missed.push([EVENTS.created, path]);
+      if (visibleNodeAt(state, path)) missed.push([EVENTS.created, path]);
       else set('exist', path);
     }
     for (const path of child) {
-      const node = seenAt(state, path);
+      const node = visibleNodeAt(state, path);
       if (!node) missed.push([EVENTS.deleted, path]);
       else if (node.childRevision > seenZxid) missed.push([EVENTS.children, path]);
       else set('child', path);
     }
     for (const path of persistent) set('persistent', path);
     for (const path of recursive) set('recursive', path);
-    for (const [type, path] of missed) if (!isFeitians(path)) watches.connection.notify(notificationOf(type, path));
+    for (const [type, path] of missed) if (!isInternalPath(path)) watches.connection.notify(notificationOf(type, path));
     return () => {};
   };
 }

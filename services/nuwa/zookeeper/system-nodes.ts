@@ -31,23 +31,23 @@ const CONFIG_ACL = OPEN_ACL.map((entry) => ({ ...entry, permissions: PERMISSIONS
 nodes.get(`${ROOT}/config`)!.rare = rareOf({ acl: CONFIG_ACL, aclVersion: -1 });
 
 /** The node that a ZooKeeper client sees at a path. */
-export function seenAt(state: TreeState, path: string): TreeNode | undefined {
+export function visibleNodeAt(state: TreeState, path: string): TreeNode | undefined {
   return isSystemPath(path) ? nodes.get(path) : nodeAt(state, path);
 }
 
 /** The names of the children, in arbitrary order. */
-export function seenNames(path: string, node: TreeNode): string[] {
+export function visibleNames(path: string, node: TreeNode): string[] {
   const names = [...(node.children?.keys() ?? [])];
   return path === '/' ? [...names.filter((name) => name !== NAME), NAME] : names;
 }
 
-export function seenStat(path: string, node: TreeNode): NodeStat {
+export function visibleStat(path: string, node: TreeNode): NodeStat {
   const stat = statOf(node);
   return path === '/' && !node.directory?.has(NAME) ? { ...stat, childCount: stat.childCount + 1 } : stat;
 }
 
 /** The number of descendants that a ZooKeeper client sees. */
-export function seenBelow(path: string, node: TreeNode): number {
+export function countVisibleBelow(path: string, node: TreeNode): number {
   if (path !== '/') return countBelow(node);
   const hidden = node.directory?.get(NAME);
   return countBelow(node) - (hidden ? 1 + countBelow(hidden) : 0) + nodes.size;

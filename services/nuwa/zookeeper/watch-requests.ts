@@ -1,7 +1,7 @@
 import { parsePath } from '../core/tree/path.ts';
-import { isFeitians } from './feitian-nodes.ts';
+import { isInternalPath } from './feitian-nodes.ts';
 import { ERRORS, OPS } from './protocol.ts';
-import { type Look, readSetWatches } from './reads.ts';
+import { type Read, readSetWatches } from './reads.ts';
 import type { ZkWatchKind } from './watches.ts';
 import type { Reader } from './wire.ts';
 
@@ -16,7 +16,7 @@ const REMOVED_KINDS: Readonly<Record<number, readonly ZkWatchKind[]>> = {
 };
 
 /** Decodes a request about the connection's own watches or identities; undefined for other requests. */
-export function readWatchRequest(op: number, reader: Reader): Look | undefined {
+export function readWatchRequest(op: number, reader: Reader): Read | undefined {
   switch (op) {
     case OPS.setWatches:
     case OPS.setWatches2:
@@ -27,7 +27,7 @@ export function readWatchRequest(op: number, reader: Reader): Look | undefined {
       return ({ watches }) => {
         if (!kind) return ERRORS.marshalling;
         if (parsePath(path).problem) return ERRORS.badArguments;
-        if (isFeitians(path)) return ERRORS.noAuth;
+        if (isInternalPath(path)) return ERRORS.noAuth;
         if (!watches.add(kind, path)) return ERRORS.quotaExceeded;
         return (writer) => writer.int(ERRORS.ok);
       };

@@ -1,10 +1,10 @@
 import { PERMISSIONS } from '../contract.ts';
-import { gives } from '../core/tree/acl.ts';
+import { grants } from '../core/tree/acl.ts';
 import type { TreeEvent } from '../core/tree/event-ring.ts';
 import { parentPath } from '../core/tree/path.ts';
 import { nodeAt, type TreeState } from '../core/tree/state.ts';
 import { WatchIndex, type WatchKind } from '../core/watch-index.ts';
-import { isFeitians } from './feitian-nodes.ts';
+import { isInternalPath } from './feitian-nodes.ts';
 import { EVENTS, writeNotification } from './protocol.ts';
 import { Writer } from './wire.ts';
 
@@ -58,7 +58,7 @@ interface Watcher {
 }
 
 /** All watches of a server's ZooKeeper connections. */
-export class DoorWatches {
+export class ServerWatches {
   readonly #index = new WatchIndex<Watcher>();
   readonly bounds: WatchBounds;
   #fires = 0;
@@ -92,21 +92,21 @@ export class DoorWatches {
    * deletion or children, however the watch was set (as in ZooKeeper since 3.8.4, CVE-2024-23944). Such a watch then has not fired and stays
    * active.
    */
-  tell(events: readonly TreeEvent[], state: TreeState): void {
+  notify(events: readonly TreeEvent[], state: TreeState): void {
     if (this.#index.size === 0) return;
     for (const event of events) {
       const found = this.#index.matching(event);
       if (found.length === 0) continue;
-      const closed = isFeitians(event.path);
+      const isInternal = isInternalPath(event.path);
       const fire = ++this.#fires;
       const packets = new Map<number, Buffer>();
       // First the watchers of the node, then those of its parent's children.
       for (const aboutParent of [false, true]) {
         for (const { kind, watcher } of found) {
           if ((kind === 'children' && watcher.path !== event.path) !== aboutParent) continue;
-          if (closed && (!aboutParent || isFeitians(parentPath(event.path)))) continue;
+          if (isInternal && (!aboutParent || isInternalPath(parentPath(event.path)))) continue;
           const acl = aboutParent ? nodeAt(state, parentPath(event.path))?.acl : event.acl;
-          if (acl && !gives(acl, PERMISSIONS.read, watcher.owner.connection.identities)) continue;
+          if (acl && !grants(acl, PERMISSIONS.read, watcher.owner.connection.identities)) continue;
           const type = aboutParent ? EVENTS.children : EVENTS[event.kind];
           let packet = packets.get(type);
           if (!packet) packets.set(type, (packet = notificationOf(type, aboutParent ? parentPath(event.path) : event.path)));
@@ -128,12 +128,12 @@ export class ConnectionWatches {
   /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
   lastNodeEvent = 0;
   lastParentEvent = 0;
-  readonly #door: DoorWatches;
+  readonly #serverWatches: ServerWatches;
   readonly #removals = new Map<string, () => void>();
   #pathBytes = 0;
 
-  constructor(door: DoorWatches, connection: Notified) {
-    this.#door = door;
+  constructor(serverWatches: ServerWatches, connection: Notified) {
+    this.#serverWatches = serverWatches;
     this.connection = connection;
   }
 
@@ -145,10 +145,10 @@ export class ConnectionWatches {
   add(kind: ZkWatchKind, path: string): boolean {
     const key = kind + path;
     if (this.#removals.has(key)) return true;
-    const { watchesMax, pathBytesMax } = this.#door.bounds;
+    const { watchesMax, pathBytesMax } = this.#serverWatches.bounds;
     const bytes = pathBytes(path);
     if (this.size >= watchesMax || this.#pathBytes + bytes > pathBytesMax) return false;
-    const remove = this.#door.add({ owner: this, kind, path });
+    const remove = this.#serverWatches.add({ owner: this, kind, path });
     if (!remove) return false;
     this.#removals.set(key, remove);
     this.#pathBytes += bytes;

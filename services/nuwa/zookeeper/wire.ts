@@ -114,7 +114,7 @@ export class Writer {
 
   /** A packet is written between `begin` and `end`; `end` fills in its length. */
   begin(): void {
-    this.#room(4);
+    this.#reserve(4);
     this.#pendingBefore = this.pending;
     this.#lengthIn = this.#bytes;
     this.#lengthAt = this.#at;
@@ -126,12 +126,12 @@ export class Writer {
   }
 
   int(value: number): void {
-    this.#room(4);
+    this.#reserve(4);
     this.#at = this.#bytes.writeInt32BE(value, this.#at);
   }
 
   long(value: number): void {
-    this.#room(8);
+    this.#reserve(8);
     const high = Math.floor(value / 2 ** 32);
     this.#bytes.writeInt32BE(high, this.#at);
     this.#bytes.writeUInt32BE(value - high * 2 ** 32, this.#at + 4);
@@ -139,12 +139,12 @@ export class Writer {
   }
 
   longHex(digits: string): void {
-    this.#room(8);
+    this.#reserve(8);
     this.#at += this.#bytes.write(digits, this.#at, 'hex');
   }
 
   bool(value: boolean): void {
-    this.#room(1);
+    this.#reserve(1);
     this.#bytes[this.#at++] = value ? 1 : 0;
   }
 
@@ -162,14 +162,14 @@ export class Writer {
 
   string(value: string): void {
     // A UTF-16 unit takes at most three bytes in UTF-8.
-    this.#room(4 + value.length * 3);
+    this.#reserve(4 + value.length * 3);
     const bytes = this.#bytes.write(value, this.#at + 4, 'utf8');
     this.#bytes.writeInt32BE(bytes, this.#at);
     this.#at += 4 + bytes;
   }
 
   raw(bytes: Uint8Array): void {
-    this.#room(bytes.length);
+    this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#at);
     this.#at += bytes.length;
   }
@@ -195,7 +195,7 @@ export class Writer {
     this.#from = this.#at;
   }
 
-  #room(bytes: number): void {
+  #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#bytes.length) return;
     this.#endPiece();
     this.#bytes = Buffer.allocUnsafe(Math.max(SLAB_BYTES, bytes));

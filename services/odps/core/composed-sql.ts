@@ -30,7 +30,7 @@ export class ComposedSql {
     // DuckDB's positions count code points, but string offsets count UTF-16 units.
     const offset = [...this.sql].slice(0, Number(position) - 1).join('').length;
     const part = this.#parts.find(({ at, start, end }) => at <= offset && offset <= at + end - start);
-    const place = part ? { position: [...this.#original.slice(0, part.start + offset - part.at)].length + 1 } : {};
-    return new SqlError(error.code, error.reason, { cause: error, details: { ...details, ...place } });
+    const located = part ? { position: [...this.#original.slice(0, part.start + offset - part.at)].length + 1 } : {};
+    return new SqlError(error.code, error.reason, { cause: error, details: { ...details, ...located } });
   }
 }

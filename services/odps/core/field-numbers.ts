@@ -1,8 +1,8 @@
 /** Maximum number of nested fields in a column. Their ids are derived from the column's id, so they need not be stored. */
-export const FIELDS_WITHIN = 2 ** 14;
+export const NESTED_FIELDS_MAX = 2 ** 14;
 
 /** Generates the ids of a column's nested fields, in pre-order. For column 3 they start at 3 * 2^14 + 1. */
 export function fieldNumbers(column: number): () => number {
   let within = 0;
-  return () => column * FIELDS_WITHIN + ++within;
+  return () => column * NESTED_FIELDS_MAX + ++within;
 }

@@ -10,15 +10,15 @@ export interface PlanStep {
 }
 
 /** These keys repeat the operator's name or row estimate, or name files local to this process. */
-const LEFT_OUT = new Set(['Function', 'Total Files Read', 'Filename(s)', 'Estimated Cardinality', 'Text']);
+const OMITTED_KEYS = new Set(['Function', 'Total Files Read', 'Filename(s)', 'Estimated Cardinality', 'Text']);
 
 /** Formats a plan with one line per operator, and its inputs indented below it. */
 export function planLines(steps: readonly PlanStep[], depth = 0): string[] {
   return steps.flatMap((step) => {
-    const { name, operator_name: seen = name ?? '', extra_info: info, children } = step;
-    if (seen === 'EXPLAIN_ANALYZE') return planLines(children, depth);
-    const facts = Object.entries(info).flatMap(([key, value]) => (LEFT_OUT.has(key) ? [] : [`${key}: ${[value].flat().join(', ')}`]));
-    return [`${'  '.repeat(depth)}${[seen.trim(), ...facts, ...rowsOf(step)].join(' | ')}`, ...planLines(children, depth + 1)];
+    const { name, operator_name: operator = name ?? '', extra_info: info, children } = step;
+    if (operator === 'EXPLAIN_ANALYZE') return planLines(children, depth);
+    const facts = Object.entries(info).flatMap(([key, value]) => (OMITTED_KEYS.has(key) ? [] : [`${key}: ${[value].flat().join(', ')}`]));
+    return [`${'  '.repeat(depth)}${[operator.trim(), ...facts, ...rowsOf(step)].join(' | ')}`, ...planLines(children, depth + 1)];
   });
 }
 

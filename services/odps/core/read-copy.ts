@@ -35,13 +35,13 @@ export function readCopy(reader: TokenReader): Change {
   const last = before.at(-reader.rest.length - 1)!;
   const columns = reader.sees('(') ? reader.list(() => reader.columnName()) : undefined;
   const named = columns ? { table, columns } : { table };
-  if (reader.accept('to')) return { kind: 'copy to', ...named, table: withCapitals(table, last), ...readTarget(reader) };
+  if (reader.accept('to')) return { kind: 'copy to', ...named, table: withOriginalCase(table, last), ...readTarget(reader) };
   reader.expect('from');
   return { kind: 'copy from', ...named, files: readCopySource(reader) };
 }
 
 /** Restores the original case of an OTS table's name, which is case-sensitive. @param last the name's last token */
-function withCapitals(table: string, last: Token): string {
+function withOriginalCase(table: string, last: Token): string {
   if (!isOtsName(table)) return table;
   return `${OTS_SCHEMA}.${(last.kind === 'word' ? last.text : last.value).slice(-partsOf(table).table.length)}`;
 }

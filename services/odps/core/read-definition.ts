@@ -6,7 +6,7 @@ import { is, type TokenReader } from './token-reader.ts';
 export const NO_INDEXES = 'there are no indexes: queries leave out files by the values that these have';
 
 /** Refusal messages for kinds of objects that other databases support. */
-const UNKNOWN_THINGS: Readonly<Record<string, string>> = {
+const UNSUPPORTED_OBJECTS: Readonly<Record<string, string>> = {
   index: NO_INDEXES,
   unique: 'tables have no keys: rows are not compared with each other',
   temp: 'there are no temporary tables: use with, or drop the table afterwards',
@@ -32,7 +32,7 @@ export function readCreate(reader: TokenReader): Change {
   if (!replaces && reader.accept('index')) return readIndex(reader);
   if (!replaces && reader.accept('schema'))
     return { kind: 'create schema', isLenient: reader.accept('if', 'not', 'exists'), name: schemaName(reader) };
-  refuseWord(reader, UNKNOWN_THINGS);
+  refuseWord(reader, UNSUPPORTED_OBJECTS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   if (replaces && !isView) reader.refuse('only views can be replaced: use insert overwrite, or drop the table first');
@@ -82,7 +82,7 @@ export function readDrop(reader: TokenReader): Change {
     if (reader.sees('cascade')) reader.refuse('only an empty schema can be dropped: drop its tables first');
     return change;
   }
-  refuseWord(reader, UNKNOWN_THINGS);
+  refuseWord(reader, UNSUPPORTED_OBJECTS);
   const isView = reader.accept('view');
   if (!isView) reader.expect('table');
   const isLenient = reader.accept('if', 'exists');

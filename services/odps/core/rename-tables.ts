@@ -56,22 +56,22 @@ export function renameTables(
     if (own.every((column) => column.table === undefined)) return name;
     return refuse(`several tables are called ${name} here: give each of them an alias`, tokens[short.last]);
   };
-  const ofTables = tables.flatMap(({ first, last, table, view, hasAlias }): Edit[] => {
+  const tableEdits = tables.flatMap(({ first, last, table, view, hasAlias }): Edit[] => {
     const alias = hasAlias || WITHOUT_ALIAS.some((word) => is(tokens[first - 1], word)) ? view : aliasOf(table);
     if (first === last && alias === view && tokens[first]!.value.toLowerCase() === view) return [];
     const edit = replace(tokens[first]!, tokens[last]!, view);
     return [alias === view ? edit : { ...edit, text: `${edit.text} ${quotedName(alias)}` }];
   });
-  const ofColumns = columns.flatMap(({ first, last, table }) =>
+  const columnEdits = columns.flatMap(({ first, last, table }) =>
     table !== undefined && plain.some((each) => each.table === table) ? [replace(tokens[first]!, tokens[last]!, aliasOf(table))] : [],
   );
-  return [...ofTables, ...ofColumns];
+  return [...tableEdits, ...columnEdits];
 }
 
 const shortName = (table: string): string => partsOf(table).table;
 
 /** A possible table qualifier in front of a column. */
-interface Prefix {
+interface Qualifier {
   first: number;
   last: number;
   name: string;
@@ -79,8 +79,8 @@ interface Prefix {
   table?: string;
 }
 
-function columnsIn(tokens: readonly Token[], tables: readonly TableReference[]): Prefix[] {
-  return tokens.flatMap((token, last): Prefix[] => {
+function columnsIn(tokens: readonly Token[], tables: readonly TableReference[]): Qualifier[] {
+  return tokens.flatMap((token, last): Qualifier[] => {
     if (!is(tokens[last + 1], '.') || tables.some((table) => table.first <= last && last <= table.last)) return [];
     const name = token.value.toLowerCase();
     if (!is(tokens[last - 1], '.')) return [{ first: last, last, name }];

@@ -15,7 +15,7 @@ const SPACE = String.raw`[\s\u200b\u2060]`;
 const LETTER = String.raw`(?:[A-Za-z_]|(?!${SPACE})[\u0080-\uffff])`;
 
 /** Sticky, so each match starts where the previous token ended. */
-const PIECES = new RegExp(
+const TOKEN = new RegExp(
   [
     String.raw`(?<space>${SPACE}+|--[^\n\r]*)`,
     String.raw`(?<comment>/\*)`,
@@ -40,7 +40,7 @@ const CONTINUED = /(?:[^\S\n\r]|--[^\n\r]*)*[\n\r](?:\s|--[^\n\r]*[\n\r])*(?=')/
 export function sqlTokens(sql: string): Token[] {
   const tokens: Token[] = [];
   for (let start = 0, end = 0; start < sql.length; start = end) {
-    const { 0: all, groups = {} } = match(PIECES, sql, start)!;
+    const { 0: all, groups = {} } = match(TOKEN, sql, start)!;
     end = start + all.length;
     const add = (kind: Token['kind'], value: string): unknown => tokens.push({ kind, value, text: sql.slice(start, end), start, end });
     if (groups.word) add('word', all.toLowerCase());
@@ -49,7 +49,7 @@ export function sqlTokens(sql: string): Token[] {
     else if (groups.parameter) add('parameter', all.slice(1));
     else if (groups.quoted) add('quoted', all.slice(1, -1).replaceAll('""', '"'));
     else if (!groups.space) {
-      const read = groups.string ? readText : groups.dollar ? readDollarText : readComment;
+      const read = groups.string ? readString : groups.dollar ? readDollarString : readComment;
       const found = groups.open ? undefined : read(sql, start, end);
       end = found?.end ?? sql.length;
       if (!found) add('open', all);
@@ -65,9 +65,9 @@ interface Found {
 }
 
 /** @returns undefined if the string is unterminated */
-function readText(sql: string, start: number, behindQuote: number): Found | undefined {
-  const isEscaped = behindQuote - start > 1;
-  let [value, end] = ['', behindQuote - 1];
+function readString(sql: string, start: number, afterQuote: number): Found | undefined {
+  const isEscaped = afterQuote - start > 1;
+  let [value, end] = ['', afterQuote - 1];
   for (let gap: string | undefined = ''; gap !== undefined; gap = match(CONTINUED, sql, end)?.[0]) {
     end += gap.length;
     const part = match(isEscaped ? ESCAPED : PLAIN, sql, end);
@@ -79,7 +79,7 @@ function readText(sql: string, start: number, behindQuote: number): Found | unde
 }
 
 /** As in `$$it's$$` and `$a$it's$a$`. */
-function readDollarText(sql: string, start: number, from: number): Found | undefined {
+function readDollarString(sql: string, start: number, from: number): Found | undefined {
   const close = sql.indexOf(sql.slice(start, from), from);
   return close < 0 ? undefined : { value: sql.slice(from, close), end: close + from - start };
 }
@@ -101,13 +101,13 @@ function match(pattern: RegExp, text: string, at: number): RegExpExecArray | nul
   return pattern.exec(text);
 }
 
-const LETTERS: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' };
-const CODES = /''|\\(?:x([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{1,3})|([\s\S]))/g;
+const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t' };
+const ESCAPE_SEQUENCES = /''|\\(?:x([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|([0-7]{1,3})|([\s\S]))/g;
 
 const unescaped = (text: string): string =>
-  text.replace(CODES, (all, x?: string, u?: string, long?: string, octal?: string, letter?: string) => {
+  text.replace(ESCAPE_SEQUENCES, (all, x?: string, u?: string, long?: string, octal?: string, char?: string) => {
     if (all === "''") return "'";
-    if (letter !== undefined) return LETTERS[letter] ?? letter;
+    if (char !== undefined) return ESCAPES[char] ?? char;
     return String.fromCodePoint(octal ? Number.parseInt(octal, 8) : Number.parseInt((x ?? u ?? long)!, 16));
   });
 

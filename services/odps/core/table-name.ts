@@ -11,8 +11,8 @@ export const isDefaultSchema = (schema: string): boolean => schema === DEFAULT_S
 export const isSystemSchema = (schema: string): boolean => SYSTEM_SCHEMAS.includes(schema);
 
 export function partsOf(name: string): { schema: string; table: string } {
-  const point = name.indexOf('.');
-  return point < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, point), table: name.slice(point + 1) };
+  const dot = name.indexOf('.');
+  return dot < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, dot), table: name.slice(dot + 1) };
 }
 
 /** @param written a lowercase name, with or without a schema */

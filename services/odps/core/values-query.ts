@@ -20,16 +20,16 @@ const isScalarList = (type: string): boolean => type.endsWith('[]') && isReadFro
 
 export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], columns: readonly TableColumn[]): ComposedSql {
   const isTextOrNull = (value: Part | undefined): boolean => !value || TEXT_OR_NULL.test(sql.slice(value.start, value.end));
-  const isTyped = columns.map((_, place) => !rows.every((row) => isTextOrNull(row[place])));
+  const isTyped = columns.map((_, position) => !rows.every((row) => isTextOrNull(row[position])));
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
-    for (const [place, value] of row.entries()) {
-      const [column, written] = [columns[place], sql.slice(value.start, value.end)];
-      query.add(place > 0 ? ', ' : i > 0 ? ', (' : '(');
+    for (const [position, value] of row.entries()) {
+      const [column, written] = [columns[position], sql.slice(value.start, value.end)];
+      query.add(position > 0 ? ', ' : i > 0 ? ', (' : '(');
       if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
       else
         query.add(
-          ...(column && isTyped[place] && (rows.length > 1 || isScalarList(column.type)) ? asOneType(value, written, column) : [value]),
+          ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type)) ? asOneType(value, written, column) : [value]),
         );
     }
     query.add(')');
@@ -76,9 +76,9 @@ export function columnsOfParameters(
 ): Map<number, TableColumn> {
   const found = new Map<number, TableColumn>();
   for (const row of rows)
-    for (const [place, { start, end }] of row.entries()) {
+    for (const [position, { start, end }] of row.entries()) {
       const [, number] = PARAMETER.exec(sql.slice(start, end)) ?? [];
-      if (number !== undefined && columns[place]) found.set(Number(number) - 1, columns[place]);
+      if (number !== undefined && columns[position]) found.set(Number(number) - 1, columns[position]);
     }
   return found;
 }

@@ -13,7 +13,7 @@ import { partsOf } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { NamedFiles } from './name-tables.ts';
 
-const WILD = /[*?[{\\]/;
+const WILDCARD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
 /** Throws PermissionDenied unless the user may read everything that the path pattern can match. */
@@ -91,7 +91,7 @@ const may = (user: SqlUser, operation: TableOperation | 'run', resource: string)
 
 /** The resource to check for a path. For a pattern, that is the directory before the first wildcard. */
 function resourceAt(path: string, position: number, cluster: string): string {
-  const wild = path.search(WILD);
+  const wild = path.search(WILDCARD);
   return resourceOfPath(wild < 0 ? path : path.slice(0, path.lastIndexOf('/', wild) + 1), cluster, { position });
 }
 

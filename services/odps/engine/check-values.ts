@@ -5,7 +5,7 @@ import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 
 /** Pairs a table column (`to`) with the result column that supplies its values. */
-export interface GivenColumn {
+export interface AssignedColumn {
   to: TableColumn;
   /** Name of the result column. */
   name: string;
@@ -13,10 +13,10 @@ export interface GivenColumn {
 }
 
 /** Throws InvalidSql if a `not null` value is missing or a cast would be lossy, such as 7.5 in an integer column. */
-export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly GivenColumn[]): Promise<void> {
+export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);
-    const changed = isKept(type, to.type)
+    const changed = isLossless(type, to.type)
       ? []
       : [{ to, isNull: false, sql: `first(cast(${value} as varchar)) filter (where ${changes(value, type, to.type)})` }];
     return to.isRequired ? [...changed, { to, isNull: true, sql: `first('null') filter (where ${value} is null)` }] : changed;
@@ -30,7 +30,9 @@ export async function checkValues(connection: DuckDBConnection, rows: string, gi
   const [row] = (await connection.runAndReadAll(`select ${checks.map(({ sql }) => sql).join(', ')} from ${rows}`)).getRows();
   for (const [i, { to, isNull }] of checks.entries()) {
     if (row![i] === null) continue;
-    const details = isNull ? { sqlState: NOT_NULL_VIOLATION } : { sqlState: DATA_EXCEPTION, ...(to.type === 'BLOB' && { hint: BYTES }) };
+    const details = isNull
+      ? { sqlState: NOT_NULL_VIOLATION }
+      : { sqlState: DATA_EXCEPTION, ...(to.type === 'BLOB' && { hint: BLOB_HINT }) };
     throw new SqlError('InvalidSql', `${String(row![i])} does not fit into the column ${to.name}, which is ${typeOf(to)}`, { details });
   }
 }
@@ -47,18 +49,18 @@ export async function checkIntervals(
     const changes = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
     for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${changes} limit 1`)).getRows())
       throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, {
-        details: { sqlState: DATA_EXCEPTION, hint: INTERVALS },
+        details: { sqlState: DATA_EXCEPTION, hint: INTERVAL_HINT },
       });
   }
 }
 
-const BYTES = "For hexadecimal digits, use unhex('6869'). For the bytes of a text, use encode('hi').";
+const BLOB_HINT = "For hexadecimal digits, use unhex('6869'). For the bytes of a text, use encode('hi').";
 const INTERVAL_HOURS_MAX = Math.floor(2 ** 32 / 3_600_000);
-const INTERVALS = `It holds only whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days. Store seconds instead: epoch(…).`;
+const INTERVAL_HINT = `It holds only whole milliseconds, no negative parts, and less than ${INTERVAL_HOURS_MAX} hours beside the days. Store seconds instead: epoch(…).`;
 
 const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${type} not null` : type);
 
-const isKept = (from: string, to: string): boolean => from === to || to === 'VARCHAR';
+const isLossless = (from: string, to: string): boolean => from === to || to === 'VARCHAR';
 
 /** Builds a SQL condition that is true if casting the value from type `from` to type `to` is lossy. */
 function changes(value: string, from: string, to: string): string {

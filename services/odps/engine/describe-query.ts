@@ -30,9 +30,9 @@ function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefin
 }
 
 /** @returns undefined if the parameter accepts any type, as in `select $1` */
-function parameterType(statement: DuckDBPreparedStatement, place: number): DuckDBType | undefined {
+function parameterType(statement: DuckDBPreparedStatement, position: number): DuckDBType | undefined {
   try {
-    return statement.parameterType(place);
+    return statement.parameterType(position);
   } catch {
     return undefined;
   }

@@ -8,9 +8,9 @@ import { createStageRunner } from '../stages/run-stages.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { sqlErrorOf } from './errors.ts';
 import type { FileServices } from './find-files.ts';
-import { KeptResults } from './kept-results.ts';
-import { lastingDatabase } from './lasting-database.ts';
+import { lazyDatabase } from './lazy-database.ts';
 import { openQuery, type QueryServices } from './open-query.ts';
+import { ResultCache } from './result-cache.ts';
 import { Session } from './session.ts';
 
 export interface EngineOptions {
@@ -35,7 +35,7 @@ export interface EngineOptions {
 }
 
 /** Share of the disk space free at startup that is used to cache parts of files. */
-const KEPT_SHARE = 0.25;
+const FILE_CACHE_SHARE = 0.25;
 
 export interface UsedSpace {
   memoryBytes: number;
@@ -51,14 +51,14 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
   const directory = (name: string): string => join(options.scratchDirectory, name);
   for (const name of ['files', 'plans', 'results']) await mkdir(directory(name), { recursive: true, mode: 0o700 });
   const sessions = new Set<Session>();
-  const database = lastingDatabase(() =>
+  const database = lazyDatabase(() =>
     openDatabase({ threads, memoryMiB, spillMiB, directories: [options.scratchDirectory], spillDirectory: directory('spills') }),
   );
-  const planner = lastingDatabase(() => openPlanner(directory('plans')));
+  const planner = lazyDatabase(() => openPlanner(directory('plans')));
   const stages = createStageRunner({ cluster: options.cluster, pangu: options.storage.pangu, workflows, identity });
   const { bavail: freeBlocks, bsize: blockBytes } = await statfs(options.scratchDirectory);
-  const local = new LocalFiles(directory('files'), KEPT_SHARE * freeBlocks * blockBytes);
-  const results = new KeptResults(directory('results'));
+  const local = new LocalFiles(directory('files'), FILE_CACHE_SHARE * freeBlocks * blockBytes);
+  const results = new ResultCache(directory('results'));
   const services = async (): Promise<QueryServices> => ({
     ...others,
     stages,
@@ -68,8 +68,8 @@ export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine
     results,
   });
   return {
-    async open(user, seen) {
-      const session = new Session(services, options.store, user, seen);
+    async open(user, onProgress) {
+      const session = new Session(services, options.store, user, onProgress);
       sessions.add(session);
       return {
         begin: (isolation) => session.begin(isolation),

@@ -1,11 +1,11 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
-import { duckDbMessage, parseRounded, type QueryMisfit, quoted, withFewCandidates, withoutSql } from '../../datasets/client.ts';
+import { duckDbMessage, parseRounded, type QueryMismatch, quoted, withFewCandidates, withoutSql } from '../../datasets/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
-import { inWordsOfSql } from '../core/in-words-of-sql.ts';
+import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
 
 /** An error as DuckDB's `json_serialize_sql` and `json_serialize_plan` report it. */
-export interface Mistake {
+export interface DuckDbError {
   error: boolean;
   error_type?: string;
   error_message?: string;
@@ -14,30 +14,34 @@ export interface Mistake {
 }
 
 /** Converts a byte offset to a 1-based character position, as Postgres reports it. */
-export const placeOf = (sql: string, bytesBefore: number): number => [...Buffer.from(sql).subarray(0, bytesBefore).toString()].length + 1;
+export const characterPosition = (sql: string, bytesBefore: number): number =>
+  [...Buffer.from(sql).subarray(0, bytesBefore).toString()].length + 1;
 
-const TABLES = `"show tables" lists the tables. A file has its path in quotes, such as 'pangu://local/sales.csv'.`;
+const TABLES_HINT = `"show tables" lists the tables. A file has its path in quotes, such as 'pangu://local/sales.csv'.`;
 
 /** Converts DuckDB's error. Its first line becomes the message, and the rest the hint. */
-export function mistakeIn(sql: string, { error_message: text = '', position }: Mistake): SqlError {
+export function convertDuckDbError(sql: string, { error_message: text = '', position }: DuckDbError): SqlError {
   const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
   // DuckDB would suggest tables from its own catalogue.
-  const hint = isTable ? TABLES : more.join(' ').trim();
-  const details = { ...(position === undefined ? {} : { position: placeOf(sql, Number(position)) }), ...(hint === '' ? {} : { hint }) };
+  const hint = isTable ? TABLES_HINT : more.join(' ').trim();
+  const details = {
+    ...(position === undefined ? {} : { position: characterPosition(sql, Number(position)) }),
+    ...(hint === '' ? {} : { hint }),
+  };
   return new SqlError(isTable ? 'UnknownTable' : 'InvalidSql', file === undefined ? first : `there is no table ${file}`, { details });
 }
 
 /** Converts a binder error (unknown table, column or function), with its position. @param problem the original message, without position */
-export async function bindingMistake(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
+export async function binderError(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
-  const found = parseRounded(String(answer.getRows()[0]![0])) as Mistake;
-  return mistakeIn(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
+  const found = parseRounded(String(answer.getRows()[0]![0])) as DuckDbError;
+  return convertDuckDbError(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
 /** Puts an unexpectedly textual column first in the message, since it explains more than DuckDB's list of overloads. */
-export function withCauses(mistake: SqlError, { cause, reasons }: QueryMisfit, notes: readonly string[]): SqlError {
+export function withCauses(mistake: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
   const { hint: own, ...details } = mistake.details;
   const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : own].filter(Boolean).join(' ');
   const reason = cause ? `${cause}. ${mistake.reason}` : mistake.reason;
@@ -62,7 +66,8 @@ const INSTANCE = /^\S+: instance \d+ on \S+: /;
 /** Converts an error of DuckDB or of the file reader to a SqlError for the client. Any other error is a bug and is returned unchanged. */
 export function sqlErrorOf(error: unknown): unknown {
   if (error instanceof SqlError) return error;
-  if (hasCode(error, 'InputCorrupt', 'InputNotFound')) return new SqlError('InputCorrupt', inWordsOfSql(error.reason), { cause: error });
+  if (hasCode(error, 'InputCorrupt', 'InputNotFound'))
+    return new SqlError('InputCorrupt', rewriteHintsForSql(error.reason), { cause: error });
   // The error is in the query, or in a user-defined function.
   if (hasCode(error, 'InvalidJob', 'ProgramNotFound') && INSTANCE.test(error.reason))
     return new SqlError('InvalidSql', error.reason.replace(INSTANCE, ''), { cause: error });

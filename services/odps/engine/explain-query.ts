@@ -11,7 +11,7 @@ import { describeStages } from '../stages/describe-stages.ts';
 import { bytesRead, type NeededByTable } from './fill-tables.ts';
 import type { OpenQuery, QueryServices } from './open-query.ts';
 import { bytesOf, type QueryTable } from './open-source.ts';
-import { RESULT, whileOpen } from './run-query.ts';
+import { interruptibly, RESULT } from './run-query.ts';
 import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
@@ -29,16 +29,16 @@ export async function explainQuery(
   signal: AbortSignal,
 ): Promise<void> {
   const { connection, sql, tables } = query;
-  const lines = await whileOpen(query, signal, async () => {
+  const lines = await interruptibly(query, signal, async () => {
     const refused = await query.overLimit();
-    const isHere = query.functions.length === 0 && (await query.size()) === 'small';
+    const runsInService = query.functions.length === 0 && (await query.size()) === 'small';
     if (refused && isAnalyzed) throw refused;
-    if (!isHere && isAnalyzed)
+    if (!runsInService && isAnalyzed)
       throw new SqlError('TooLarge', `"explain analyze" runs a query in this service, but ${await reasonOf(query)}`, HINT);
     const needed = await query.needed();
     const facts = tables.map((table) => `reads ${table.name}: ${partOf(table, needed)}`);
     if (refused) facts.push(`may not run: ${refused.reason}`);
-    else if (isHere) facts.push('runs in this service', ...(isAnalyzed ? [] : [estimateOf(query, needed)]));
+    else if (runsInService) facts.push('runs in this service', ...(isAnalyzed ? [] : [estimateOf(query, needed)]));
     else {
       const { plan, notes } = await stages.describe(query);
       const where = plan.partitions === 1 ? 'one task beside the data' : 'a job on many nodes';

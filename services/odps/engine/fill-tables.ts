@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { formatBytes } from '../../base/units.ts';
-import { inPartition, makeStandIn, type NeededParts, quotedName, readsOf } from '../../datasets/client.ts';
+import { createStub, inPartition, type NeededParts, quotedName, readsOf } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
@@ -24,7 +24,7 @@ export async function chooseParts({
   }));
   const reads = await readsOf(await planner(), connection, sql, [...planned, ...views.map((view) => ({ ...view, columns: [] }))]);
   for (const { name, source, partitioned } of tables)
-    for (const [i, partition] of partitioned?.places.entries() ?? [])
+    for (const [i, partition] of partitioned?.partitionIndexes.entries() ?? [])
       if (inPartition(reads.get(name)!, partition).filters.length === 0) source.skipped.add(i);
   const sparse = tables.filter((table) => 'choose' in table);
   return new Map(await Promise.all(sparse.map(async (table) => [table.name, await table.choose(reads.get(table.name)!)] as const)));
@@ -59,7 +59,7 @@ export async function planTables(
   directory: string,
 ): Promise<void> {
   for (const [i, table] of tables.entries())
-    await ('choose' in table ? needed.get(table.name)!.plan() : makeStandIn(connection, table, join(directory, `stand-in-${i}`)));
+    await ('choose' in table ? needed.get(table.name)!.plan() : createStub(connection, table, join(directory, `stand-in-${i}`)));
   await makeViews(connection, views);
 }
 

@@ -2,7 +2,7 @@
 import { SqlError } from '../contract.ts';
 import { isOtsName, type OtsName } from '../core/ots-name.ts';
 import { catalogueName } from '../core/table-name.ts';
-import { findOtsTables, hiddenOtsTables, type OtsSource } from '../ots/find-tables.ts';
+import { findOtsTables, type OtsSource, shadowedOtsNotes } from '../ots/find-tables.ts';
 import { hasNoStates } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
@@ -14,7 +14,7 @@ import { chooseState, type NamedState } from './named-states.ts';
 import type { QueryServices } from './open-query.ts';
 import type { Source } from './open-source.ts';
 import { readStatement, type Statement } from './read-statement.ts';
-import { PLACES, TARGET } from './target.ts';
+import { ROW_ID_COLUMNS, TARGET } from './target.ts';
 
 export interface View {
   name: string;
@@ -24,7 +24,7 @@ export interface View {
 export interface FoundSources {
   statement: Statement;
   sources: Source[];
-  ofOts: OtsSource[];
+  otsSources: OtsSource[];
   /** Notices for the user. */
   notes: string[];
   /** Views in dependency order, with their table references already rewritten. */
@@ -41,7 +41,7 @@ type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' |
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
-  const found = await findAtOnce(services, user, statement, target === undefined ? [] : [target]);
+  const found = await findInOneSnapshot(services, user, statement, target === undefined ? [] : [target]);
   const stored = [...found.stored.values()];
   const changed = stored.filter(({ name }) => name === target);
   const read = [...found.names].flatMap((name) => {
@@ -51,7 +51,7 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   const sources: Source[][] = await Promise.all([
     Promise.all([...found.files.values()].map(async (named) => ({ ...named, files: await findFiles(files, named) }))),
     read,
-    changed.map((table) => ({ ...table, name: TARGET, columns: [...table.columns, ...PLACES] })),
+    changed.map((table) => ({ ...table, name: TARGET, columns: [...table.columns, ...ROW_ID_COLUMNS] })),
     Promise.all(
       found.states.map(async (state) => ({
         ...(await store.readAt(state.table, await chooseState(database.connection, state))),
@@ -63,12 +63,12 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   return {
     statement,
     sources: sources.flat(),
-    ofOts: await findOtsTables(
+    otsSources: await findOtsTables(
       services,
       user,
       found.otsNames.filter((each) => !isStored(each)),
     ),
-    notes: await hiddenOtsTables(services, user, [...found.stored.keys()].filter(isOtsName)),
+    notes: await shadowedOtsNotes(services, user, [...found.stored.keys()].filter(isOtsName)),
     views: [...found.views].map(([name, query]) => ({ name, query })),
     stored,
     functions: [...found.functions.values()],
@@ -76,12 +76,12 @@ export async function findSources(services: Services, user: SqlUser, sql: string
 }
 
 /** Reads all definitions from one snapshot. A transaction can commit between two reads, so if views add tables, all are read again. */
-async function findAtOnce(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
+async function findInOneSnapshot(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
   const found = new Finder(services, user);
   await found.load([...known, ...statement.names.map(catalogueName)]);
   const { size } = found.stored;
   await found.add(statement);
-  return found.stored.size === size ? found : findAtOnce(services, user, statement, [...found.stored.keys()]);
+  return found.stored.size === size ? found : findInOneSnapshot(services, user, statement, [...found.stored.keys()]);
 }
 
 /** Collects the files, tables and functions that a statement references, following views. */
@@ -106,7 +106,7 @@ class Finder {
     const { cluster } = this.#services;
     for (const named of files) {
       checkMayRead(this.#user, named, cluster);
-      refuseTwin(this.files.get(named.name.toLowerCase()), named);
+      refuseCaseClash(this.files.get(named.name.toLowerCase()), named);
       this.files.set(named.name.toLowerCase(), named);
     }
     for (const { table } of states) {
@@ -115,9 +115,9 @@ class Finder {
     }
     this.otsNames.push(...otsNames);
     this.states.push(...states);
-    for (const called of await this.#services.store.functions.read(calls)) {
-      checkFunction(this.#user, 'read', called.name, cluster);
-      this.functions.set(called.name, called);
+    for (const udf of await this.#services.store.functions.read(calls)) {
+      checkFunction(this.#user, 'read', udf.name, cluster);
+      this.functions.set(udf.name, udf);
     }
     await this.load(names.map(catalogueName));
     for (const name of names) {
@@ -145,7 +145,7 @@ class Finder {
 }
 
 /** Refuses two paths that differ only in case, because DuckDB's table names are case-insensitive. */
-function refuseTwin(known: NamedFiles | undefined, { name, position }: NamedFiles): void {
+function refuseCaseClash(known: NamedFiles | undefined, { name, position }: NamedFiles): void {
   if (!known || known.name === name) return;
   const hint = "Name one of them with a function, such as read_csv('…').";
   throw new SqlError('InvalidSql', `${known.name} and ${name} differ only in capital letters`, { details: { position, hint } });

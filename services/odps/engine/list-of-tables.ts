@@ -44,15 +44,15 @@ export async function listOfTables(
 ): Promise<string> {
   const shown = withColumns ? LONG : SHORT;
   const { store, cluster } = services;
-  const [stored, ofOts] = await Promise.all([store.list(), withColumns ? [] : listOtsTables(services, user)]);
-  if (!ofOts) note('OTS does not answer, so its tables are missing here');
+  const [stored, otsTables] = await Promise.all([store.list(), withColumns ? [] : listOtsTables(services, user)]);
+  if (!otsTables) note('OTS does not answer, so its tables are missing here');
   const tables = stored
     .filter(({ name }) => mayUse(user, 'read', name, cluster))
     .map((table) => ({ ...table, isWritable: !table.isView && mayUse(user, 'write', table.name, cluster) }));
   const row = (table: Listed): string => `(${Object.values(shown).map((write) => write(table))})`;
   // A dummy row that fixes the column types when there are no tables.
   const none = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
-  const others = (ofOts ?? [])
+  const others = (otsTables ?? [])
     .map(({ name, items, bytes }): Listed => ({ ...none, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))
     .filter(({ name }) => !stored.some((table) => table.name === name.toLowerCase()));
   const names = Object.keys(shown).map((name) => `"${name}"`);

@@ -14,12 +14,12 @@ type Services = Pick<QueryServices, 'cluster' | 'store' | 'ots'>;
 export type Cell = string | number | null;
 type List = (table: StoredTable, services: Services) => string | Promise<string>;
 
-const OF_DEFINITIONS = { name: 'varchar', statement: 'varchar' };
-const OF_SCHEMAS = { name: 'varchar', owner: 'varchar' };
-const OF_FUNCTIONS = { name: 'varchar', parameters: 'varchar', returns: 'varchar', language: 'varchar', owner: 'varchar' };
-type OfTable = 'columns' | 'partitions' | 'versions' | 'definition';
+const DEFINITION_COLUMNS = { name: 'varchar', statement: 'varchar' };
+const SCHEMA_COLUMNS = { name: 'varchar', owner: 'varchar' };
+const FUNCTION_COLUMNS = { name: 'varchar', parameters: 'varchar', returns: 'varchar', language: 'varchar', owner: 'varchar' };
+type TableListing = 'columns' | 'partitions' | 'versions' | 'definition';
 
-const LISTS: Readonly<Record<OfTable, List>> = {
+const LISTS: Readonly<Record<TableListing, List>> = {
   columns: ({ columns, partitionedBy }) =>
     listQuery(
       {
@@ -43,7 +43,7 @@ const LISTS: Readonly<Record<OfTable, List>> = {
         .filter(({ isKept }) => isKept)
         .map(({ version, atMs, change }) => [version, new Date(atMs).toISOString(), change]),
     ),
-  definition: (table) => listQuery(OF_DEFINITIONS, [[table.name, definitionOf(table)]]),
+  definition: (table) => listQuery(DEFINITION_COLUMNS, [[table.name, definitionOf(table)]]),
 };
 
 /** @returns undefined for other statements, or if the name is not in the catalogue */
@@ -58,12 +58,12 @@ export async function listingFor(
   if (listing.kind === 'tables' || listing.kind === 'all tables') return listOfTables(services, user, listing.kind === 'all tables', note);
   if (listing.kind === 'schemas')
     return listQuery(
-      OF_SCHEMAS,
+      SCHEMA_COLUMNS,
       (await services.store.schemas.list()).map(({ name, owner }) => [name, owner]),
     );
-  if (listing.kind === 'functions') return listQuery(OF_FUNCTIONS, await listFunctions(services, user));
+  if (listing.kind === 'functions') return listQuery(FUNCTION_COLUMNS, await listFunctions(services, user));
   if (listing.kind === 'function definition')
-    return listQuery(OF_DEFINITIONS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
+    return listQuery(DEFINITION_COLUMNS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
   const [table] = await services.store.read([listing.name]);
   // Views are left to DuckDB to describe, because their underlying tables can change.
   if (!table || (listing.kind === 'columns' && table.query !== null)) return undefined;

@@ -10,7 +10,7 @@ import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { catalogueName, isSystemSchema, partsOf } from '../core/table-name.ts';
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
 import { cteReferences } from './cte-references.ts';
-import { placeOf } from './errors.ts';
+import { characterPosition } from './errors.ts';
 import { cutState, type NamedState } from './named-states.ts';
 import { TARGET } from './target.ts';
 
@@ -54,7 +54,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
   const references: (() => TableReference)[] = [];
   const aliased = parts.filter((part) => part.class === undefined && part.alias && part.table_name !== TARGET);
   const aliases = new Set(aliased.map(({ alias }) => String(alias).toLowerCase()));
-  const ofCtes = new Set(cteReferences(parts[0]));
+  const cteNodes = new Set(cteReferences(parts[0]));
   // Deduplicate, because the parser copies some subqueries.
   for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
     const before = Number(part.query_location ?? 0);
@@ -66,8 +66,8 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
       const call = tokens().slice(first(), closing(tokens(), first() + 1) + 1);
       const files = readFileCall(new TokenReader(call, refuseIn(sql)));
       const name = `${files.path} (${createHash('sha256').update(JSON.stringify(files)).digest('hex').slice(0, 12)})`;
-      if (!FILES.test(files.path)) throw noFiles(files.path, placeOf(sql, before));
-      found.files.push({ ...files, name, position: placeOf(sql, before) });
+      if (!FILES.test(files.path)) throw noFiles(files.path, characterPosition(sql, before));
+      found.files.push({ ...files, name, position: characterPosition(sql, before) });
       found.edits.push(replace(call[0]!, call.at(-1)!, name));
       continue;
     }
@@ -82,7 +82,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
     const path = written.join('.');
     // DuckDB treats any name with a slash as a file.
     if (/[/\\]/.test(path)) {
-      const position = placeOf(sql, before);
+      const position = characterPosition(sql, before);
       if (!FILES.test(path) || written.length > 1) throw noFiles(path, position);
       if (part.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
       found.files.push({ path, name: path, position });
@@ -98,7 +98,7 @@ export function nameTables(sql: string, parts: readonly Node[], { target, scope 
       const { wanted, edit } = cutState(sql, tokens(), first(), unit);
       found.states.push({ table, as: view, unit, wanted });
       found.edits.push(edit);
-    } else if (!ofCtes.has(part)) {
+    } else if (!cteNodes.has(part)) {
       found.names.push(name);
       if (isOtsName(name)) found.otsNames.push(otsName(written.slice(-2).join('.')));
     }

@@ -6,7 +6,6 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
-  type AskedTypes,
   chooseTypes,
   type Database,
   type LocalFiles,
@@ -14,6 +13,7 @@ import {
   type QueryFacts,
   queryFacts,
   type Storage,
+  type SuggestedTypes,
   sortedAsNumbers,
 } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
@@ -29,19 +29,19 @@ import type { StoredTable } from '../store/stored-table.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { checkGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
-import { bindingMistake, withCauses } from './errors.ts';
+import { binderError, withCauses } from './errors.ts';
 import { bytesRead, chooseParts, fillTables, limitProblem, type NeededByTable, planTables } from './fill-tables.ts';
 import type { FileServices } from './find-files.ts';
 import { findSources, type View } from './find-sources.ts';
-import type { KeptResults } from './kept-results.ts';
 import { listingFor } from './listings.ts';
-import { type Fetching, isOfOts, openSource, type QueryTable, type Source } from './open-source.ts';
+import { type Fetching, isOtsTable, openSource, type QueryTable, type Source } from './open-source.ts';
 import { openWithFunctions } from './open-with-functions.ts';
+import type { ResultCache } from './result-cache.ts';
 import { inMiB, tooLarge } from './too-large.ts';
 
 export interface QueryServices extends OtsServices {
   database: Database;
-  results: KeptResults;
+  results: ResultCache;
   /** Opened on first use. */
   planner(): Promise<Planner>;
   /** Cache of parts of Parquet files. */
@@ -104,19 +104,19 @@ export interface QueryOptions {
 export async function openQuery(
   services: QueryServices,
   user: SqlUser,
-  asked: string,
-  given: AskedTypes,
+  originalSql: string,
+  given: SuggestedTypes,
   signal: AbortSignal,
   { target, files, isJob }: QueryOptions = {},
 ): Promise<OpenQuery> {
   const quotaGroup = checkGroup(user, services.cluster);
   const notes: string[] = [];
-  const sql = (await listingFor(services, user, asked, (note) => notes.push(note))) ?? asked;
+  const sql = (await listingFor(services, user, originalSql, (note) => notes.push(note))) ?? originalSql;
   const found = await findSources(services, user, sql, target);
-  const { statement, sources, ofOts, views, stored, functions } = found;
+  const { statement, sources, otsSources, views, stored, functions } = found;
   notes.push(...found.notes);
   if (functions.length > 0 && target !== undefined) throw cannotChangeRows(functions);
-  if (ofOts[0] && (isJob || functions.length > 0)) throw cannotBeJob(ofOts[0].name);
+  if (otsSources[0] && (isJob || functions.length > 0)) throw cannotBeJob(otsSources[0].name);
   const directory = await mkdtemp(join(services.scratchDirectory, 'query-'));
   const own = functions.length > 0 ? await openWithFunctions(functions, services.scratchDirectory, directory) : undefined;
   const planner = own ? async () => own : services.planner;
@@ -128,7 +128,7 @@ export async function openQuery(
     await Promise.all([used.end(), rm(directory, { recursive: true, force: true })]);
   };
   try {
-    const facts = joined(
+    const facts = mergeFacts(
       await Promise.all([statement.edited.sql, ...views.map(({ query }) => query)].map((each) => queryFacts(connection, each))),
     );
     const tables: QueryTable[] = [];
@@ -145,16 +145,16 @@ export async function openQuery(
         ),
       );
     }
-    if (ofOts.length > 0) {
+    if (otsSources.length > 0) {
       const options = { connection, facts, directory, bytesMax: services.inputBytesMax, limit: await services.limitOf(quotaGroup), signal };
-      tables.push(...(await readOtsTables(await reachOts(services), ofOts, options)));
+      tables.push(...(await readOtsTables(await reachOts(services), otsSources, options)));
     }
-    const otsNotes = tables.filter(isOfOts).flatMap((table) => table.notes ?? []);
+    const otsNotes = tables.filter(isOtsTable).flatMap((table) => table.notes ?? []);
     if (statement.isDescription) notes.push(...otsNotes);
-    const misfit = await chooseTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
-    if (misfit) {
-      const mistake = statement.edited.relocated(await bindingMistake(connection, statement.edited.sql, misfit.problem));
-      throw withCauses(mistake, misfit, otsNotes);
+    const mismatch = await chooseTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
+    if (mismatch) {
+      const mistake = statement.edited.relocated(await binderError(connection, statement.edited.sql, mismatch.problem));
+      throw withCauses(mistake, mismatch, otsNotes);
     }
     const query = await sortedAsNumbers(connection, statement.query, tables);
     const described = await describeQuery(connection, query);
@@ -193,7 +193,7 @@ const cannotChangeRows = ([called]: readonly StoredFunction[]): SqlError =>
     details: { hint: 'Functions run on other nodes. Make a table with the new rows, or use insert overwrite.' },
   });
 
-const joined = (all: readonly QueryFacts[]): QueryFacts => ({
+const mergeFacts = (all: readonly QueryFacts[]): QueryFacts => ({
   columns: new Set(all.flatMap(({ columns }) => [...columns])),
   isRowByRow: all.every(({ isRowByRow }) => isRowByRow),
   isStar: all.some(({ isStar }) => isStar),

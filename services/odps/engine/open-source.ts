@@ -48,7 +48,7 @@ export interface TableSource {
   skipped: Set<number>;
 }
 
-export const isOfOts = ({ otsItems }: QueryTable): boolean => otsItems !== undefined;
+export const isOtsTable = ({ otsItems }: QueryTable): boolean => otsItems !== undefined;
 
 /** Total size of the files that the query needs. */
 export const bytesOf = ({ source: { sizes, skipped } }: QueryTable): number =>
@@ -100,8 +100,8 @@ export async function openSource(
   const files = found.map((file) => file.path);
   const versions = found.map(({ version = '' }) => version);
   const sizes = found.map(({ size }) => size);
-  const looked = filesOf(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
-  const parquet = looked.map((file, i) => {
+  const tableFiles = filesOf(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
+  const parquet = tableFiles.map((file, i) => {
     const { version, isFixed, size } = found[i]!;
     // A catalogue table's files are immutable.
     return { ...file, version: columns ? 'table' : isFixed ? `${version} ${size}` : undefined };
@@ -119,7 +119,7 @@ export async function openSource(
   if (format === 'parquet') {
     const described = parquet.map((file, i) => ({
       ...file,
-      ...(partitioned ? { partition: partitioned.places[i]! } : {}),
+      ...(partitioned ? { partition: partitioned.partitionIndexes[i]! } : {}),
       ...(columns ? { ranges: knownRanges(found[i]!, columns) } : {}),
     }));
     return { ...sparseTable(connection, name, described, table.columns, { used }), source, partitioned, notes };
@@ -129,13 +129,13 @@ export async function openSource(
   async function* needed(): AsyncGenerator<Piece> {
     yield* input.pieces({ ...plan, instances: [ranges.filter(([i]) => !skipped.has(i))] }, 0);
   }
-  const pieces = watched(needed(), inputBytesMax, fetching);
+  const pieces = withLimits(needed(), inputBytesMax, fetching);
   const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, facts, directory);
   return { ...opened!, source, partitioned, notes };
 }
 
 /** Enforces cancellation and the size limit while reading, because compressed files expand. */
-async function* watched(pieces: AsyncIterable<Piece>, bytesMax: number, fetching: Fetching): AsyncGenerator<Piece> {
+async function* withLimits(pieces: AsyncIterable<Piece>, bytesMax: number, fetching: Fetching): AsyncGenerator<Piece> {
   let bytes = 0;
   for await (const piece of pieces) {
     fetching.signal.throwIfAborted();

@@ -9,7 +9,7 @@ import type { Source } from './open-source.ts';
 export interface PartitionedFiles {
   partitions: Partitions;
   /** The partition index of each file. */
-  places: number[];
+  partitionIndexes: number[];
 }
 
 /** @param named the columns that the query references, in lowercase. @returns undefined if no partition can be pruned */
@@ -18,18 +18,18 @@ export function findPartitions(
   reading: TableReading,
   named: ReadonlySet<string>,
 ): PartitionedFiles | undefined {
-  const ofPath = reading.columns.flatMap(({ name, isOfPath }) => (isOfPath ? [name] : []));
-  const keys = columns ? partitionedBy.map((id) => columns.find((column) => column.id === id)!.name) : ofPath;
+  const pathColumnNames = reading.columns.flatMap(({ name, isOfPath }) => (isOfPath ? [name] : []));
+  const keys = columns ? partitionedBy.map((id) => columns.find((column) => column.id === id)!.name) : pathColumnNames;
   if (!keys.some((name) => named.has(name.toLowerCase()))) return undefined;
   const partitions = new Map<string, { index: number; values: (string | null)[] }>();
-  const places = files.map(({ path, partition }) => {
+  const partitionIndexes = files.map(({ path, partition }) => {
     const values = partition ?? keys.map((name) => pathValue(path, name));
     const key = JSON.stringify(values);
     const known = partitions.get(key) ?? { index: partitions.size, values };
     partitions.set(key, known);
     return known.index;
   });
-  return { partitions: { columns: keys, values: [...partitions.values()].map(({ values }) => values) }, places };
+  return { partitions: { columns: keys, values: [...partitions.values()].map(({ values }) => values) }, partitionIndexes };
 }
 
 /** A file's min/max statistics from the catalogue. */

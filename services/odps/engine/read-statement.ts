@@ -9,7 +9,7 @@ import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
-import { type Mistake, mistakeIn, placeOf } from './errors.ts';
+import { characterPosition, convertDuckDbError, type DuckDbError } from './errors.ts';
 import { isReader, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
 
 export interface Statement extends Omit<NamedTables, 'edits'> {
@@ -51,8 +51,8 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
 
 async function parse(connection: DuckDBConnection, sql: string): Promise<Node> {
   const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const parsed = JSON.parse(String(answer.getRows()[0]![0])) as Mistake & { statements?: { node: Node }[] };
-  if (parsed.error_type === 'parser') throw mistakeIn(sql, parsed);
+  const parsed = JSON.parse(String(answer.getRows()[0]![0])) as DuckDbError & { statements?: { node: Node }[] };
+  if (parsed.error_type === 'parser') throw convertDuckDbError(sql, parsed);
   if (parsed.error) throw new SqlError('InvalidSql', refusalOf(sqlTokens(sql)));
   if (parsed.statements?.length !== 1)
     throw new SqlError('InvalidSql', parsed.statements?.length === 0 ? 'there is no statement' : 'send one statement at a time');
@@ -75,6 +75,6 @@ function checkFunction(part: Node, sql: string): void {
   const name = String(called.function_name).toLowerCase();
   if (part.type === 'TABLE_FUNCTION' ? TABLE_FUNCTIONS.has(name) : !REFUSED_FUNCTIONS.has(name)) return;
   const hint = "Name files by their paths, as in: from 'pangu://local/sales.csv'";
-  const position = placeOf(sql, Number(part.query_location ?? 0));
+  const position = characterPosition(sql, Number(part.query_location ?? 0));
   throw new SqlError('InvalidSql', `the function ${name} can't be used here`, { details: { position, hint } });
 }

@@ -1,6 +1,6 @@
 import type { DuckDBConnection, DuckDBResult, DuckDBValue } from '@duckdb/node-api';
 import { quotedName } from '../../datasets/client.ts';
-import { inWordsOfSql } from '../core/in-words-of-sql.ts';
+import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
 import type { ResultColumn, SqlAnswer } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { takeTurn } from './turns.ts';
@@ -14,7 +14,7 @@ export const RESULT = quotedName('result of the query');
  * midway, so a partial result would look complete.
  */
 export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<void> {
-  await whileOpen(query, signal, async () => {
+  await interruptibly(query, signal, async () => {
     await query.fill();
     signal.throwIfAborted();
     const types = await typesOfValues(values);
@@ -23,7 +23,7 @@ export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[],
 }
 
 /** Runs `work`, and interrupts DuckDB and file fetches when the signal aborts. */
-export async function whileOpen<Result>(
+export async function interruptibly<Result>(
   { connection, fetching }: OpenQuery,
   signal: AbortSignal,
   work: () => Promise<Result>,
@@ -40,7 +40,7 @@ export async function whileOpen<Result>(
 }
 
 export const notesOf = ({ tables, notes }: OpenQuery): string[] => [
-  ...tables.flatMap((table) => table.notes ?? []).map(inWordsOfSql),
+  ...tables.flatMap((table) => table.notes ?? []).map(rewriteHintsForSql),
   ...notes,
 ];
 
@@ -49,7 +49,7 @@ export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[
   const result = await connection.stream(`from ${RESULT}`);
   // Keep the query's column names, because the RESULT table renames duplicates.
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
-  return { command: 'SELECT', columns: typed, rows: portionsOf(result, signal), notes: notesOf(query) };
+  return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), notes: notesOf(query) };
 }
 
 /** An interrupt between two DuckDB calls is lost, so it is repeated until the work ends. */
@@ -68,7 +68,7 @@ function interruptOn(signal: AbortSignal, connection: DuckDBConnection): () => v
 
 const INTERRUPT_MS = 20;
 
-async function* portionsOf(result: DuckDBResult, signal: AbortSignal): AsyncGenerator<DuckDBValue[][]> {
+async function* batchesOf(result: DuckDBResult, signal: AbortSignal): AsyncGenerator<DuckDBValue[][]> {
   for (;;) {
     signal.throwIfAborted();
     const chunk = await result.fetchChunk();

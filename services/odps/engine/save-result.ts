@@ -27,9 +27,9 @@ export async function saveResult(
     given.map((to, i) => ({ ...found[i]!, to })),
   );
   const selected = table.columns.map((column) => {
-    const place = given.indexOf(column);
+    const index = given.indexOf(column);
     const value = fixed.get(column.id) ?? null;
-    if (place >= 0) return quotedName(found[place]!.name);
+    if (index >= 0) return quotedName(found[index]!.name);
     if (value === null && column.isRequired)
       throw new SqlError('InvalidSql', `the column ${column.name} needs a value`, { details: { sqlState: NOT_NULL_VIOLATION } });
     return value === null ? 'null' : `cast(${quoted(value)} as ${column.type})`;

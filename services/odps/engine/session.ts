@@ -1,21 +1,21 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { DuckDBValue } from '@duckdb/node-api';
 import { hasCode, messageOf } from '../../base/errors.ts';
-import { type AskedTypes, withAskedTypes } from '../../datasets/client.ts';
+import { type SuggestedTypes, withSuggestedTypes } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
 import type { IsolationLevel, PreparedSql, PrepareOptions, SqlAnswer, SqlSession, SqlTransaction, SqlUser } from '../session-contract.ts';
-import type { AskedQuery, StagesSeen } from '../stages/run-stages.ts';
+import type { OnStageProgress, QueryRequest } from '../stages/run-stages.ts';
 import { SessionStore } from '../store/session-store.ts';
 import type { TableStore } from '../store/table-store.ts';
 import { prepareChange } from './changes/prepare-change.ts';
 import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
-import { isOfOts } from './open-source.ts';
+import { isOtsTable } from './open-source.ts';
 import { resultOf, runQuery } from './run-query.ts';
 import { TARGET } from './target.ts';
 
@@ -40,7 +40,7 @@ export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
   readonly #tables: SessionStore;
   readonly #user: SqlUser;
-  readonly #seen: StagesSeen | undefined;
+  readonly #onProgress: OnStageProgress | undefined;
   readonly #closing = new AbortController();
   /** Queries that still hold disk space or memory. */
   readonly #open = new Set<OpenQuery>();
@@ -49,11 +49,11 @@ export class Session implements SqlSession {
   #epoch = 0;
 
   /** @param services opens DuckDB on first use */
-  constructor(services: () => Promise<QueryServices>, store: TableStore, user: SqlUser, seen?: StagesSeen) {
+  constructor(services: () => Promise<QueryServices>, store: TableStore, user: SqlUser, onProgress?: OnStageProgress) {
     this.#tables = new SessionStore(store);
     this.#services = async () => ({ ...(await services()), store: this.#tables.store });
     this.#user = user;
-    this.#seen = seen;
+    this.#onProgress = onProgress;
   }
 
   async begin(isolation: IsolationLevel): Promise<SqlTransaction> {
@@ -151,15 +151,15 @@ export class Session implements SqlSession {
     sql: string,
     { signal, runsAtOnce }: Preparing,
     options?: QueryOptions,
-    runOne: RunQuery = this.#runHereOrElsewhere(sql),
+    runOne: RunQuery = this.#runLocallyOrAsJob(sql),
   ): Promise<Runs> {
-    let types: AskedTypes = {};
+    let types: SuggestedTypes = {};
     const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, options);
     const epoch = this.#epoch;
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
     // There is no way to tell whether OTS items or a listing have changed since.
-    const mayBeOld = !runsAtOnce && (first.tables.some(isOfOts) || readListing(sql) !== undefined);
+    const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {
         this.#tables.transaction?.addReads(query.stored);
@@ -168,7 +168,7 @@ export class Session implements SqlSession {
       } catch (error) {
         await this.#close(query);
         // Types of large files are inferred from samples. If a later value doesn't fit, retry with the type that it needs.
-        const more = withAskedTypes(types, messageOf(error));
+        const more = withSuggestedTypes(types, messageOf(error));
         if (signal.aborted || !more) throw error;
         types = more;
         return run(await open(signal), values, signal);
@@ -179,9 +179,9 @@ export class Session implements SqlSession {
       run: async (values, signal) => {
         const query = ready;
         ready = undefined;
-        const isPresent = query && !mayBeOld && epoch === this.#epoch && (await isCurrent(query, this.#user, this.#tables.store));
-        if (query && !isPresent) await this.#close(query);
-        if (query && isPresent) {
+        const isFresh = query && !mayBeStale && epoch === this.#epoch && (await isCurrent(query, this.#user, this.#tables.store));
+        if (query && !isFresh) await this.#close(query);
+        if (query && isFresh) {
           try {
             return await run(query, values, signal);
           } catch (error) {
@@ -198,41 +198,41 @@ export class Session implements SqlSession {
     };
   }
 
-  #runHereOrElsewhere(text: string): RunQuery {
+  #runLocallyOrAsJob(text: string): RunQuery {
     return async (query, values, signal) => {
       const asked = { text, values };
       if (query.functions.length > 0) return this.#runInStages(query, asked, signal);
       const { results } = await this.#services();
       await results.find(query, values, () =>
-        runQuery(query, values, signal).catch((error) => this.#runElsewhere(query, asked, signal, error)),
+        runQuery(query, values, signal).catch((error) => this.#fallBackToJob(query, asked, signal, error)),
       );
     };
   }
 
   /** Falls back to a job if the query failed for being too large for this process. */
-  async #runElsewhere(query: OpenQuery, asked: Pick<AskedQuery, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
+  async #fallBackToJob(query: OpenQuery, asked: Pick<QueryRequest, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
     const choosesRows = query.tables.some(({ name }) => name === TARGET);
     if (query.tables.length === 0 || choosesRows || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
     await this.#runInStages(query, asked, signal);
   }
 
-  async #runInStages(query: OpenQuery, asked: Pick<AskedQuery, 'text' | 'values'>, signal: AbortSignal): Promise<void> {
+  async #runInStages(query: OpenQuery, asked: Pick<QueryRequest, 'text' | 'values'>, signal: AbortSignal): Promise<void> {
     query.fetching.signal = signal;
     const { stages } = await this.#services();
-    await stages.run(query, { ...asked, user: this.#user.name, seen: this.#seen }, signal);
+    await stages.run(query, { ...asked, user: this.#user.name, onProgress: this.#onProgress }, signal);
   }
 
-  async #openQuery(sql: string, types: AskedTypes, signal: AbortSignal, options: QueryOptions | undefined): Promise<OpenQuery> {
+  async #openQuery(sql: string, types: SuggestedTypes, signal: AbortSignal, options: QueryOptions | undefined): Promise<OpenQuery> {
     const query = await openQuery(await this.#services(), this.#user, sql, types, signal, options);
     this.#open.add(query);
     return query;
   }
 
   async *#closingAfter(query: OpenQuery, rows: SqlAnswer['rows'], signal: AbortSignal): AsyncGenerator<DuckDBValue[][]> {
-    const portions = rows[Symbol.asyncIterator]();
+    const batches = rows[Symbol.asyncIterator]();
     try {
       for (;;) {
-        const { done, value } = await this.#during(signal, () => portions.next());
+        const { done, value } = await this.#during(signal, () => batches.next());
         if (done) return;
         yield value;
       }
@@ -260,7 +260,7 @@ export class Session implements SqlSession {
       signal.throwIfAborted();
       return await this.#tracked(work(signal));
     } catch (error) {
-      throw explained(error, signal);
+      throw toClientError(error, signal);
     }
   }
 
@@ -274,10 +274,10 @@ export class Session implements SqlSession {
 /** Whether the query's quota group, tables and functions are unchanged since it was opened. */
 const isCurrent = async ({ quotaGroup, stored, functions }: OpenQuery, user: SqlUser, store: TableStore): Promise<boolean> =>
   quotaGroup === (user.quotaGroup?.() ?? quotaGroup) &&
-  (await store.arePresent(stored)) &&
+  (await store.areCurrent(stored)) &&
   isDeepStrictEqual(await store.functions.read(functions.map(({ name }) => name)), functions);
 
 async function* noRows(): AsyncGenerator<never> {}
 
-const explained = (error: unknown, signal: AbortSignal): unknown =>
+const toClientError = (error: unknown, signal: AbortSignal): unknown =>
   signal.aborted ? new SqlError('Cancelled', 'the query was cancelled', { cause: error }) : sqlErrorOf(error);

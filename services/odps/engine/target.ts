@@ -4,7 +4,7 @@ import type { Source } from './open-source.ts';
 export const TARGET = '/target';
 /** Virtual columns that identify a row of TARGET: the index of its file in the table, and its row number in that file. */
 export const [FILE, ROW] = ['/file', '/row'] as const;
-export const PLACES: NonNullable<Source['columns']> = [
+export const ROW_ID_COLUMNS: NonNullable<Source['columns']> = [
   { id: 0, name: FILE, type: 'BIGINT', key: 'file_index', isVirtual: true },
   { id: 0, name: ROW, type: 'BIGINT', key: 'file_row_number', isVirtual: true },
 ];

@@ -5,7 +5,7 @@
 import { Slots } from '../../base/slots.ts';
 
 const THREADS_DEFAULT = 4;
-const THREADS_LEFT = 2;
+const THREADS_RESERVED = 2;
 
 export type TakeTurn = <Result>(signal: AbortSignal, work: () => Promise<Result>) => Promise<Result>;
 
@@ -17,11 +17,11 @@ export function createTurns(max: number): TakeTurn {
     try {
       return await work();
     } finally {
-      slots.give(1);
+      slots.release(1);
     }
   };
 }
 
 const threads = Number(process.env.UV_THREADPOOL_SIZE) || THREADS_DEFAULT;
 /** Shared by all queries of this process, since it has one thread pool. */
-export const takeTurn = createTurns(Math.max(1, threads - THREADS_LEFT));
+export const takeTurn = createTurns(Math.max(1, threads - THREADS_RESERVED));

@@ -10,7 +10,7 @@ import { fieldIds } from './field-ids.ts';
 /** Target file size. Queries prune whole files, and changing one row rewrites a whole file. */
 const FILE_SIZE = '256MB';
 /** Longest string kept as a statistic. Longer ones help little, and DuckDB truncates very long ones. */
-const LIMIT_LENGTH_MAX = 100;
+const BOUND_LENGTH_MAX = 100;
 
 /** A row of DuckDB's `return_stats` output, describing one written file. */
 interface Written {
@@ -39,13 +39,13 @@ export async function writeFiles(
   statement.destroySync();
   const keys = partitionedBy.map((id) => keyOf(columns.find((column) => column.id === id)!));
   // Two partition values can map to the same directory, so file names must be unique.
-  const division =
+  const splitOptions =
     keys.length > 0
       ? `partition_by (${keys.map(quotedName).join(', ')}), write_partition_columns, filename_pattern '{uuid}'`
       : `file_size_bytes '${FILE_SIZE}'`;
   const to = await mkdtemp(join(directory, 'written-'));
   const answer = await connection.runAndReadAll(
-    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, field_ids {${ids.join(', ')}}, ${division})`,
+    `copy (${rows}) to ${quoted(to)} (format parquet, return_stats, field_ids {${ids.join(', ')}}, ${splitOptions})`,
   );
   const written = answer.getRowObjectsJS() as unknown as Written[];
   return written
@@ -65,7 +65,7 @@ function rangeOf(column: TableColumn, { column_statistics: all }: Written): [id:
   if (!found || !isOrdered(column.type)) return [];
   const [min, max, nulls] = ['min', 'max', 'null_count'].map((key) => findValue(found, key));
   // DuckDB sorts NaN as the greatest number, but omits it from these statistics.
-  const isKnown = min !== undefined && max !== undefined && max.length <= LIMIT_LENGTH_MAX && findValue(found, 'has_nan') !== 'true';
+  const isKnown = min !== undefined && max !== undefined && max.length <= BOUND_LENGTH_MAX && findValue(found, 'has_nan') !== 'true';
   return [[column.id, { nulls: Number(nulls), ...(isKnown ? { min, max } : {}) }]];
 }
 

@@ -36,7 +36,7 @@ export function boundOf(type: string, value: string, end: 'lower' | 'upper'): Bu
       return micros === undefined ? undefined : numberBytes(8, (bytes) => bytes.writeBigInt64LE(micros));
     }
     default:
-      return type.startsWith('decimal') ? shortest(BigInt(value.replace('.', ''))) : undefined;
+      return type.startsWith('decimal') ? twosComplement(BigInt(value.replace('.', ''))) : undefined;
   }
 }
 
@@ -50,7 +50,7 @@ function numberBytes(size: number, write: (bytes: Buffer) => void): Buffer {
 }
 
 /** Encodes an integer as big-endian two's complement, in as few bytes as possible. */
-function shortest(value: bigint): Buffer {
+function twosComplement(value: bigint): Buffer {
   let size = 1;
   while (BigInt.asIntN(size * 8, value) !== value) size++;
   return Buffer.from(

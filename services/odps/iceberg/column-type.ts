@@ -32,7 +32,7 @@ interface MapType {
 }
 
 /** DuckDB types with an exact Iceberg equivalent. Iceberg has no unsigned integers, and its readers reject files with them. */
-const SAME: Readonly<Record<string, string>> = {
+const EQUIVALENTS: Readonly<Record<string, string>> = {
   BOOLEAN: 'boolean',
   TINYINT: 'int',
   SMALLINT: 'int',
@@ -61,7 +61,7 @@ export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | '
   };
 
   /** Calls `read` for each comma-separated item, with a function that parses the item's type. */
-  function within<Part>(list: string, read: (reader: TokenReader, type: () => IcebergType) => Part): Part[] {
+  function parseItems<Part>(list: string, read: (reader: TokenReader, type: () => IcebergType) => Part): Part[] {
     const reader = new TokenReader(sqlTokens(list), refuse);
     const parts: Part[] = [];
     const type = (): IcebergType => {
@@ -78,15 +78,15 @@ export function columnType({ id, name, type: whole }: Pick<TableColumn, 'id' | '
     if (element !== undefined) return { type: 'list', 'element-id': nextId(), element: typeOf(element), 'element-required': false };
     const [, kind, list = ''] = /^(STRUCT|MAP)\((.*)\)$/s.exec(text) ?? [];
     if (kind === 'STRUCT') {
-      const fields = within(list, (reader, type) => ({ id: nextId(), name: reader.columnName(), required: false, type: type() }));
+      const fields = parseItems(list, (reader, type) => ({ id: nextId(), name: reader.columnName(), required: false, type: type() }));
       return { type: 'struct', fields };
     }
     if (kind === 'MAP') {
-      const [key, value] = within(list, (_, type) => ({ id: nextId(), type: type() }));
+      const [key, value] = parseItems(list, (_, type) => ({ id: nextId(), type: type() }));
       return { type: 'map', 'key-id': key!.id, key: key!.type, 'value-id': value!.id, value: value!.type, 'value-required': false };
     }
     const [, precision, scale] = /^DECIMAL\((\d+),(\d+)\)$/.exec(text) ?? [];
-    return precision === undefined ? (SAME[text] ?? refuse()) : `decimal(${precision}, ${scale})`;
+    return precision === undefined ? (EQUIVALENTS[text] ?? refuse()) : `decimal(${precision}, ${scale})`;
   }
 
   return typeOf(whole);

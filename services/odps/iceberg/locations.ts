@@ -3,14 +3,14 @@ import { TABLES_DIRECTORY } from '../store/store-files.ts';
 
 export const TABLES_BUCKET = 'iceberg_tables';
 
-export interface Place {
+export interface TableVersion {
   id: string;
   version: number;
 }
 
 /** Suffixes of the metadata files of each version. Readers require them. */
-const ENDINGS = { table: '.metadata.json', manifests: '-manifests.avro', files: '-files.avro' } as const;
-export type Description = keyof typeof ENDINGS;
+const SUFFIXES = { table: '.metadata.json', manifests: '-manifests.avro', files: '-files.avro' } as const;
+export type MetadataKind = keyof typeof SUFFIXES;
 
 const ID = '[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
 /** The data subdirectory is optional, because the first Feitian version with tables had none. */
@@ -19,17 +19,17 @@ const KEY = new RegExp(
 );
 
 export const tableLocation = (id: string): string => `s3://${TABLES_BUCKET}/${id}`;
-export const stateLocation = ({ id, version }: Place, what: Description): string =>
-  `${tableLocation(id)}/metadata/${version}${ENDINGS[what]}`;
+export const stateLocation = ({ id, version }: TableVersion, what: MetadataKind): string =>
+  `${tableLocation(id)}/metadata/${version}${SUFFIXES[what]}`;
 export const fileLocation = (id: string, path: string): string => `${tableLocation(id)}/data${path.slice(TABLES_DIRECTORY.length)}`;
 
-export type Located = (Place & { what: Description }) | { id: string; path: string };
+export type Located = (TableVersion & { what: MetadataKind }) | { id: string; path: string };
 
 /** Parses a key of the bucket. @returns undefined if no object can have this key */
 export function locate(key: string): Located | undefined {
   const [, id, version, ending, file] = KEY.exec(key) ?? [];
   if (id === undefined) return undefined;
   if (file !== undefined) return { id, path: TABLES_DIRECTORY + file };
-  const what = (Object.keys(ENDINGS) as Description[]).find((each) => ENDINGS[each] === ending)!;
+  const what = (Object.keys(SUFFIXES) as MetadataKind[]).find((each) => SUFFIXES[each] === ending)!;
   return { id, version: Number(version), what };
 }

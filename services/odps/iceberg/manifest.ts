@@ -2,7 +2,7 @@
 import type { TableFile } from '../store/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';
-import { fileLocation, type Place, stateLocation } from './locations.ts';
+import { fileLocation, stateLocation, type TableVersion } from './locations.ts';
 import type { Schema } from './schema.ts';
 
 const field = (id: number, name: string, type: AvroSchema) => ({ name, type, 'field-id': id });
@@ -57,7 +57,7 @@ const LISTED: AvroRecord = {
 
 const ADDED = 1;
 
-export interface TableStateFiles extends Place {
+export interface TableStateFiles extends TableVersion {
   schema: Schema;
   files: readonly TableFile[];
 }

@@ -6,7 +6,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { mayUse } from '../engine/check-rights.ts';
 import { historyAt, readHistory, type TableHistory } from '../store/read-history.ts';
 import { filesAt } from '../store/read-table-at.ts';
-import { type Description, type Located, locate } from './locations.ts';
+import { type Located, locate, type MetadataKind } from './locations.ts';
 import { manifest, manifestList } from './manifest.ts';
 import { isDescribable, schemaOf } from './schema.ts';
 import { tableMetadata } from './table-metadata.ts';
@@ -54,16 +54,16 @@ async function describeState(
   reader: KeyHolder,
   { id, version, what }: Exclude<Located, { path: string }>,
 ): Promise<TableObject | undefined> {
-  const present = await readHistory(db, { id });
-  if (!present || !mayUse(reader, 'read', present.name, cluster)) return undefined;
-  const history = historyAt(present, version);
+  const current = await readHistory(db, { id });
+  if (!current || !mayUse(reader, 'read', current.name, cluster)) return undefined;
+  const history = historyAt(current, version);
   const state = history.states.at(-1);
   if (state?.version !== version || !isDescribable(history.columns.at(-1)!.columns)) return undefined;
   const bytes = await describe(db, history, what);
   return { size: bytes.length, modifiedAtMs: state.atMs, read: (start, end) => bytes.subarray(start, end) };
 }
 
-async function describe(db: Queryable, history: TableHistory, what: Description): Promise<Buffer> {
+async function describe(db: Queryable, history: TableHistory, what: MetadataKind): Promise<Buffer> {
   if (what === 'table') return Buffer.from(JSON.stringify(tableMetadata(history)));
   const { id, version, columns } = history;
   const schema = schemaOf(columns.at(-1)!.columns, columns.length - 1);

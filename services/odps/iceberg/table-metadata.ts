@@ -1,4 +1,4 @@
-import { FIELDS_WITHIN } from '../core/field-numbers.ts';
+import { NESTED_FIELDS_MAX } from '../core/field-numbers.ts';
 import type { TableHistory } from '../store/read-history.ts';
 import { stateLocation, tableLocation } from './locations.ts';
 import { isDescribable, nameMapping, type Schema, schemaOf } from './schema.ts';
@@ -12,10 +12,10 @@ import { isDescribable, nameMapping, type Schema, schemaOf } from './schema.ts';
  * Errors: BadRequestException if Iceberg lacks the type of a column.
  */
 export function tableMetadata({ id, version, comment, columns, states }: TableHistory): object {
-  const present = columns.length - 1;
+  const current = columns.length - 1;
   const described = columns
     // Omit past versions with types that Iceberg lacks, so that the current one stays readable.
-    .map((each, i) => ({ ...each, schema: i === present || isDescribable(each.columns) ? schemaOf(each.columns, i) : undefined }))
+    .map((each, i) => ({ ...each, schema: i === current || isDescribable(each.columns) ? schemaOf(each.columns, i) : undefined }))
     .filter(({ until }) => states[0]!.version < until);
   const snapshots = states.flatMap((state) => {
     const { schema } = described.find(({ until }) => state.version < until)!;
@@ -28,9 +28,9 @@ export function tableMetadata({ id, version, comment, columns, states }: TableHi
     location: tableLocation(id),
     'last-sequence-number': version,
     'last-updated-ms': states.at(-1)!.atMs,
-    'last-column-id': (Math.max(...readable.map((column) => column.id)) + 1) * FIELDS_WITHIN - 1,
+    'last-column-id': (Math.max(...readable.map((column) => column.id)) + 1) * NESTED_FIELDS_MAX - 1,
     schemas: described.flatMap(({ schema }) => schema ?? []),
-    'current-schema-id': present,
+    'current-schema-id': current,
     'partition-specs': [{ 'spec-id': 0, fields: [] }],
     'default-spec-id': 0,
     'last-partition-id': 999,

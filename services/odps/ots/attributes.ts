@@ -16,7 +16,7 @@ export type StoredType = Exclude<keyof Value, 'NULL'>;
 /** What has been seen of one attribute across all items. */
 export interface Attribute {
   readonly name: string;
-  readonly place: number;
+  readonly index: number;
   readonly isKey: boolean;
   readonly types: Set<StoredType>;
   /** Range of the `N` and `NS` values. */
@@ -25,7 +25,7 @@ export interface Attribute {
   hasQuotedNumbers: boolean;
 }
 
-export const fieldOf = ({ place }: Attribute, type: StoredType): string => `${type}${place}`;
+export const fieldOf = ({ index }: Attribute, type: StoredType): string => `${type}${index}`;
 
 export class Attributes {
   readonly #table: string;
@@ -58,12 +58,12 @@ export class Attributes {
   }
 
   #add(name: string, isKey: boolean): Attribute {
-    const place = this.#byName.size;
-    if (place === ATTRIBUTES_MAX) {
+    const index = this.#byName.size;
+    if (index === ATTRIBUTES_MAX) {
       const reason = `the items of ots.${this.#table} have more than ${ATTRIBUTES_MAX} different attributes, and each would be a column`;
       throw new SqlError('TooLarge', reason, { details: { hint: EXPORT_HINT } });
     }
-    const attribute: Attribute = { name, place, isKey, types: new Set(), numbers: new NumberRange(), hasQuotedNumbers: false };
+    const attribute: Attribute = { name, index, isKey, types: new Set(), numbers: new NumberRange(), hasQuotedNumbers: false };
     this.#byName.set(name, attribute);
     return attribute;
   }

@@ -32,27 +32,27 @@ export async function findOtsTables(services: OtsServices, user: SqlUser, named:
   for (const { name, written } of named) {
     const table = chooseOtsTable(written, all, (each) => mayReadOts(user, each, cluster));
     if (table !== undefined || /^[\w.-]{3,255}$/.test(written)) checkOtsTable(user, table ?? written, cluster);
-    if (table === undefined) throw new SqlError('UnknownTable', `there is no table ots.${written}`, { details: { hint: NAMES } });
+    if (table === undefined) throw new SqlError('UnknownTable', `there is no table ots.${written}`, { details: { hint: NAMES_HINT } });
     if ((found.get(name) ?? table) !== table)
       throw new SqlError('InvalidSql', `ots.${found.get(name)} and ots.${table} differ only in capital letters`, {
-        details: { hint: TWINS },
+        details: { hint: CASE_CLASH_HINT },
       });
     found.set(name, table);
   }
   return [...found].map(([name, table]) => ({ name, table }));
 }
 
-const NAMES = '"show tables" lists the tables. A name with a dot or a hyphen needs quotes, as in ots."my-table".';
-const TWINS = 'Copy one of them first, with "create table … as".';
+const NAMES_HINT = '"show tables" lists the tables. A name with a dot or a hyphen needs quotes, as in ots."my-table".';
+const CASE_CLASH_HINT = 'Copy one of them first, with "create table … as".';
 
 /** Timeout for OTS calls in statements that also work without OTS. */
-const ASIDE_MS = 2_000;
+const OPTIONAL_CALL_MS = 2_000;
 
 /** Lists the OTS tables that the user may read, on a best-effort basis. @returns undefined if OTS does not respond */
 export async function listOtsTables({ ots, cluster }: OtsServices, user: SqlUser): Promise<OtsTableSummary[] | undefined> {
   if (!ots) return [];
   try {
-    const listed = await (await ots())?.list({}, { timeoutMs: ASIDE_MS });
+    const listed = await (await ots())?.list({}, { timeoutMs: OPTIONAL_CALL_MS });
     return listed?.tables.filter(({ name }) => mayReadOts(user, name, cluster));
   } catch {
     return undefined;
@@ -60,7 +60,7 @@ export async function listOtsTables({ ots, cluster }: OtsServices, user: SqlUser
 }
 
 /** Notices about catalogue tables that shadow an OTS table of the same name. */
-export async function hiddenOtsTables(services: OtsServices, user: SqlUser, names: readonly string[]): Promise<string[]> {
+export async function shadowedOtsNotes(services: OtsServices, user: SqlUser, names: readonly string[]): Promise<string[]> {
   const tables = names.length > 0 ? ((await listOtsTables(services, user)) ?? []) : [];
   return names
     .filter((name) => tables.some((table) => `ots.${table.name.toLowerCase()}` === name))

@@ -47,15 +47,15 @@ async function copyItems(ots: OtsRows, sources: readonly OtsSource[], options: R
   const call = ots.read({ names: sources.map(({ table }) => table) }, { signal });
   const decoder = new StringDecoder();
   let copies: Copy[] = [];
-  let [begun, storedBytes] = ['', 0];
+  let [partialLine, storedBytes] = ['', 0];
   for await (const { body, attachment } of call) {
     if ('tables' in body) {
       copies = await beginCopies(body.tables, options);
       continue;
     }
     const copy = copies[body.place]!;
-    const items = (begun + decoder.write(attachment)).split('\n');
-    begun = items.pop()!;
+    const items = (partialLine + decoder.write(attachment)).split('\n');
+    partialLine = items.pop()!;
     const lines = items.map((item) => copy.attributes.lineOf(JSON.parse(item)));
     const sizes = lines.map((line) => Buffer.byteLength(line));
     copy.lineBytesMax = Math.max(copy.lineBytesMax, ...sizes);

@@ -10,12 +10,12 @@ const PLAIN = new Set(
   product regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy sem skewness stddev stddev_pop stddev_samp sum sum_no_overflow
   sumkahan var_pop var_samp variance`.split(/\s+/),
 );
-const SETTINGS_FROM_TYPES = new Set(['median', 'sum', 'sum_no_overflow']);
+const BIND_DATA_FROM_TYPES = new Set(['median', 'sum', 'sum_no_overflow']);
 const TEXT_AGGREGATES = new Set(['group_concat', 'listagg', 'string_agg']);
 const QUANTILES = new Set(['quantile', 'quantile_cont', 'quantile_disc']);
 
 /** All aggregates that a stage may call. */
-export const AGGREGATES: ReadonlySet<string> = new Set([...PLAIN, ...SETTINGS_FROM_TYPES, ...TEXT_AGGREGATES, ...QUANTILES]);
+export const AGGREGATES: ReadonlySet<string> = new Set([...PLAIN, ...BIND_DATA_FROM_TYPES, ...TEXT_AGGREGATES, ...QUANTILES]);
 
 /** DuckDB's optimiser uses `sum_no_overflow` for small numbers, but SQL may not call it. */
 export const aggregateName = ({ name }: Called): string => (name === 'sum_no_overflow' ? 'sum' : name);
@@ -23,13 +23,13 @@ export const aggregateName = ({ name }: Called): string => (name === 'sum_no_ove
 /** @returns the aggregate's constant arguments, which the plan holds as bind data (`function_data`) */
 export function constantArguments({
   name,
-  has_serialize: hasSettings,
+  has_serialize: hasBindData,
   function_data: data,
   original_arguments: written,
 }: Called): string[] {
-  if (!hasSettings && PLAIN.has(name)) return [];
+  if (!hasBindData && PLAIN.has(name)) return [];
   if (TEXT_AGGREGATES.has(name) && typeof data?.separator === 'string') return [quoted(data.separator)];
-  if (SETTINGS_FROM_TYPES.has(name)) return [];
+  if (BIND_DATA_FROM_TYPES.has(name)) return [];
   if (QUANTILES.has(name) && data?.desc === false) {
     const shares = (data.quantiles as Constant[]).map(constantSql).join(', ');
     return [written[1]?.id === 'LIST' ? `[${shares}]` : shares];

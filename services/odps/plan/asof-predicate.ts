@@ -8,8 +8,8 @@ import type { Expression } from './plan-format.ts';
  * @returns whether DuckDB would parse its SQL as a predicate again
  */
 export function staysPredicate(predicate: Expression, width: number): boolean {
-  const hasRight = (part: Expression): boolean => columnsIn(part).some((place) => place >= width);
-  const hasBoth = (part: Expression): boolean => hasRight(part) && columnsIn(part).some((place) => place < width);
+  const hasRight = (part: Expression): boolean => columnsIn(part).some((index) => index >= width);
+  const hasBoth = (part: Expression): boolean => hasRight(part) && columnsIn(part).some((index) => index < width);
   if (!hasRight(predicate)) return true;
   if (predicate.expression_class === 'BOUND_CONJUNCTION' && predicate.type === 'CONJUNCTION_AND')
     return predicate.children.every((part) => staysPredicate(part, width));

@@ -1,21 +1,21 @@
 import { expressionSql, typeOf } from './expression-sql.ts';
-import { type Fragment, madeOf } from './fragment.ts';
+import { combineFragments, type Fragment } from './fragment.ts';
 import type { Expression } from './plan-format.ts';
 import { column, columnsOf, type Selected, selectFrom } from './rows.ts';
 
 /** Computed columns get indexes from here on, above those of any plan. */
-const FIRST_PLACE = 1_000_000;
+const FIRST_INDEX = 1_000_000;
 
 /** Turns each expression into a column, unless it is one, so that rows can be partitioned by it. Also returns the column indexes. */
 export function withColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; indexes: number[] } {
   const added: [number, Selected][] = [];
   const indexes = expressions.map((expression) => {
     if (expression.expression_class === 'BOUND_REF') return expression.index;
-    const place = FIRST_PLACE + added.length;
-    added.push([place, { sql: expressionSql(expression, column), type: typeOf(expression) }]);
-    return place;
+    const index = FIRST_INDEX + added.length;
+    added.push([index, { sql: expressionSql(expression, column), type: typeOf(expression) }]);
+    return index;
   });
   if (added.length === 0) return { fragment: input, indexes };
   const own = columnsOf(input, 'r');
-  return { fragment: madeOf([input], selectFrom(input, new Map([...own, ...added])), input.spread), indexes };
+  return { fragment: combineFragments([input], selectFrom(input, new Map([...own, ...added])), input.spread), indexes };
 }

@@ -10,12 +10,12 @@ const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
   TIMESTAMP_S: 'TIMESTAMP',
   TIMESTAMP_MS: 'TIMESTAMP',
 };
-const WITHIN = /\b(U?HUGEINT|INTERVAL|TIMESTAMP_M?S)\b|"NULL"/;
+const CHANGED_WHEN_NESTED = /\b(U?HUGEINT|INTERVAL|TIMESTAMP_M?S)\b|"NULL"/;
 
 /** @returns the type in which a column is shuffled between stages */
 export function exchangedType(type: string): string {
   const exchanged = CHANGED_IN_PARQUET[type] ?? type;
-  if (WITHIN.test(exchanged.replace(/"(?:[^"]|"")*"/g, '')))
+  if (CHANGED_WHEN_NESTED.test(exchanged.replace(/"(?:[^"]|"")*"/g, '')))
     throw new CannotSplit(`it would send values of the type ${type} between instances`);
   return exchanged;
 }

@@ -71,10 +71,10 @@ function operatorSql(type: string, values: string[]): string {
 const ARITHMETIC = new Set(['+', '-', '*']);
 
 function functionSql(call: FunctionCall, values: string[]): string {
-  const { name, is_operator: isOperator, has_serialize: hasSettings, return_type: type } = call;
-  if (call.isOfUser) return `${quotedName(name)}(${values.join(', ')})`;
+  const { name, is_operator: isOperator, has_serialize: hasBindData, return_type: type } = call;
+  if (call.isUserDefined) return `${quotedName(name)}(${values.join(', ')})`;
   const isArithmetic = isOperator && ARITHMETIC.has(name);
-  if (isOperator && OPERATORS.has(name) && (isArithmetic || !hasSettings) && values.length <= 2) {
+  if (isOperator && OPERATORS.has(name) && (isArithmetic || !hasBindData) && values.length <= 2) {
     const called = values.length === 1 ? `(${name} ${values[0]})` : `(${values.join(` ${name} `)})`;
     // The arguments already have the result's precision, so without the cast DuckDB would add another digit.
     return type.id === 'DECIMAL' ? `cast(${called} as ${typeSql(type)})` : called;
@@ -83,9 +83,9 @@ function functionSql(call: FunctionCall, values: string[]): string {
     return `struct_pack(${fieldsOf(type)
       .map(({ first }, i) => `${quotedName(first)} := ${values[i]}`)
       .join(', ')})`;
-  const ofList = listCallSql(call, values, expressionSql);
-  if (ofList !== undefined) return ofList;
-  if (!FUNCTIONS.has(name.toLowerCase()) || hasSettings) throw new CannotSplit(`it has the function ${name}`);
+  const listCall = listCallSql(call, values, expressionSql);
+  if (listCall !== undefined) return listCall;
+  if (!FUNCTIONS.has(name.toLowerCase()) || hasBindData) throw new CannotSplit(`it has the function ${name}`);
   // Unquoted, `position(` has its own syntax.
   return `${name === 'position' ? quotedName(name) : name}(${values.join(', ')})`;
 }

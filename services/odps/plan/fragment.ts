@@ -8,7 +8,7 @@ export interface Fragment extends Rows {
   size: number;
   reads: Readonly<Record<string, StageRead>>;
   /** CTEs that the SQL references, in dependency order. */
-  named: ReadonlyMap<string, string>;
+  ctes: ReadonlyMap<string, string>;
   /** The fragment only scans a table, so rerunning it is cheaper than storing its rows. */
   isQuickScan?: boolean;
   /** The upstream stage that sends exactly these rows, if no operator has been applied since. */
@@ -16,7 +16,7 @@ export interface Fragment extends Rows {
 }
 
 /** A stage that lacks only its final name and its output partitioning. */
-export interface StageDraft extends Pick<Fragment, 'reads' | 'named' | 'types' | 'spread' | 'size'> {
+export interface StageDraft extends Pick<Fragment, 'reads' | 'ctes' | 'types' | 'spread' | 'size'> {
   name: string;
   /** The stage's query, without its CTEs. */
   select: string;
@@ -39,10 +39,10 @@ export type Spread =
 export const ONCE: Spread = { kind: 'whole', once: true };
 
 /** Builds a fragment from others in the same stage. @param size @default that of the largest input */
-export const madeOf = (inputs: readonly Fragment[], rows: Rows, spread: Spread, size?: number): Fragment => ({
+export const combineFragments = (inputs: readonly Fragment[], rows: Rows, spread: Spread, size?: number): Fragment => ({
   ...rows,
   spread,
   size: size ?? Math.max(...inputs.map((input) => input.size)),
   reads: Object.assign({}, ...inputs.map(({ reads }) => reads)),
-  named: new Map(inputs.flatMap(({ named }) => [...named])),
+  ctes: new Map(inputs.flatMap(({ ctes: named }) => [...named])),
 });

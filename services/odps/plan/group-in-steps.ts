@@ -7,9 +7,9 @@
  */
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
-import { type Fragment, madeOf, ONCE } from './fragment.ts';
+import { combineFragments, type Fragment, ONCE } from './fragment.ts';
 import { groupBySql, groupingColumns, groupingKeys } from './operator-sql.ts';
-import { isExact, type PartialAggregate, partialAggregate } from './partial-aggregates.ts';
+import { isOrderIndependent, type PartialAggregate, partialAggregate } from './partial-aggregates.ts';
 import type { Aggregate, Grouping } from './plan-format.ts';
 import { column, type Selected, selectFrom } from './rows.ts';
 import { grouped } from './sizes.ts';
@@ -22,20 +22,20 @@ const SAME_IF_DISTINCT = new Set(['any_value', 'arbitrary', 'bit_and', 'bit_or',
 interface UsedAggregate {
   aggregate: Aggregate;
   /** Column index in the result. */
-  place: number;
+  index: number;
   /** Undefined for a distinct aggregate, which only the last step computes. */
   step: PartialAggregate | undefined;
 }
 
 /** The output of the first step. */
-interface Found {
+interface PartialResults {
   rows: Fragment;
   /** Group keys of the last step: the groups, plus the `grouping` columns. */
   keys: number[];
   /** Column index of each argument of a distinct aggregate, by its index in the input. */
   values: ReadonlyMap<number, number>;
   /** Index of the first column of partial results. */
-  firstFound: number;
+  firstPartial: number;
 }
 
 /** @returns undefined if an aggregate needs all rows of a group at once */
@@ -44,64 +44,65 @@ export function groupInSteps(operator: Grouping, input: Fragment, needed: Readon
   const used: UsedAggregate[] = [];
   for (const [i, aggregate] of expressions.entries()) {
     if (!needed.has(groups.length + i)) continue;
-    const isOfDistinct = aggregate.aggregate_type === 'DISTINCT' && !SAME_IF_DISTINCT.has(aggregate.name);
-    const step = isOfDistinct ? undefined : partialAggregate(aggregate);
+    const isDistinct = aggregate.aggregate_type === 'DISTINCT' && !SAME_IF_DISTINCT.has(aggregate.name);
+    const step = isDistinct ? undefined : partialAggregate(aggregate);
     // A distinct constant would add no key to the first step, which would then emit a row even for empty input.
-    if (!step && (!isOfDistinct || columnsIn(aggregate).length === 0)) return undefined;
-    used.push({ aggregate, place: groups.length + i, step });
+    if (!step && (!isDistinct || columnsIn(aggregate).length === 0)) return undefined;
+    used.push({ aggregate, index: groups.length + i, step });
   }
   const hasValues = used.some(({ step }) => !step);
   const hasSameSets = new Set(sets.map(String)).size < sets.length;
   // An empty grouping set yields a row even for empty input.
   if (sets.length > 1 && (hasSameSets || (hasValues && sets.some((set) => set.length === 0)))) return undefined;
   const found = firstStep(operator, input, used);
-  return lastStep(operator, { ...found, rows: stages.bringTogether(found.rows, groups.length > 0 ? found.keys : []) }, used, needed);
+  return lastStep(operator, { ...found, rows: stages.colocate(found.rows, groups.length > 0 ? found.keys : []) }, used, needed);
 }
 
 function firstStep(
   { groups, grouping_sets: sets, grouping_functions: functions }: Grouping,
   input: Fragment,
   used: readonly UsedAggregate[],
-): Found {
+): PartialResults {
   const values = [...new Set(columnsIn(used.filter(({ step }) => !step)))];
   const written = [
     ...groups.map((group): Selected => ({ sql: expressionSql(group, column), type: typeOf(group) })),
-    ...values.map((place): Selected => ({ sql: column(place), type: input.types.get(place)! })),
+    ...values.map((index): Selected => ({ sql: column(index), type: input.types.get(index)! })),
   ];
   const { rows, keys } = groupingKeys(input, written, sets);
-  const places = new Map(values.map((place, i) => [place, groups.length + i]));
+  const indexes = new Map(values.map((index, i) => [index, groups.length + i]));
   const isSets = sets.length > 1;
-  const tellingApart = groupingColumns([...(isSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);
+  const setMarkers = groupingColumns([...(isSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);
   const found = used.flatMap(({ step }) => step?.first ?? []);
-  const columns = [...keys, ...tellingApart.map(([, each]) => each), ...found];
-  const groupBy = groupBySql(keys, isSets ? sets.map((set) => [...set, ...places.values()]) : sets);
+  const columns = [...keys, ...setMarkers.map(([, each]) => each), ...found];
+  const groupBy = groupBySql(keys, isSets ? sets.map((set) => [...set, ...indexes.values()]) : sets);
   const size = groups.length > 0 ? grouped(input.size) : 1;
   return {
-    rows: madeOf([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
-    keys: [...groups.keys(), ...tellingApart.map(([place]) => place)],
-    values: places,
-    firstFound: keys.length + tellingApart.length,
+    rows: combineFragments([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
+    keys: [...groups.keys(), ...setMarkers.map(([index]) => index)],
+    values: indexes,
+    firstPartial: keys.length + setMarkers.length,
   };
 }
 
 function lastStep(
   { groups, expressions, grouping_functions: functions }: Grouping,
-  { rows, keys, values, firstFound }: Found,
+  { rows, keys, values, firstPartial }: PartialResults,
   used: readonly UsedAggregate[],
   needed: ReadonlySet<number>,
 ): Fragment {
-  const grouping = keys.map((place): Selected => ({ sql: column(place), type: rows.types.get(place)! }));
+  const grouping = keys.map((index): Selected => ({ sql: column(index), type: rows.types.get(index)! }));
   const results = new Map(grouping.slice(0, groups.length).entries());
-  let next = firstFound;
-  for (const { aggregate, place, step } of used) {
+  let next = firstPartial;
+  for (const { aggregate, index, step } of used) {
     const sql = step ? step.last(step.first.map(() => column(next++))) : aggregateSql(aggregate, (old) => column(values.get(old)!));
-    results.set(place, { sql, type: typeSql(aggregate.return_type) });
+    results.set(index, { sql, type: typeSql(aggregate.return_type) });
   }
   const asked = grouping.slice(grouping.length - functions.length);
   for (const [i, each] of asked.entries()) results.set(groups.length + expressions.length + i, each);
-  const last = selectFrom(rows, new Map([...results].filter(([place]) => needed.has(place))), groupBySql(grouping, []));
-  if (rows.spread.kind === 'whole') return madeOf([rows], last, used.every(({ aggregate }) => isExact(aggregate)) ? rows.spread : ONCE);
+  const last = selectFrom(rows, new Map([...results].filter(([index]) => needed.has(index))), groupBySql(grouping, []));
+  if (rows.spread.kind === 'whole')
+    return combineFragments([rows], last, used.every(({ aggregate }) => isOrderIndependent(aggregate)) ? rows.spread : ONCE);
   // The rows are partitioned by all keys, but the result keeps only the groups, so it may lose the partitioning.
-  const ownKeys = [...groups.keys()].map((place) => new Set([place]));
-  return madeOf([rows], last, keys.length > groups.length ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });
+  const ownKeys = [...groups.keys()].map((index) => new Set([index]));
+  return combineFragments([rows], last, keys.length > groups.length ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });
 }

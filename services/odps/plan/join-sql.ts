@@ -7,15 +7,15 @@ import { columnsOf, type Rows, type Selected, selectRows } from './rows.ts';
 
 const JOINS: Readonly<Record<string, string>> = { INNER: 'join', LEFT: 'left join', RIGHT: 'right join', FULL: 'full join' };
 
-const ofLeft = (place: number): string => `l.c${place}`;
-const ofRight = (place: number): string => `r.c${place}`;
+const leftColumn = (index: number): string => `l.c${index}`;
+const rightColumn = (index: number): string => `r.c${index}`;
 
 /** Writes the SQL of a join. @param needed the result columns that are used */
 export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>): Rows {
   const { type, join_type: kind = 'INNER' } = join;
   const width = widthOf(join.children[0]!);
   const [l, r] = [`${left.sql} l`, `${right.sql} r`];
-  const columns = columnsOf(left, 'l', new Set([...needed].filter((place) => place < width)));
+  const columns = columnsOf(left, 'l', new Set([...needed].filter((index) => index < width)));
   if (type === 'LOGICAL_CROSS_PRODUCT')
     return selectRows(new Map([...columns, ...columnsOf(right, 'r', needed, width)]), `from ${l} cross join ${r}`);
   if (kind === 'MARK') return selectRows(new Map([...columns, ...markColumn(join, r, needed, width)]), `from ${l}`);
@@ -32,39 +32,39 @@ export function joinRows(join: Join, left: Rows, right: Rows, needed: ReadonlySe
 }
 
 function conditionSql({ conditions = [], condition, predicate }: Join, width: number): string {
-  const ofBoth = (place: number): string => (place < width ? ofLeft(place) : ofRight(place - width));
-  const others = [condition, predicate].flatMap((each) => (each ? [expressionSql(each, ofBoth)] : []));
+  const eitherColumn = (index: number): string => (index < width ? leftColumn(index) : rightColumn(index - width));
+  const others = [condition, predicate].flatMap((each) => (each ? [expressionSql(each, eitherColumn)] : []));
   return [...conditions.map(comparisonSql), ...others].join(' and ') || 'true';
 }
 
 const comparisonSql = ({ left, right, comparison: type }: JoinCondition): string =>
-  `${expressionSql(left, ofLeft)} ${comparison(type)} ${expressionSql(right, ofRight)}`;
+  `${expressionSql(left, leftColumn)} ${comparison(type)} ${expressionSql(right, rightColumn)}`;
 
 /** The nullable mark column of a MARK join, for `in`, `any` and `exists` in expressions: whether the left row has a match. */
-function markColumn(join: Join, right: string, needed: ReadonlySet<number>, place: number): [number, Selected][] {
-  if (!needed.has(place)) return [];
+function markColumn(join: Join, right: string, needed: ReadonlySet<number>, index: number): [number, Selected][] {
+  if (!needed.has(index)) return [];
   const { conditions = [], mark_types: correlated = [] } = join;
   const [own, others] = [conditions.slice(0, correlated.length), conditions.slice(correlated.length)];
   const where = own.length > 0 ? ` where ${own.map(comparisonSql).join(' and ')}` : '';
-  const values = others.map(({ right: value }) => expressionSql(value, ofRight)).join(', ');
-  const tested = others.map(({ left: value }) => expressionSql(value, ofLeft)).join(', ');
+  const values = others.map(({ right: value }) => expressionSql(value, rightColumn)).join(', ');
+  const tested = others.map(({ left: value }) => expressionSql(value, leftColumn)).join(', ');
   const operators = new Set(others.map(({ comparison: type }) => comparison(type)));
   const [operator] = operators;
-  if (others.length === 0) return [[place, { sql: `exists (select 1 from ${right}${where})`, type: 'BOOLEAN' }]];
+  if (others.length === 0) return [[index, { sql: `exists (select 1 from ${right}${where})`, type: 'BOOLEAN' }]];
   if (operators.size > 1 || (others.length > 1 && operator !== '=')) throw new CannotSplit('it compares several columns with a subquery');
-  return [[place, { sql: `((${tested}) ${operator} any (select ${values} from ${right}${where}))`, type: 'BOOLEAN' }]];
+  return [[index, { sql: `((${tested}) ${operator} any (select ${values} from ${right}${where}))`, type: 'BOOLEAN' }]];
 }
 
 /** Writes a SINGLE join as a correlated scalar subquery, so that DuckDB fails if there are several matches. */
 function singleRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<number>, width: number): Rows {
   const values = columnsOf(right, 'r', needed, width);
-  const packed = values.map(([place, { sql }]) => `c${place} := ${sql}`).join(', ') || 'nothing := true';
+  const packed = values.map(([index, { sql }]) => `c${index} := ${sql}`).join(', ') || 'nothing := true';
   const subquery = `(select struct_pack(${packed}) from ${right.sql} r where ${conditionSql(join, width)})`;
-  const own = columnsOf(left, 'l', new Set([...needed].filter((place) => place < width)));
-  const inner = own.map(([place]) => `l.c${place}`);
+  const own = columnsOf(left, 'l', new Set([...needed].filter((index) => index < width)));
+  const inner = own.map(([index]) => `l.c${index}`);
   const received = [
-    ...own.map(([place, { type }]): [number, Selected] => [place, { sql: `l.c${place}`, type }]),
-    ...values.map(([place, { type }]): [number, Selected] => [place, { sql: `l.found.c${place}`, type }]),
+    ...own.map(([index, { type }]): [number, Selected] => [index, { sql: `l.c${index}`, type }]),
+    ...values.map(([index, { type }]): [number, Selected] => [index, { sql: `l.found.c${index}`, type }]),
   ];
   return selectRows(new Map(received), `from (select ${[...inner, `${subquery} as found`].join(', ')} from ${left.sql} l) l`);
 }

@@ -37,7 +37,7 @@ export const orders = listOf(
 );
 
 /** Bind data: what DuckDB derived from constant arguments. The code that writes each call checks which fields it may have. */
-const settings = object({
+const bindData = object({
   // These follow from the types of the arguments.
   check_overflow: ignored,
   arguments: ignored,
@@ -64,7 +64,7 @@ export const FUNCTION_FIELDS: Fields = {
   has_serialize: optional(scalar),
 };
 
-const CALL_FIELDS: Fields = { ...FUNCTION_FIELDS, return_type: sqlType, children: listOf(expression), function_data: optional(settings) };
+const CALL_FIELDS: Fields = { ...FUNCTION_FIELDS, return_type: sqlType, children: listOf(expression), function_data: optional(bindData) };
 
 const frameBound = oneOf(
   'UNBOUNDED_PRECEDING',
@@ -125,9 +125,9 @@ const expressionFields = union(
 
 const knownExpression: Check = (value, field) => {
   expressionFields(value, field);
-  const { name, children = [], original_arguments: written = [], has_serialize: hasSettings } = value as Partial<Called>;
+  const { name, children = [], original_arguments: written = [], has_serialize: hasBindData } = value as Partial<Called>;
   // DuckDB consumed an argument during binding, and the plan doesn't record it.
-  if (written.length > children.length && !hasSettings) throw new CannotSplit(`its plan lacks an argument of ${name}`);
+  if (written.length > children.length && !hasBindData) throw new CannotSplit(`its plan lacks an argument of ${name}`);
 };
 
 const knownFilter = union('filter', 'filter_type', {

@@ -23,7 +23,7 @@ export function listCallSql(
     has_index: hasIndex,
     has_initial: hasInitial,
   } = data as { lambda_expr: Expression; has_index: boolean; has_initial: boolean };
-  const depth = lambdasIn(lambda);
+  const depth = lambdaDepth(lambda);
   const parameters = Array.from({ length: (name.endsWith('reduce') ? 2 : 1) + (hasIndex ? 1 : 0) }, (_, i) => `e${depth}_${i}`);
   const own = hasInitial ? 2 : 1;
   // The plan numbers the lambda's parameters in reverse, then the captured columns, which are also arguments of the call.
@@ -33,8 +33,8 @@ export function listCallSql(
 }
 
 /** Nesting depth of lambdas, used to give each level its own parameter names. */
-function lambdasIn(part: unknown): number {
+function lambdaDepth(part: unknown): number {
   if (typeof part !== 'object' || part === null) return 0;
-  const below = Math.max(0, ...Object.values(part).map(lambdasIn));
+  const below = Math.max(0, ...Object.values(part).map(lambdaDepth));
   return 'lambda_expr' in part ? below + 1 : below;
 }

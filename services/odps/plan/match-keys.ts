@@ -43,17 +43,17 @@ function sideOf(rows: Fragment, values: Parameters<typeof withColumns>[1]): Side
 }
 
 /** Whether both sides are already partitioned by the same join keys. */
-export const areTogether = ([left, right]: Sides): boolean =>
+export const areCoPartitioned = ([left, right]: Sides): boolean =>
   left.conditions !== undefined && String(left.conditions) === String(right.conditions);
 
 /** Shuffles one or both sides by the join keys. @returns undefined if the keys' types can't be hashed */
-export function bringTogether([left, right]: Sides, stages: Stages): [Fragment, Fragment] | undefined {
+export function shuffleSides([left, right]: Sides, stages: Stages): [Fragment, Fragment] | undefined {
   const stays = left.conditions ? left : right.conditions ? right : undefined;
   const order = stays?.conditions ?? [...left.indexes.keys()];
   const [l, r] = [left, right].map((side) =>
     side === stays
       ? side.fragment
-      : stages.shareOut(
+      : stages.shuffle(
           side.fragment,
           order.map((i) => side.indexes[i]!),
         ),

@@ -5,11 +5,11 @@ import type { StageDraft } from './fragment.ts';
  * may have readers in several stages.
  */
 export function mergeStages(stages: readonly StageDraft[]): StageDraft[] {
-  const left = [...stages];
+  const remaining = [...stages];
   // Go backwards, so that a reader is complete before a stage is merged into it.
-  for (let i = left.length - 2; i >= 0; i--) {
-    const stage = left[i]!;
-    const readers = left.flatMap((reader, index) =>
+  for (let i = remaining.length - 2; i >= 0; i--) {
+    const stage = remaining[i]!;
+    const readers = remaining.flatMap((reader, index) =>
       Object.entries(reader.reads).flatMap(([name, read]) =>
         'stage' in read && read.stage === stage.name ? [{ reader, index, name, read }] : [],
       ),
@@ -17,14 +17,14 @@ export function mergeStages(stages: readonly StageDraft[]): StageDraft[] {
     const [only] = readers;
     if (readers.length !== 1 || !only || !isSameInstance(stage, only.reader, only.read.rows)) continue;
     const { [only.name]: _, ...others } = only.reader.reads;
-    left[only.index] = {
+    remaining[only.index] = {
       ...only.reader,
       reads: { ...stage.reads, ...others },
-      named: new Map([...stage.named, [only.name, `(${stage.select})`], ...only.reader.named]),
+      ctes: new Map([...stage.ctes, [only.name, `(${stage.select})`], ...only.reader.ctes]),
     };
-    left.splice(i, 1);
+    remaining.splice(i, 1);
   }
-  return left;
+  return remaining;
 }
 
 function isSameInstance(stage: StageDraft, reader: StageDraft, rows: 'partition' | 'all'): boolean {

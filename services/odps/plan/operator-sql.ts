@@ -89,7 +89,7 @@ function groupedRows(
     { sql: aggregateSql(each, column), type: typeSql(each.return_type) },
   ]);
   const columns = [...keys.entries(), ...aggregates, ...groupingColumns(functions, keys, groups.length + expressions.length)];
-  return selectFrom(rows, new Map(columns.filter(([place]) => needed.has(place))), groupBySql(keys, sets));
+  return selectFrom(rows, new Map(columns.filter(([index]) => needed.has(index))), groupBySql(keys, sets));
 }
 
 /**
@@ -102,16 +102,16 @@ export function groupingKeys(input: Rows, keys: readonly Selected[], sets: reado
   const added = keys.map((key, i): [number, Selected] => [first + i, key]);
   return {
     rows: selectRows(new Map([...columnsOf(input, 'r'), ...added]), `from ${input.sql} r`),
-    keys: added.map(([place, { type }]) => ({ sql: column(place), type })),
+    keys: added.map(([index, { type }]) => ({ sql: column(index), type })),
   };
 }
 
 /** Columns for calls of `grouping`, which identifies a row's grouping set. */
 export const groupingColumns = (functions: number[][], keys: readonly Selected[], first: number): [number, Selected][] =>
-  functions.map((places, i) => [first + i, { sql: `grouping(${places.map((place) => keys[place]!.sql).join(', ')})`, type: 'BIGINT' }]);
+  functions.map((indexes, i) => [first + i, { sql: `grouping(${indexes.map((index) => keys[index]!.sql).join(', ')})`, type: 'BIGINT' }]);
 
 export function groupBySql(keys: readonly Selected[], sets: readonly number[][]): string {
   if (keys.length === 0 && sets.length <= 1) return ' group by ()';
   if (sets.length <= 1) return ` group by ${keys.map(({ sql }) => sql).join(', ')}`;
-  return ` group by grouping sets (${sets.map((set) => `(${set.map((place) => keys[place]!.sql).join(', ')})`).join(', ')})`;
+  return ` group by grouping sets (${sets.map((set) => `(${set.map((index) => keys[index]!.sql).join(', ')})`).join(', ')})`;
 }

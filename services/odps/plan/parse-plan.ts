@@ -11,7 +11,7 @@ export function parsePlan(json: string, functions: readonly string[] = []): Oper
   const [plan] = answer.plans;
   assertKnownPlan(plan);
   for (const node of functions.length > 0 ? nodesIn(plan) : [])
-    if (node.expression_class === 'BOUND_FUNCTION' && functions.includes(String(node.name))) Object.assign(node, { isOfUser: true });
+    if (node.expression_class === 'BOUND_FUNCTION' && functions.includes(String(node.name))) Object.assign(node, { isUserDefined: true });
   return plan;
 }
 

@@ -12,7 +12,7 @@ export interface PartialAggregate {
 }
 
 /** Aggregates whose partial results are merged with the same function. */
-const SELF = new Set(['any_value', 'bit_and', 'bit_or', 'bit_xor', 'bool_and', 'bool_or', 'max', 'min']);
+const SELF_MERGING = new Set(['any_value', 'bit_and', 'bit_or', 'bit_xor', 'bool_and', 'bool_or', 'max', 'min']);
 const FIRST = new Set(['arbitrary', 'first']);
 const COUNTS = new Set(['count', 'count_star']);
 /** Merged with `sum`. Unlike `count`, they return null for no values. */
@@ -25,17 +25,17 @@ export function partialAggregate(aggregate: Aggregate): PartialAggregate | undef
   if (order?.orders.length || children.length > 1) return undefined;
   const type = typeSql(aggregate.return_type);
   const whole = { sql: aggregateSql(aggregate, column), type };
-  if (SELF.has(name) || SUMS.has(name))
-    return { first: [whole], last: ([found]) => `cast(${SUMS.has(name) ? 'sum' : name}(${found}) as ${type})` };
+  if (SELF_MERGING.has(name) || SUMS.has(name))
+    return { first: [whole], last: ([partial]) => `cast(${SUMS.has(name) ? 'sum' : name}(${partial}) as ${type})` };
   if (FIRST.has(name)) {
     // Count the rows too, to tell an instance without rows from one whose first value is null.
     const counted = {
       sql: aggregateSql({ ...aggregate, name: 'count_star', children: [], aggregate_type: 'NON_DISTINCT' }, column),
       type: 'BIGINT',
     };
-    return { first: [whole, counted], last: ([found, count]) => `first(${found}) filter (where ${count} > 0)` };
+    return { first: [whole, counted], last: ([partial, count]) => `first(${partial}) filter (where ${count} > 0)` };
   }
-  if (COUNTS.has(name)) return { first: [whole], last: ([found]) => `cast(coalesce(sum(${found}), 0) as ${type})` };
+  if (COUNTS.has(name)) return { first: [whole], last: ([partial]) => `cast(coalesce(sum(${partial}), 0) as ${type})` };
   if (name === 'avg' && NUMBER.test(typeOf(children[0]!))) return average(aggregate);
   return undefined;
 }
@@ -49,7 +49,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
     { sql: `sum(${expressionSql(value!, column)})${filtered}`, type: sumType },
     { sql: `count(${expressionSql(value!, column)})${filtered}`, type: 'BIGINT' },
   ];
-  if (sumType === 'HUGEINT') return { first, last: ([sum, count]) => wholeQuotient(`sum(${sum})`, `sum(${count})`) };
+  if (sumType === 'HUGEINT') return { first, last: ([sum, count]) => integerQuotient(`sum(${sum})`, `sum(${count})`) };
   // DuckDB averages decimals by dividing the unscaled integers. Otherwise 0.30 / 3 would be 0.09999999999999999.
   const [, digits = 0] = /^DECIMAL\(\d+,(\d+)\)$/.exec(type) ?? [];
   const last = ([sum, count]: readonly string[]): string =>
@@ -60,7 +60,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
 }
 
 /** A DOUBLE is exact only up to 2^53. A larger sum is divided before rounding, to match the precision of DuckDB's own `avg`. */
-const wholeQuotient = (sum: string, count: string): string =>
+const integerQuotient = (sum: string, count: string): string =>
   `case when ${sum} between -${2 ** 53} and ${2 ** 53} then ${sum}::DOUBLE / ${count} else (${sum} // ${count})::DOUBLE + (${sum} % ${count})::DOUBLE / ${count} end`;
 
 const EXACT = new Set([
@@ -82,5 +82,5 @@ const EXACT = new Set([
 const INEXACT_NUMBERS = new Set(['DOUBLE', 'FLOAT']);
 
 /** Whether the result is independent of row order. Floating-point sums differ in the last digits. */
-export const isExact = ({ name, children }: Aggregate): boolean =>
+export const isOrderIndependent = ({ name, children }: Aggregate): boolean =>
   EXACT.has(name) && !(/^(avg|sum)/.test(name) && children.some((child) => INEXACT_NUMBERS.has(typeOf(child))));

@@ -61,21 +61,21 @@ export type NeededColumns = ReadonlyMap<Operator, ReadonlySet<number>>;
 export function neededColumns(root: Operator): NeededColumns {
   const needed = new Map<Operator, Set<number>>();
   /** Needed columns of each CTE, by CTE index. */
-  const ofNamed = new Map<number, Set<number>>();
+  const cteColumns = new Map<number, Set<number>>();
   const visit = (operator: Operator, columns: Iterable<number>): void => {
     const own = new Set(columns);
     needed.set(operator, own);
     if (operator.type === 'LOGICAL_CTE_REF') {
-      const named = ofNamed.get(operator.cte_index) ?? new Set();
-      for (const column of own) named.add(column);
-      ofNamed.set(operator.cte_index, named);
+      const used = cteColumns.get(operator.cte_index) ?? new Set();
+      for (const column of own) used.add(column);
+      cteColumns.set(operator.cte_index, used);
     }
     if (operator.type !== 'LOGICAL_MATERIALIZED_CTE') {
       for (const [i, below] of neededBelow(operator, own).entries()) visit(operator.children[i]!, below);
       return;
     }
     visit(operator.children[1]!, own);
-    visit(operator.children[0]!, ofNamed.get(operator.table_index) ?? []);
+    visit(operator.children[0]!, cteColumns.get(operator.table_index) ?? []);
   };
   visit(root, columnsUpTo(widthOf(root)));
   return needed;
@@ -125,13 +125,13 @@ function neededOfSides(join: Join, own: ReadonlySet<number>): number[][] {
   const width = widthOf(left);
   const returned = kind.startsWith('RIGHT_') ? [...own].map((i) => i + width) : [...own].filter((i) => i < width || kind !== 'MARK');
   const both = [...returned, ...columnsIn([join.predicate, join.condition])];
-  const ofKeys = columnsIn(keys);
+  const keyColumns = columnsIn(keys);
   return [
-    [...both.filter((i) => i < width), ...columnsIn(conditions.map((condition) => condition.left)), ...(isFlipped ? [] : ofKeys)],
+    [...both.filter((i) => i < width), ...columnsIn(conditions.map((condition) => condition.left)), ...(isFlipped ? [] : keyColumns)],
     [
       ...both.filter((i) => i >= width).map((i) => i - width),
       ...columnsIn(conditions.map((condition) => condition.right)),
-      ...(isFlipped ? ofKeys : []),
+      ...(isFlipped ? keyColumns : []),
     ],
   ];
 }

@@ -64,7 +64,7 @@ export interface FunctionCall extends Called {
   expression_class: 'BOUND_FUNCTION';
   is_operator: boolean;
   /** A user-defined function. Set by `parsePlan`, not by DuckDB. */
-  isOfUser?: true;
+  isUserDefined?: true;
 }
 
 export interface Aggregate extends Called {

@@ -43,11 +43,11 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
   const directory = await mkdtemp(join(planner.directory, 'plan-'));
   const [connection, checking] = [await planner.connect(), await planner.connect()];
   try {
-    const standIns = new Map<string, StandIn>();
+    const stubs = new Map<string, Stub>();
     for (const table of query.tables) {
-      const standIn = await makeStandIn(connection, table, join(directory, `${standIns.size}.parquet`));
-      standIns.set(table.name, standIn);
-      await connection.run(`create temp view ${quotedName(table.name)} as ${standIn.sql}`);
+      const stub = await createStub(connection, table, join(directory, `${stubs.size}.parquet`));
+      stubs.set(table.name, stub);
+      await connection.run(`create temp view ${quotedName(table.name)} as ${stub.sql}`);
     }
     const { sql, partitions, functions = [], hasOneEnd = false } = query;
     const statement = await connection.prepare(sql);
@@ -56,12 +56,12 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
       type: statement.columnType(i),
     }));
     const described = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)}, optimize := true)::varchar`);
-    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...standIns.keys()], partitions, functions, hasOneEnd };
+    const whole = { sql, columns: columns.map(({ name }) => name), tables: [...stubs.keys()], partitions, functions, hasOneEnd };
     const split = splitPlan(String(described.getRows()[0]![0]), {
       ...whole,
-      tableOf: ({ function_data: data }) => [...standIns.values()].find(({ path }) => path === data?.files?.[0]),
+      tableOf: ({ function_data: data }) => [...stubs.values()].find(({ path }) => path === data?.files?.[0]),
     });
-    const problem = await problemOf(checking, split, await typesOf(connection, sql), standIns);
+    const problem = await problemOf(checking, split, await typesOf(connection, sql), stubs);
     if (problem === undefined) return { ...split, columns };
     return { stages: [wholeQuery(whole)], notes: [`the whole query: one instance runs it, because ${problem}`], columns };
   } finally {
@@ -71,13 +71,13 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
   }
 }
 
-interface StandIn extends Omit<TableToPlan, 'columns'> {
+interface Stub extends Omit<TableToPlan, 'columns'> {
   path: string;
   sql: string;
   types: Record<string, string>;
 }
 
-async function makeStandIn(connection: DuckDBConnection, { name, columns, rows, isSmall }: TableToPlan, path: string): Promise<StandIn> {
+async function createStub(connection: DuckDBConnection, { name, columns, rows, isSmall }: TableToPlan, path: string): Promise<Stub> {
   const empty = columns.map((column) => `null::${column.type} as ${quotedName(column.name)}`);
   await connection.run(`copy (select ${empty.join(', ')} where false) to ${quoted(path)} (format parquet)`);
   // Parquet lacks some of DuckDB's types, so cast.
@@ -92,7 +92,7 @@ async function problemOf(
   connection: DuckDBConnection,
   { stages }: SplitQuery,
   types: string,
-  tables: ReadonlyMap<string, StandIn>,
+  tables: ReadonlyMap<string, Stub>,
 ): Promise<string | undefined> {
   const sent = new Map<string, string>();
   try {
@@ -119,7 +119,7 @@ async function typesOf(connection: DuckDBConnection, sql: string): Promise<strin
   return types.join();
 }
 
-function emptyRows(read: StageRead, tables: ReadonlyMap<string, StandIn>): string {
+function emptyRows(read: StageRead, tables: ReadonlyMap<string, Stub>): string {
   if ('table' in read) return tables.get(read.table)!.sql;
   return `select ${read.columns.map(({ name, type }) => `null::${type} as ${quotedName(name)}`).join(', ')} where false`;
 }

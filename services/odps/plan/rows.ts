@@ -7,7 +7,7 @@ export interface Rows {
 }
 
 /** SQL for a column of the relation aliased `r`. */
-export const column = (place: number): string => `r.c${place}`;
+export const column = (index: number): string => `r.c${index}`;
 
 export interface Selected {
   sql: string;
@@ -16,18 +16,18 @@ export interface Selected {
 
 /** @param columns by index in the plan @param source the rest of the query, starting with `from` */
 export function selectRows(columns: ReadonlyMap<number, Selected>, source: string, distinct = ''): Rows {
-  const list = [...columns].map(([place, { sql }]) => (/^[a-z]+\.(c\d+)$/.exec(sql)?.[1] === `c${place}` ? sql : `${sql} as c${place}`));
+  const list = [...columns].map(([index, { sql }]) => (/^[a-z]+\.(c\d+)$/.exec(sql)?.[1] === `c${index}` ? sql : `${sql} as c${index}`));
   return {
     // A relation without columns gets a dummy one, since its rows can still be counted.
     sql: `(select ${distinct}${list.join(', ') || 'true as nothing'} ${source})`,
-    types: new Map([...columns].map(([place, { type }]) => [place, type])),
+    types: new Map([...columns].map(([index, { type }]) => [index, type])),
   };
 }
 
 /** Selects from `input`, aliased `r`, and skips the subquery if it would change nothing. @param rest the clauses after the alias */
 export function selectFrom(input: Rows, columns: ReadonlyMap<number, Selected>, rest = '', distinct = ''): Rows {
-  const isSame = rest === '' && distinct === '' && columns.size > 0 && [...columns].every(([place, { sql }]) => sql === column(place));
-  if (isSame) return { sql: input.sql, types: new Map([...columns].map(([place, { type }]) => [place, type])) };
+  const isSame = rest === '' && distinct === '' && columns.size > 0 && [...columns].every(([index, { sql }]) => sql === column(index));
+  if (isSame) return { sql: input.sql, types: new Map([...columns].map(([index, { type }]) => [index, type])) };
   return selectRows(columns, `from ${input.sql} r${rest}`, distinct);
 }
 
@@ -37,8 +37,8 @@ export function selectFrom(input: Rows, columns: ReadonlyMap<number, Selected>, 
  */
 export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<number>, first = 0): [number, Selected][] =>
   [...types]
-    .filter(([place]) => !needed || needed.has(first + place))
-    .map(([place, type]) => [first + place, { sql: `${alias}.c${place}`, type }]);
+    .filter(([index]) => !needed || needed.has(first + index))
+    .map(([index, type]) => [first + index, { sql: `${alias}.c${index}`, type }]);
 
 /** Drops the columns that were needed only to compare rows. */
 export const narrowed = (rows: Rows, needed: ReadonlySet<number>): Rows => selectFrom(rows, new Map(columnsOf(rows, 'r', needed)));

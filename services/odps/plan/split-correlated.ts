@@ -2,36 +2,36 @@
  * A correlated subquery is evaluated once per distinct correlated value, and its result is joined back to the outer rows, which are therefore read
  * twice. Partitioning them by those values often keeps all of this in one instance.
  */
-import { type Fragment, madeOf } from './fragment.ts';
+import { combineFragments, type Fragment } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';
-import { named, readAgain } from './read-again.ts';
+import { asCte, makeReusable } from './reuse-rows.ts';
 import { column, type Selected, selectFrom } from './rows.ts';
+import type { SplitContext } from './split-context.ts';
 import { splitJoin } from './split-join.ts';
-import type { Splitting } from './splitting.ts';
-import { isSharedOutBy, moved } from './spread-keys.ts';
+import { isPartitionedBy, remapKeys } from './spread-keys.ts';
 import { typeSql } from './type-sql.ts';
 
 /** @param below splits a side of the join @param withValues splits a side that reads the distinct values */
 export function splitCorrelated(
   join: Join,
-  splitting: Splitting,
+  splitting: SplitContext,
   below: (side: number) => Fragment,
   withValues: (side: number, values: () => Fragment) => Fragment,
 ): Fragment {
   const [outerSide, subquerySide] = join.delim_flipped ? [1, 0] : [0, 1];
   const columns = join.duplicate_eliminated_columns ?? [];
-  const places = columns.map(({ index }) => index);
-  const compared = comparedValues(join.children[subquerySide]!).map((i) => places[i]!);
-  const rows = placed(below(outerSide), places, compared.length > 0 ? compared : places, splitting);
+  const indexes = columns.map(({ index }) => index);
+  const compared = comparedValues(join.children[subquerySide]!).map((i) => indexes[i]!);
+  const rows = distributeOuterRows(below(outerSide), indexes, compared.length > 0 ? compared : indexes, splitting);
   let values: Fragment | undefined;
   const subquery = withValues(subquerySide, () => (values ??= distinctValues(rows, columns, splitting)));
   const sides: [Fragment, Fragment] = join.delim_flipped ? [subquery, rows] : [rows, subquery];
   return splitJoin(join, ...sides, splitting.needed.get(join)!, splitting);
 }
 
-function placed(rows: Fragment, places: readonly number[], compared: readonly number[], { stages }: Splitting): Fragment {
-  if (rows.spread.kind === 'whole' || isSharedOutBy(rows.spread, places)) return readAgain(rows, stages);
-  return stages.bringTogether(rows, compared);
+function distributeOuterRows(rows: Fragment, indexes: readonly number[], compared: readonly number[], { stages }: SplitContext): Fragment {
+  if (rows.spread.kind === 'whole' || isPartitionedBy(rows.spread, indexes)) return makeReusable(rows, stages);
+  return stages.colocate(rows, compared);
 }
 
 /** The correlated values that the subquery compares for equality. Partitioning the outer rows by them co-locates both sides. */
@@ -51,13 +51,13 @@ function comparedValues(operator: Operator): number[] {
 function distinctValues(
   rows: Fragment,
   columns: readonly { index: number; return_type: Parameters<typeof typeSql>[0] }[],
-  { stages }: Splitting,
+  { stages }: SplitContext,
 ): Fragment {
   const selected = columns.map(({ index, return_type: type }): Selected => ({ sql: column(index), type: typeSql(type) }));
-  const spread = moved(rows.spread, (place) => columns.flatMap(({ index }, i) => (index === place ? [i] : [])));
-  const own = madeOf([rows], selectFrom(rows, new Map(selected.entries()), '', 'distinct '), spread);
-  if (spread.kind === 'whole' || spread.keys) return named(own, stages);
-  const together = stages.bringTogether(own, [...own.types.keys()]);
+  const spread = remapKeys(rows.spread, (position) => columns.flatMap(({ index }, i) => (index === position ? [i] : [])));
+  const own = combineFragments([rows], selectFrom(rows, new Map(selected.entries()), '', 'distinct '), spread);
+  if (spread.kind === 'whole' || spread.keys) return asCte(own, stages);
+  const together = stages.colocate(own, [...own.types.keys()]);
   const all = new Map(selected.map(({ type }, i) => [i, { sql: column(i), type }]));
-  return named(madeOf([together], selectFrom(together, all, '', 'distinct '), together.spread), stages);
+  return asCte(combineFragments([together], selectFrom(together, all, '', 'distinct '), together.spread), stages);
 }

@@ -1,53 +1,53 @@
-import { type Fragment, madeOf, ONCE, type Spread } from './fragment.ts';
+import { combineFragments, type Fragment, ONCE, type Spread } from './fragment.ts';
 import { joinRows } from './join-sql.ts';
-import { areTogether, bringTogether, isEquality, matchKeys } from './match-keys.ts';
+import { areCoPartitioned, isEquality, matchKeys, shuffleSides } from './match-keys.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Join } from './plan-format.ts';
 import { FEW_ROWS } from './sizes.ts';
-import type { Splitting } from './splitting.ts';
-import { keepingOnly, keysOf, moved } from './spread-keys.ts';
+import type { SplitContext } from './split-context.ts';
+import { keepingOnly, keysOf, remapKeys } from './spread-keys.ts';
 
 /** Join kinds that never return unmatched rows of that side, so the side may be broadcast to all instances. */
-const ONLY_MATCHES_OF_RIGHT = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
-const ONLY_MATCHES_OF_LEFT = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI']);
+const RIGHT_BROADCASTABLE = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
+const LEFT_BROADCASTABLE = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI']);
 
 /** An `asof` join picks each left row's match among all right rows, so the left side can't be broadcast against a partitioned right. */
-const mayRepeatLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
-  type !== 'LOGICAL_ASOF_JOIN' && ONLY_MATCHES_OF_LEFT.has(kind);
+const canBroadcastLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
+  type !== 'LOGICAL_ASOF_JOIN' && LEFT_BROADCASTABLE.has(kind);
 
 /** Plans a join. @param needed the result columns that are used */
-export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: Splitting): Fragment {
-  const [l, r] = placed(join, left, right, splitting);
+export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: SplitContext): Fragment {
+  const [l, r] = distributeSides(join, left, right, splitting);
   const { kind } = l.spread;
   // A side that only one instance may compute must be broadcast before it joins a partitioned side.
   const sides: [Fragment, Fragment] =
-    kind === r.spread.kind ? [l, r] : kind === 'whole' ? [splitting.stages.gather(l), r] : [l, splitting.stages.gather(r)];
+    kind === r.spread.kind ? [l, r] : kind === 'whole' ? [splitting.stages.broadcast(l), r] : [l, splitting.stages.broadcast(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);
-  return madeOf(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides));
+  return combineFragments(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides));
 }
 
 /** Chooses a broadcast or a shuffle, so that rows that can match are in the same instance. */
-function placed(join: Join, left: Fragment, right: Fragment, splitting: Splitting): [Fragment, Fragment] {
+function distributeSides(join: Join, left: Fragment, right: Fragment, splitting: SplitContext): [Fragment, Fragment] {
   const { stages, notes, partitions } = splitting;
   const kind = join.join_type ?? 'INNER';
-  const [mayGatherLeft, mayGatherRight] = [mayRepeatLeft(join), ONLY_MATCHES_OF_RIGHT.has(kind)];
+  const [mayBroadcastLeft, mayBroadcastRight] = [canBroadcastLeft(join), RIGHT_BROADCASTABLE.has(kind)];
   const [isLeftWhole, isRightWhole] = [left, right].map(({ spread }) => spread.kind === 'whole');
   if (isLeftWhole && isRightWhole) return [left, right];
-  if ((isRightWhole && mayGatherRight) || (isLeftWhole && mayGatherLeft)) return [left, right];
+  if ((isRightWhole && mayBroadcastRight) || (isLeftWhole && mayBroadcastLeft)) return [left, right];
 
   const sides = matchKeys(join, left, right);
-  if (sides && areTogether(sides)) return [sides[0].fragment, sides[1].fragment];
+  if (sides && areCoPartitioned(sides)) return [sides[0].fragment, sides[1].fragment];
   // Broadcasting a small side costs less than shuffling both sides.
-  const isLess = (side: Fragment): boolean => side.size <= FEW_ROWS && side.size * partitions <= left.size + right.size;
-  if (mayGatherRight && isLess(right)) return [left, stages.gather(right)];
-  if (mayGatherLeft && isLess(left)) return [stages.gather(left), right];
+  const isWorthBroadcasting = (side: Fragment): boolean => side.size <= FEW_ROWS && side.size * partitions <= left.size + right.size;
+  if (mayBroadcastRight && isWorthBroadcasting(right)) return [left, stages.broadcast(right)];
+  if (mayBroadcastLeft && isWorthBroadcasting(left)) return [stages.broadcast(left), right];
 
-  const together = sides && bringTogether(sides, stages);
+  const together = sides && shuffleSides(sides, stages);
   if (together) return together;
-  if (mayGatherRight && (!mayGatherLeft || right.size <= left.size)) return [left, stages.gather(right)];
-  if (mayGatherLeft) return [stages.gather(left), right];
+  if (mayBroadcastRight && (!mayBroadcastLeft || right.size <= left.size)) return [left, stages.broadcast(right)];
+  if (mayBroadcastLeft) return [stages.broadcast(left), right];
   notes.add('a join that returns unmatched rows has no equal columns: one instance joins all rows');
-  return [stages.gather(left), stages.gather(right)];
+  return [stages.broadcast(left), stages.broadcast(right)];
 }
 
 function sizeOf({ type, join_type: kind = 'INNER', conditions = [] }: Join, left: Fragment, right: Fragment): number {
@@ -62,8 +62,8 @@ function spreadOf(join: Join, left: Spread, right: Spread): Spread {
   // An `asof` join breaks ties arbitrarily, so only one instance may run it.
   if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? ONCE : left;
   const shift = kind.startsWith('RIGHT_') ? 0 : widthOf(join.children[0]!);
-  const ofLeft = ONLY_MATCHES_OF_RIGHT.has(kind) ? keysOf(left) : undefined;
-  const ofRight = ONLY_MATCHES_OF_LEFT.has(kind) ? keysOf(moved(right, (place) => [place + shift])) : undefined;
-  if (!ofLeft || !ofRight) return { kind: 'parts', keys: ofLeft ?? ofRight };
-  return { kind: 'parts', keys: ofLeft.map((key, i) => new Set([...key, ...ofRight[i]!])) };
+  const leftKeys = RIGHT_BROADCASTABLE.has(kind) ? keysOf(left) : undefined;
+  const rightKeys = LEFT_BROADCASTABLE.has(kind) ? keysOf(remapKeys(right, (index) => [index + shift])) : undefined;
+  if (!leftKeys || !rightKeys) return { kind: 'parts', keys: leftKeys ?? rightKeys };
+  return { kind: 'parts', keys: leftKeys.map((key, i) => new Set([...key, ...rightKeys[i]!])) };
 }

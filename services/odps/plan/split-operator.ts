@@ -1,17 +1,17 @@
 import { CannotSplit } from './cannot-split.ts';
 import type { Fragment } from './fragment.ts';
 import type { Operator } from './plan-format.ts';
-import { readAgain } from './read-again.ts';
+import { makeReusable } from './reuse-rows.ts';
+import type { SplitContext } from './split-context.ts';
 import { splitCorrelated } from './split-correlated.ts';
 import { splitGrouping } from './split-grouping.ts';
 import { splitJoin } from './split-join.ts';
 import { splitSet } from './split-set.ts';
 import { splitScan, splitValues } from './split-source.ts';
 import { splitDistinct, splitLimit, splitOrder, splitRowByRow, splitWindow } from './split-unary.ts';
-import type { Splitting } from './splitting.ts';
 
 /** Recursively turns an operator into a fragment. @param outer the distinct correlated values, inside a correlated subquery */
-export function splitOperator(operator: Operator, splitting: Splitting, outer?: () => Fragment): Fragment {
+export function splitOperator(operator: Operator, splitting: SplitContext, outer?: () => Fragment): Fragment {
   const needed = splitting.needed.get(operator)!;
   const below = (i: number): Fragment => splitOperator(operator.children[i]!, splitting, outer);
   switch (operator.type) {
@@ -61,12 +61,12 @@ export function splitOperator(operator: Operator, splitting: Splitting, outer?: 
       if (!outer) throw new CannotSplit('it has an unusual subquery');
       return outer();
     case 'LOGICAL_MATERIALIZED_CTE':
-      splitting.named.set(operator.table_index, readAgain(below(0), splitting.stages));
+      splitting.ctes.set(operator.table_index, makeReusable(below(0), splitting.stages));
       return below(1);
     case 'LOGICAL_CTE_REF': {
-      const named = splitting.named.get(operator.cte_index);
-      if (!named) throw new CannotSplit('it has a recursive query');
-      return named;
+      const cte = splitting.ctes.get(operator.cte_index);
+      if (!cte) throw new CannotSplit('it has a recursive query');
+      return cte;
     }
   }
 }

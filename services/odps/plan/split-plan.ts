@@ -16,8 +16,8 @@ import { parsePlan } from './parse-plan.ts';
 import { neededColumns } from './plan-columns.ts';
 import type { Scan } from './plan-format.ts';
 import { column } from './rows.ts';
+import type { ScannedTable, SplitContext } from './split-context.ts';
 import { splitOperator } from './split-operator.ts';
-import type { ScannedTable, Splitting } from './splitting.ts';
 import { Stages } from './stages.ts';
 
 export interface PlannedQuery {
@@ -47,7 +47,7 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
     const root = parsePlan(plan, query.functions);
     const notes = new Set<string>();
     const stages = new Stages();
-    const tableOf: Splitting['tableOf'] = (scan) => {
+    const tableOf: SplitContext['tableOf'] = (scan) => {
       const table = query.tableOf(scan);
       return table && { ...table, alias: `t${query.tables.indexOf(table.name) + 1}` };
     };
@@ -57,9 +57,9 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
       stages,
       tableOf,
       notes,
-      named: new Map(),
+      ctes: new Map(),
     });
-    const last = lastStage(query.hasOneEnd && result.spread.kind !== 'whole' ? stages.gather(result) : result, query, stages);
+    const last = lastStage(query.hasOneEnd && result.spread.kind !== 'whole' ? stages.broadcast(result) : result, query, stages);
     return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;
@@ -71,14 +71,14 @@ export function wholeQuery({ sql, tables }: Pick<PlannedQuery, 'sql' | 'tables'>
   return { name: 's1', instances: 'one', sql, reads: Object.fromEntries(tables.map((table) => [table, { table }])) };
 }
 
-function stageOf({ name, spread, select, named, reads, sends }: StageDraft): QueryStage {
-  return { name, instances: spread.kind === 'whole' ? 'one' : 'all', sql: withNamed(named, select), reads, ...(sends ? { sends } : {}) };
+function stageOf({ name, spread, select, ctes, reads, sends }: StageDraft): QueryStage {
+  return { name, instances: spread.kind === 'whole' ? 'one' : 'all', sql: withCtes(ctes, select), reads, ...(sends ? { sends } : {}) };
 }
 
 function lastStage(result: Fragment, { columns }: PlannedQuery, stages: Stages): StageDraft {
-  const list = columns.map((name, place) => `${column(place)} as ${quotedName(name)}`);
+  const list = columns.map((name, index) => `${column(index)} as ${quotedName(name)}`);
   return { ...result, name: stages.newStageName(), select: `select ${list.join(', ')} from ${result.sql} r` };
 }
 
-const withNamed = (named: ReadonlyMap<string, string>, select: string): string =>
-  named.size === 0 ? select : `with ${[...named].map(([name, sql]) => `${name} as materialized ${sql}`).join(', ')} ${select}`;
+const withCtes = (ctes: ReadonlyMap<string, string>, select: string): string =>
+  ctes.size === 0 ? select : `with ${[...ctes].map(([name, sql]) => `${name} as materialized ${sql}`).join(', ')} ${select}`;

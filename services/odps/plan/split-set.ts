@@ -1,27 +1,32 @@
-import { type Fragment, madeOf, ONCE, type Spread } from './fragment.ts';
+import { combineFragments, type Fragment, ONCE, type Spread } from './fragment.ts';
 import type { Operator } from './plan-format.ts';
 import { column, narrowed, type Rows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
-import type { Splitting } from './splitting.ts';
+import type { SplitContext } from './split-context.ts';
 import { keepingOnly } from './spread-keys.ts';
 
 type SetOperator = Extract<Operator, { type: 'LOGICAL_UNION' | 'LOGICAL_EXCEPT' | 'LOGICAL_INTERSECT' }>;
 
-export function splitSet(operator: SetOperator, inputs: readonly Fragment[], needed: ReadonlySet<number>, { stages }: Splitting): Fragment {
+export function splitSet(
+  operator: SetOperator,
+  inputs: readonly Fragment[],
+  needed: ReadonlySet<number>,
+  { stages }: SplitContext,
+): Fragment {
   const made = (of: readonly Fragment[], spread: Spread): Fragment =>
-    madeOf(of, narrowed(setRows(operator, of), needed), keepingOnly(spread, needed), sizeOf(operator, of));
+    combineFragments(of, narrowed(setRows(operator, of), needed), keepingOnly(spread, needed), sizeOf(operator, of));
   const once = inputs.some(({ spread }) => spread.kind === 'whole' && spread.once);
   if (inputs.every(({ spread }) => spread.kind === 'whole')) return made(inputs, once ? ONCE : { kind: 'whole' });
   if (operator.type === 'LOGICAL_UNION') {
-    const parts = inputs.map((input) => (input.spread.kind === 'whole' ? stages.shareWhole(input) : input));
+    const parts = inputs.map((input) => (input.spread.kind === 'whole' ? stages.partitionWhole(input) : input));
     return made(parts, { kind: 'parts' });
   }
   const columns = [...inputs[0]!.types.keys()];
   if (inputs.some(({ size }) => size > FEW_ROWS)) {
-    const sharedOut = inputs.map((input) => stages.shareOut(input, columns));
-    if (sharedOut.every((input) => input !== undefined)) return made(sharedOut, sharedOut[0]!.spread);
+    const shuffled = inputs.map((input) => stages.shuffle(input, columns));
+    if (shuffled.every((input) => input !== undefined)) return made(shuffled, shuffled[0]!.spread);
   }
-  const gathered = inputs.map((input) => stages.gather(input));
+  const gathered = inputs.map((input) => stages.broadcast(input));
   return made(gathered, { kind: 'whole' });
 }
 

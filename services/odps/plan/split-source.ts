@@ -2,30 +2,30 @@ import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import { expressionSql, typeOf } from './expression-sql.ts';
-import { type Fragment, madeOf, ONCE } from './fragment.ts';
+import { combineFragments, type Fragment, ONCE } from './fragment.ts';
 import type { Constant, Operator, Scan } from './plan-format.ts';
 import { column, type Selected, selectRows } from './rows.ts';
 import { scanConditions } from './scan-sql.ts';
 import { FEW_ROWS, filtered, QUICKLY_SCANNED_ROWS } from './sizes.ts';
-import type { Splitting } from './splitting.ts';
+import type { SplitContext } from './split-context.ts';
 import { typeSql } from './type-sql.ts';
 
 /** Table functions that generate rows without reading any. */
 const SERIES = new Set(['generate_series', 'range']);
 
-export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: Splitting): Fragment {
+export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: SplitContext): Fragment {
   const ids = scan.projection_ids.length > 0 ? scan.projection_ids : [...scan.column_indexes.keys()];
-  const columnOf = (place: number): number => {
-    const { index } = scan.column_indexes[ids[place]!]!;
+  const columnOf = (position: number): number => {
+    const { index } = scan.column_indexes[ids[position]!]!;
     if (typeof index === 'string') throw new CannotSplit('it reads a column that the table does not have');
     return index;
   };
   if (SERIES.has(scan.name)) return series(scan, needed);
   const table = tableOf(scan);
   if (!table) throw new CannotSplit(`it reads from ${scan.name}`);
-  const columns = [...needed].map((place): [number, Selected] => {
-    const name = scan.names[columnOf(place)]!;
-    return [place, { sql: `r.${quotedName(name)}`, type: table.types[name]! }];
+  const columns = [...needed].map((position): [number, Selected] => {
+    const name = scan.names[columnOf(position)]!;
+    return [position, { sql: `r.${quotedName(name)}`, type: table.types[name]! }];
   });
   const where = scanConditions(scan)
     .map((condition) => ` and ${condition}`)
@@ -34,7 +34,7 @@ export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: 
   return {
     ...rows,
     reads: { [table.alias]: { table: table.name } },
-    named: new Map(),
+    ctes: new Map(),
     spread: { kind: table.isSmall ? 'whole' : 'parts' },
     size: where === '' ? table.rows : filtered(table.rows),
     isQuickScan: table.rows <= QUICKLY_SCANNED_ROWS,
@@ -46,8 +46,8 @@ function series(
   needed: ReadonlySet<number>,
 ): Fragment {
   if (filters.length > 0 || children.length > 0) throw new CannotSplit(`it reads from ${name}`);
-  const columns = new Map([...needed].map((place) => [place, { sql: column(place), type: typeSql(types[0]!) }]));
-  return whole(columns, `from ${name}(${parameters.map(constantSql).join(', ')}) r(c0)`, lengthOf(parameters));
+  const columns = new Map([...needed].map((position) => [position, { sql: column(position), type: typeSql(types[0]!) }]));
+  return replicated(columns, `from ${name}(${parameters.map(constantSql).join(', ')}) r(c0)`, lengthOf(parameters));
 }
 
 function lengthOf(parameters: readonly Constant[]): number {
@@ -61,22 +61,25 @@ export function splitValues(
   needed: ReadonlySet<number>,
 ): Fragment {
   if (operator.type === 'LOGICAL_DUMMY_SCAN')
-    return whole(new Map([...needed].map((place) => [place, { sql: 'true', type: 'BOOLEAN' }])), '');
+    return replicated(new Map([...needed].map((position) => [position, { sql: 'true', type: 'BOOLEAN' }])), '');
   if (operator.type === 'LOGICAL_EMPTY_RESULT') {
     const types = operator.return_types.map(typeSql);
-    return whole(new Map([...needed].map((place) => [place, { sql: `null::${types[place]}`, type: types[place]! }])), 'where false');
+    return replicated(
+      new Map([...needed].map((position) => [position, { sql: `null::${types[position]}`, type: types[position]! }])),
+      'where false',
+    );
   }
   const noColumn = (): never => {
     throw new CannotSplit('it has values that need other values');
   };
   const rows = operator.expressions.map((row) => `(${row.map((value) => expressionSql(value, noColumn)).join(', ')})`);
   const names = operator.expr_types.map((_, i) => `c${i}`).join(', ');
-  const columns = [...needed].map((place): [number, Selected] => [
-    place,
-    { sql: column(place), type: typeOf(operator.expressions[0]![place]!) },
+  const columns = [...needed].map((position): [number, Selected] => [
+    position,
+    { sql: column(position), type: typeOf(operator.expressions[0]![position]!) },
   ]);
-  return whole(new Map(columns), `from (values ${rows.join(', ')}) r(${names})`, rows.length);
+  return replicated(new Map(columns), `from (values ${rows.join(', ')}) r(${names})`, rows.length);
 }
 
-const whole = (columns: ReadonlyMap<number, Selected>, source: string, size = 1): Fragment =>
-  madeOf([], selectRows(columns, source), size > FEW_ROWS ? ONCE : { kind: 'whole' }, size);
+const replicated = (columns: ReadonlyMap<number, Selected>, source: string, size = 1): Fragment =>
+  combineFragments([], selectRows(columns, source), size > FEW_ROWS ? ONCE : { kind: 'whole' }, size);

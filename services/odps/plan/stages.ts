@@ -14,53 +14,53 @@ export class Stages {
   }
 
   /** @returns a unique name for a CTE */
-  newName(): string {
+  newCteName(): string {
     return `q${++this.#names}`;
   }
 
   /** Sends all rows to every instance that reads them. */
-  gather(fragment: Fragment): Fragment {
+  broadcast(fragment: Fragment): Fragment {
     if (fragment.spread.kind === 'whole' && !fragment.spread.once) return fragment;
     return readFrom(fragment.sentBy ?? this.#store(fragment), { kind: 'whole' });
   }
 
   /** Hash-partitions the rows by these columns. @returns undefined if their types can't be partition keys */
-  shareOut(fragment: Fragment, keys: readonly number[]): Fragment | undefined {
+  shuffle(fragment: Fragment, keys: readonly number[]): Fragment | undefined {
     if (!keys.every((key) => canDecidePartition(fragment.types.get(key)!))) return undefined;
-    const places = [...fragment.types.keys()];
-    const sends = keys.map((key) => places.indexOf(key));
+    const indexes = [...fragment.types.keys()];
+    const sends = keys.map((key) => indexes.indexOf(key));
     const stage = fragment.sentBy && maySend(fragment.sentBy, sends) ? fragment.sentBy : this.#store(fragment);
     stage.sends = sends;
     return readFrom(stage, { kind: 'parts', keys: keys.map((key) => new Set([key])) });
   }
 
   /** Brings rows with equal keys into one instance: by a shuffle, or by a broadcast if there are few rows. */
-  bringTogether(fragment: Fragment, keys: readonly number[]): Fragment {
-    return (fragment.size > FEW_ROWS && keys.length > 0 ? this.shareOut(fragment, keys) : undefined) ?? this.gather(fragment);
+  colocate(fragment: Fragment, keys: readonly number[]): Fragment {
+    return (fragment.size > FEW_ROWS && keys.length > 0 ? this.shuffle(fragment, keys) : undefined) ?? this.broadcast(fragment);
   }
 
   /** Turns replicated rows into partitioned ones, by giving them all to the first instance. */
-  shareWhole(fragment: Fragment): Fragment {
+  partitionWhole(fragment: Fragment): Fragment {
     const stage = this.#store(fragment);
     stage.sends = 'own';
     return readFrom(stage, { kind: 'parts' });
   }
 
   /** Stores rows as a stage, so that several readers see the same rows. */
-  keep(fragment: Fragment): Fragment {
-    if (fragment.spread.kind === 'whole') return this.gather(fragment);
+  materialize(fragment: Fragment): Fragment {
+    if (fragment.spread.kind === 'whole') return this.broadcast(fragment);
     const stage = this.#store(fragment);
     stage.sends = 'own';
     return readFrom(stage, fragment.spread);
   }
 
-  #store({ sql, types, reads, named, spread, size }: Fragment): StageDraft {
-    const columns = [...types].map(([place, type]): [number, Selected] => [
-      place,
-      castTo({ sql: column(place), type }, exchangedType(type)),
+  #store({ sql, types, reads, ctes, spread, size }: Fragment): StageDraft {
+    const columns = [...types].map(([index, type]): [number, Selected] => [
+      index,
+      castTo({ sql: column(index), type }, exchangedType(type)),
     ]);
     const select = selectRows(new Map(columns), `from ${sql} r`).sql.slice(1, -1);
-    const stage = { name: this.newStageName(), select, types, reads, named, spread, size };
+    const stage = { name: this.newStageName(), select, types, reads, ctes, spread, size };
     this.drafts.push(stage);
     return stage;
   }
@@ -84,7 +84,7 @@ function readFrom(stage: StageDraft, spread: Spread): Fragment {
     spread,
     size,
     reads: { [source]: { stage: name, rows, columns: columns.length > 0 ? columns : [{ name: 'nothing', type: 'BOOLEAN' }] } },
-    named: new Map(),
+    ctes: new Map(),
     sentBy: stage,
   };
 }

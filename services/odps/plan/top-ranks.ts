@@ -2,7 +2,7 @@
  * Top-N pushdown for `qualify row_number() over (…) <= n`: a partition's top rows are among each instance's top rows for it, so instances send only
  * those. The same holds for `rank` and `dense_rank`.
  */
-import { type Fragment, madeOf } from './fragment.ts';
+import { combineFragments, type Fragment } from './fragment.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Expression, Operator, Window } from './plan-format.ts';
 import { column, columnsOf, selectFrom } from './rows.ts';
@@ -21,11 +21,11 @@ export function rankLimit(
   conditions: readonly Expression[],
 ): number | undefined {
   if (!window || others.length > 0 || !RANKS.has(window.type) || window.arg_orders.length > 0) return undefined;
-  const place = widthOf(children[0]!);
+  const rankIndex = widthOf(children[0]!);
   const limits = conditions.flatMap((condition) => {
     if (condition.expression_class !== 'BOUND_COMPARISON' || !UPPER_LIMITS.has(condition.type)) return [];
     const { left, right } = condition;
-    const isLimit = left.expression_class === 'BOUND_REF' && left.index === place && right.expression_class === 'BOUND_CONSTANT';
+    const isLimit = left.expression_class === 'BOUND_REF' && left.index === rankIndex && right.expression_class === 'BOUND_CONSTANT';
     return isLimit ? [Number(right.value.value)] : [];
   });
   return limits.find((limit) => limit >= 1 && limit <= RANK_MAX);
@@ -34,5 +34,5 @@ export function rankLimit(
 /** Keeps the rows whose rank within their own instance is at most `limit`. */
 export function topRanks(input: Fragment, window: Window, limit: number): Fragment {
   const rows = selectFrom(input, new Map(columnsOf(input, 'r')), ` qualify ${windowSql(window, column)} <= ${limit}`);
-  return madeOf([input], rows, input.spread, window.partitions.length > 0 ? grouped(input.size) : Math.min(input.size, limit));
+  return combineFragments([input], rows, input.spread, window.partitions.length > 0 ? grouped(input.size) : Math.min(input.size, limit));
 }

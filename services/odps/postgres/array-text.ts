@@ -23,9 +23,9 @@ export function parseArray(text: string): (string | null)[] {
     ITEM.lastIndex = at;
     const found = trimmed.startsWith('{') ? ITEM.exec(trimmed) : null;
     if (!found) throw new PostgresError('invalidText', `this is no array with one dimension: ${text.slice(0, 100)}`);
-    const [all, quoted, bare = '', behind] = found;
+    const [all, quoted, bare = '', delimiter] = found;
     at += all.length;
-    end = behind!;
+    end = delimiter!;
     items.push(quoted === undefined && /^null$/i.test(bare.trim()) ? null : (quoted ?? bare.trim()).replace(/\\([\s\S])/g, '$1'));
   }
   if (at !== trimmed.length) throw new PostgresError('invalidText', `there is text after the array: ${trimmed.slice(at, at + 100)}`);

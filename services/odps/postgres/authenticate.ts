@@ -37,13 +37,13 @@ export async function authenticate(name: string, findUser: FindUser, inbox: Inbo
   };
 
   await send(SASL, () => {
-    outbox.zeroEnded(SCRAM);
+    outbox.cString(SCRAM);
     outbox.int8(0);
   });
   const first = await answer();
   if (!first) return undefined;
   const reader = new ByteReader(first);
-  if (reader.zeroEnded() !== SCRAM) throw new PostgresError('protocolViolation', `only ${SCRAM} is supported`);
+  if (reader.cString() !== SCRAM) throw new PostgresError('protocolViolation', `only ${SCRAM} is supported`);
   const salt = createHmac('sha256', saltKey).update(name).digest().subarray(0, 16);
   const challenge = scramChallenge(reader.bytes(reader.int32()).toString(), randomBytes(18).toString('base64'), salt);
   await send(SASL_CONTINUE, () => outbox.text(challenge.message));

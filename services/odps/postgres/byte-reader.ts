@@ -9,7 +9,7 @@ export class ByteReader {
     this.#bytes = bytes;
   }
 
-  get left(): number {
+  get remaining(): number {
     return this.#bytes.length - this.#at;
   }
 
@@ -51,7 +51,7 @@ export class ByteReader {
   }
 
   /** Reads a NUL-terminated string. */
-  zeroEnded(): string {
+  cString(): string {
     const end = this.#bytes.indexOf(0, this.#at);
     if (end < 0) throw new PostgresError('protocolViolation', 'a text in the message has no end');
     const text = this.#bytes.toString('utf8', this.#at, end);
@@ -66,7 +66,7 @@ export class ByteReader {
 
   #take(length: number): number {
     const at = this.#at;
-    if (length < 0 || length > this.left) throw new PostgresError('protocolViolation', 'the message is shorter than it says');
+    if (length < 0 || length > this.remaining) throw new PostgresError('protocolViolation', 'the message is shorter than it says');
     this.#at = at + length;
     return at;
   }

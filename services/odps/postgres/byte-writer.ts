@@ -1,8 +1,8 @@
-const BYTES_AT_FIRST = 1_024;
+const INITIAL_BYTES = 1_024;
 
 /** Writes the protocol's big-endian numbers and strings into a growing buffer. */
 export class ByteWriter {
-  #bytes = Buffer.allocUnsafe(BYTES_AT_FIRST);
+  #bytes = Buffer.allocUnsafe(INITIAL_BYTES);
   #length = 0;
 
   get length(): number {
@@ -56,7 +56,7 @@ export class ByteWriter {
   }
 
   /** Writes a NUL-terminated string. Embedded NULs are dropped, since they would end it early. */
-  zeroEnded(value: string): void {
+  cString(value: string): void {
     this.text(value.includes('\0') ? value.replaceAll('\0', '') : value);
     this.int8(0);
   }
@@ -69,14 +69,14 @@ export class ByteWriter {
   }
 
   /** Discards everything after `length`. */
-  cut(length: number): void {
+  truncate(length: number): void {
     this.#length = length;
   }
 
   /** Returns the written bytes and resets the writer. */
   take(): Buffer {
     const taken = this.#bytes.subarray(0, this.#length);
-    this.#bytes = Buffer.allocUnsafe(BYTES_AT_FIRST);
+    this.#bytes = Buffer.allocUnsafe(INITIAL_BYTES);
     this.#length = 0;
     return taken;
   }

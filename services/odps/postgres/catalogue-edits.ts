@@ -14,13 +14,13 @@ const TYPES: Readonly<Record<string, string>> = {
   inet: 'varchar',
 };
 /** Postgres' object identifier types, which convert between a name and its oid. */
-export const REFERENCES = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
+export const REG_TYPE = /^reg(class|type|namespace|proc|procedure|role|operator|config|dictionary)$/;
 const LOOKUPS: readonly string[] = ['regclass', 'regtype', 'regnamespace'];
 /** Functions are identified by name here, not by oid. */
 const plainType = (reference: string): string => (reference.startsWith('regproc') ? 'varchar' : 'bigint');
 
 /** Postgres functions that have a different name in DuckDB, or whose name means something else there. */
-const OTHER_NAMES: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
+const RENAMED_FUNCTIONS: Readonly<Record<string, string>> = { format: 'pg_format', json_build_object: 'json_object' };
 
 /** Functions that clients use in `from`. */
 const ROW_FUNCTIONS: readonly string[] = ['generate_series', 'string_to_array', 'unnest'];
@@ -74,15 +74,15 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
       at += 4;
       while (tokens[at]?.kind === 'symbol' && !is(at, ')')) at++;
       if (is(at, ')')) replace(at, at, ' ');
-      if (is(at - 1, '~') && isValue(at + 1)) matchPart(at);
+      if (is(at - 1, '~') && isValue(at + 1)) matchSubstring(at);
       at++;
     } else if (is(at, 'collate')) {
       at = replace(at, at + (is(at + 1, 'pg_catalog', '.') ? 3 : 1), '');
-    } else if (afterCast && type && REFERENCES.test(type)) {
+    } else if (afterCast && type && REG_TYPE.test(type)) {
       at = castReference(at, afterCast, type);
     } else if (afterCast && type && Object.hasOwn(TYPES, type)) {
       at = replace(at, afterCast, `::${TYPES[type]}`);
-    } else if (is(at, 'as') && is(at + 2, ')') && REFERENCES.test(tokens[at + 1]!.value)) {
+    } else if (is(at, 'as') && is(at + 2, ')') && REG_TYPE.test(tokens[at + 1]!.value)) {
       lookUpCast(at, tokens[at + 1]!.value);
       at = replace(at + 1, at + 1, plainType(tokens[at + 1]!.value));
     } else if (is(at, 'information_schema', '.') && isDefined(`information_schema_${tokens[at + 2]?.value}`)) {
@@ -95,14 +95,14 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
       at++;
     } else if (is(at, 'generate_series', '(') && (is(at - 1, ',') || is(at - 1, 'select'))) {
       at = unnestSeries(at);
-    } else if (Object.hasOwn(OTHER_NAMES, tokens[at]!.value) && is(at + 1, '(')) {
-      at = replace(at, at, OTHER_NAMES[tokens[at]!.value]!);
+    } else if (Object.hasOwn(RENAMED_FUNCTIONS, tokens[at]!.value) && is(at + 1, '(')) {
+      at = replace(at, at, RENAMED_FUNCTIONS[tokens[at]!.value]!);
     } else if (is(at, 'pg_catalog', '.')) {
       at = replace(at, at + 1, '');
     } else if (is(at, '=', 'any', '(') && !is(at + 3, 'select') && !is(at + 3, 'array')) {
       at = searchList(at);
     } else if (is(at, '~') && isValue(at + 1)) {
-      at = matchPart(at);
+      at = matchSubstring(at);
     } else at++;
   }
   return edits;
@@ -157,7 +157,7 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
   }
 
   /** DuckDB's `~` matches the whole string, so the pattern is padded to match a substring. */
-  function matchPart(at: number): number {
+  function matchSubstring(at: number): number {
     const { start, end } = tokens[at + 1]!;
     edits.push({ start, end: start, text: "('(?s:.*(?:' || " }, { start: end, end, text: " || ').*)')" });
     return at + 2;

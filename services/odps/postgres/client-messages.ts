@@ -26,32 +26,32 @@ export type ClientMessage =
 export function readClientMessage(type: string, body: Buffer): ClientMessage {
   const reader = new ByteReader(body);
   const message = readFields(type, reader);
-  if (reader.left > 0) throw new PostgresError('protocolViolation', `a message of type ${type} is longer than its fields`);
+  if (reader.remaining > 0) throw new PostgresError('protocolViolation', `a message of type ${type} is longer than its fields`);
   return message;
 }
 
 function readFields(type: string, reader: ByteReader): ClientMessage {
   switch (type) {
     case 'Q':
-      return { kind: 'query', sql: reader.zeroEnded() };
+      return { kind: 'query', sql: reader.cString() };
     case 'P':
-      return { kind: 'parse', name: reader.zeroEnded(), sql: reader.zeroEnded(), types: reader.list(() => reader.uint32()) };
+      return { kind: 'parse', name: reader.cString(), sql: reader.cString(), types: reader.list(() => reader.uint32()) };
     case 'B':
       return {
         kind: 'bind',
-        portal: reader.zeroEnded(),
-        statement: reader.zeroEnded(),
+        portal: reader.cString(),
+        statement: reader.cString(),
         formats: reader.list(() => reader.int16()),
         values: reader.list(() => readValue(reader)),
         resultFormats: reader.list(() => reader.int16()),
       };
     case 'D':
     case 'C':
-      return { kind: type === 'D' ? 'describe' : 'close', what: readNamed(reader), name: reader.zeroEnded() };
+      return { kind: type === 'D' ? 'describe' : 'close', what: readNamed(reader), name: reader.cString() };
     case 'E':
-      return { kind: 'execute', portal: reader.zeroEnded(), rowsMax: Math.max(0, reader.int32()) };
+      return { kind: 'execute', portal: reader.cString(), rowsMax: Math.max(0, reader.int32()) };
     case 'p':
-      return { kind: 'password', body: reader.bytes(reader.left) };
+      return { kind: 'password', body: reader.bytes(reader.remaining) };
     case 'H':
       return { kind: 'flush' };
     case 'S':
@@ -61,7 +61,7 @@ function readFields(type: string, reader: ByteReader): ClientMessage {
     case 'd':
     case 'c':
     case 'f':
-      reader.bytes(reader.left);
+      reader.bytes(reader.remaining);
       return { kind: 'copy' };
     default:
       throw new PostgresError('protocolViolation', `there are no messages of type ${JSON.stringify(type)}`);
@@ -74,7 +74,8 @@ function readValue(reader: ByteReader): Buffer | null {
 }
 
 function readNamed(reader: ByteReader): Named {
-  const letter = String.fromCharCode(reader.uint8());
-  if (letter !== 'S' && letter !== 'P') throw new PostgresError('protocolViolation', 'a message names neither a statement nor a portal');
-  return letter === 'S' ? 'statement' : 'portal';
+  const typeByte = String.fromCharCode(reader.uint8());
+  if (typeByte !== 'S' && typeByte !== 'P')
+    throw new PostgresError('protocolViolation', 'a message names neither a statement nor a portal');
+  return typeByte === 'S' ? 'statement' : 'portal';
 }

@@ -101,7 +101,7 @@ export class ClientSession {
 
   /** `edits` are the server's own rewrites of the text. */
   async #prepareQuery(text: Omit<StatementText, 'edits'>, edits: readonly Edit[] = []): Promise<Statement> {
-    if (this.#catalogue.knows(text.tokens)) {
+    if (this.#catalogue.handles(text.tokens)) {
       try {
         const catalogueEdits = this.#catalogue.edit(text.tokens);
         return this.#toStatement(await prepareInEngine(this.#catalogue, { ...text, edits: [...edits, ...catalogueEdits] }), text.tokens);

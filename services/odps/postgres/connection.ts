@@ -187,8 +187,8 @@ export class Connection {
 
   async #timed(work: () => Promise<void>): Promise<void> {
     const timeoutMs = this.#settings.timeoutMs('statement_timeout');
-    const late = (): void => this.cancel(new PostgresError('queryCancelled', 'canceling statement due to statement timeout'));
-    const timer = timeoutMs > 0 ? setTimeout(late, timeoutMs) : undefined;
+    const onTimeout = (): void => this.cancel(new PostgresError('queryCancelled', 'canceling statement due to statement timeout'));
+    const timer = timeoutMs > 0 ? setTimeout(onTimeout, timeoutMs) : undefined;
     await work().finally(() => clearTimeout(timer));
   }
 

@@ -58,22 +58,22 @@ function checked(given: ReadonlyMap<string, string>): CopyOptions {
   if (forced !== undefined && forced !== '*')
     throw new PostgresError('featureNotSupported', 'force_quote is only supported for all columns: *');
   const isCsv = format === 'csv';
-  const delimiter = one(given, 'delimiter', isCsv ? ',' : '\t');
+  const delimiter = singleCharacter(given, 'delimiter', isCsv ? ',' : '\t');
   // These characters form escape sequences after a backslash.
   if (!isCsv && /[a-z0-9.\\]/.test(delimiter)) throw new PostgresError('featureNotSupported', `COPY delimiter cannot be "${delimiter}"`);
-  const quote = one(given, 'quote', '"');
+  const quote = singleCharacter(given, 'quote', '"');
   return {
     format,
     delimiter,
     nullText: given.get('null') ?? (isCsv ? '' : '\\N'),
     header: !['false', 'off', '0'].includes(given.get('header') ?? 'off'),
     quote,
-    escape: one(given, 'escape', quote),
+    escape: singleCharacter(given, 'escape', quote),
     forceQuote: forced !== undefined,
   };
 }
 
-function one(given: ReadonlyMap<string, string>, name: string, otherwise: string): string {
+function singleCharacter(given: ReadonlyMap<string, string>, name: string, otherwise: string): string {
   const value = given.get(name) ?? otherwise;
   if (value.length !== 1 || /[\r\n]/.test(value)) throw new PostgresError('syntaxError', `COPY ${name} must be a single character`);
   return value;

@@ -18,21 +18,21 @@ export function doubleRewrites(tokens: readonly Token[], casts: readonly Cast[])
   const doubles = new Set<Token>();
   for (const { operand, type } of casts) {
     const items = DOUBLE_NAMES.includes(tokens[type[0]]!.value) ? tokens.slice(operand[0], operand[1] + 1) : [];
-    if (items.every(isOfLiteral)) for (const item of items) doubles.add(item);
+    if (items.every(isLiteralToken)) for (const item of items) doubles.add(item);
   }
   let open = -1;
   for (const [at, token] of tokens.entries()) {
     if (is(token, '[')) open = at;
     if (!is(token, ']') || open < 0) continue;
     const items = tokens.slice(open + 1, at);
-    if (items.every(isOfLiteral) && items.some(isDouble)) for (const item of items) doubles.add(item);
+    if (items.every(isLiteralToken) && items.some(isDouble)) for (const item of items) doubles.add(item);
     open = -1;
   }
   return [...doubles].filter(isLongNumber).map(asDouble);
 }
 
 /** psycopg2 writes `'NaN'::float` into arrays. */
-const isOfLiteral = (token: Token): boolean =>
+const isLiteralToken = (token: Token): boolean =>
   token.kind === 'number' ||
   token.kind === 'string' ||
   ['-', ',', '[', ']', 'array', 'null', '::', 'float'].some((each) => is(token, each));

@@ -50,10 +50,10 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
   const [message = '', ...more] = text.split(/\n\s*\n?(?=LINE \d+:|Did you mean|Candidate bindings|\s*Candidate functions|HINT:)/);
   const hints = more.filter((part) => !part.startsWith('LINE ')).map((part) => part.replace(/^HINT:\s*/, '').trim());
   if (error instanceof FeitianError && typeof error.details.hint === 'string') hints.push(error.details.hint);
-  const ofCode = error instanceof FeitianError ? STATES[error.code as SqlCode] : undefined;
-  const isGeneral = ofCode === undefined || ofCode === SQL_STATES.syntaxError;
-  const ofMessage = isGeneral ? stateOfMistake(error, text) : undefined;
-  return new PostgresError({ sqlState: ofMessage ?? ofCode ?? SQL_STATES.internalError }, message.trim(), {
+  const stateByCode = error instanceof FeitianError ? STATES[error.code as SqlCode] : undefined;
+  const isGeneral = stateByCode === undefined || stateByCode === SQL_STATES.syntaxError;
+  const stateByMessage = isGeneral ? specificState(error, text) : undefined;
+  return new PostgresError({ sqlState: stateByMessage ?? stateByCode ?? SQL_STATES.internalError }, message.trim(), {
     hint: hints.join('\n') || undefined,
     position: edited && positionOf(error, original, edited),
     cause: error,
@@ -61,12 +61,12 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
 }
 
 /** Matches DuckDB's error class first and ignores quoted text, because a user's value or name can look like any message. */
-function stateOfMistake(error: unknown, text: string): string | undefined {
+function specificState(error: unknown, text: string): string | undefined {
   const { details, cause }: Partial<FeitianError> = error instanceof FeitianError ? error : {};
   if (typeof details?.sqlState === 'string') return details.sqlState;
   const messages = cause instanceof Error ? [cause.message, text] : [text];
-  const ofClass = STATES_BY_CLASS.find(([pattern]) => messages.some((message) => pattern.test(message)));
-  return (ofClass ?? STATES_BY_MESSAGE.find(([pattern]) => pattern.test(text.replace(/"[^"]*"/g, '""'))))?.[1];
+  const byClass = STATES_BY_CLASS.find(([pattern]) => messages.some((message) => pattern.test(message)));
+  return (byClass ?? STATES_BY_MESSAGE.find(([pattern]) => pattern.test(text.replace(/"[^"]*"/g, '""'))))?.[1];
 }
 
 /** Clients count code points, but string offsets count UTF-16 units. */

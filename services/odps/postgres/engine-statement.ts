@@ -3,7 +3,7 @@ import { type Edit, EditedSql } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { PreparedSql, PrepareOptions, SqlAnswer, SqlSession } from '../session-contract.ts';
 import { toPostgresError } from './engine-error.ts';
-import { GUESSES, isOpen, type Parameter, planParameter } from './parameters.ts';
+import { GUESSES, isUntyped, type Parameter, planParameter } from './parameters.ts';
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';
 import { translate } from './translate.ts';
 
@@ -51,14 +51,14 @@ async function prepareTyped(session: Pick<SqlSession, 'prepare'>, text: Statemen
   if (first.prepared.parameters.length === 0) return toStatement(first, text, []);
   const expected = first.prepared.parameters;
   // While any parameter is untyped, the engine doesn't infer the others' types from their casts either.
-  const waits = (type: DuckDBType, i: number): boolean => isOpen(type) && !types[i] && hasCast(text.tokens, i + 1);
+  const isUndecided = (type: DuckDBType, i: number): boolean => isUntyped(type) && !types[i] && hasCast(text.tokens, i + 1);
   const plan = (guess: PostgresType): (Parameter | undefined)[] =>
-    expected.map((type, i) => (waits(type, i) ? undefined : planParameter(types[i], type, guess)));
+    expected.map((type, i) => (isUndecided(type, i) ? undefined : planParameter(types[i], type, guess)));
   const likely = plan(GUESSES[0]!);
   if (isPlanned(likely) && likely.every(({ castTo }) => !castTo)) return toStatement(first, text, likely);
   first.prepared.close();
 
-  const isGuessed = expected.some((type, i) => isOpen(type) && !types[i]);
+  const isGuessed = expected.some((type, i) => isUntyped(type) && !types[i]);
   let firstError: unknown;
   for (const guess of isGuessed ? GUESSES : GUESSES.slice(0, 1)) {
     try {
@@ -98,7 +98,7 @@ async function prepareWithCasts(
     }
     return toStatement(edited, text, all);
   }
-  const isDescribed = !prepared.parameters.some(isOpen);
+  const isDescribed = !prepared.parameters.some(isUntyped);
   return toStatement(edited, text, plans, isDescribed ? prepared.columns : await describe(session, text, plans));
 }
 

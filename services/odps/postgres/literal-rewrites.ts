@@ -9,7 +9,7 @@ import { is } from '../core/token-reader.ts';
 import type { Cast } from './casts.ts';
 import { asDouble, isLongNumber } from './double-rewrites.ts';
 import { parameterText } from './parameter-text.ts';
-import { isOpen } from './parameters.ts';
+import { isUntyped } from './parameters.ts';
 import { type PostgresType, postgresType, postgresTypeOf } from './postgres-types.ts';
 import type { Rewrite } from './type-rewrites.ts';
 
@@ -63,7 +63,7 @@ function withSign(tokens: readonly Token[], at: number): Token {
 export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefined): Rewrite[] {
   const { kind, value } = literal;
   if (kind === 'number') return type?.typeId === Id.DOUBLE ? [asDouble(literal)] : [];
-  if (type && !isOpen(type)) return rewriteAs(literal, postgresTypeOf(type), type.typeId === Id.BLOB ? '::blob' : '');
+  if (type && !isUntyped(type)) return rewriteAs(literal, postgresTypeOf(type), type.typeId === Id.BLOB ? '::blob' : '');
   return HEX_BYTES.test(value)
     ? [{ edits: [], note: "a literal that begins with \\x is not read as bytea here. For bytes, write '\\x…'::bytea" }]
     : [];

@@ -15,7 +15,7 @@ export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean
   }
   const reader = new ByteReader(bytes);
   const text = type.item ? readArray(reader) : readBinary(reader, type);
-  if (reader.left > 0) throw new PostgresError('invalidBinary', `a parameter of type ${type.name} has too many bytes`);
+  if (reader.remaining > 0) throw new PostgresError('invalidBinary', `a parameter of type ${type.name} has too many bytes`);
   return text;
 }
 
@@ -63,13 +63,13 @@ function readBinary(from: ByteReader, type: PostgresType): string {
     case 'uuid':
       return from.bytes(16).toString('hex');
     case 'bytea':
-      return escapeBytes(from.bytes(from.left));
+      return escapeBytes(from.bytes(from.remaining));
     case 'jsonb':
       // The first byte is the version of the format.
       from.uint8();
-      return from.bytes(from.left).toString('utf8');
+      return from.bytes(from.remaining).toString('utf8');
     default:
-      return from.bytes(from.left).toString('utf8');
+      return from.bytes(from.remaining).toString('utf8');
   }
 }
 
@@ -83,7 +83,7 @@ function readArray(from: ByteReader): string {
   const count = from.int32();
   from.int32();
   // Each item has at least a four-byte length, so this check stops a false count from allocating much memory.
-  if (count < 0 || count > from.left / 4) throw new PostgresError('invalidBinary', 'an array has fewer items than it says');
+  if (count < 0 || count > from.remaining / 4) throw new PostgresError('invalidBinary', 'an array has fewer items than it says');
   const items = Array.from({ length: count }, () => {
     const length = from.int32();
     return length === -1 ? null : readBinary(new ByteReader(from.bytes(length)), item);

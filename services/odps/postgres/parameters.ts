@@ -19,11 +19,11 @@ const DIRECT = ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'numeric'];
 /** Each type can hold the values of those before it. */
 const WIDER: readonly string[] = ['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'];
 
-export const isOpen = ({ typeId }: DuckDBType): boolean => typeId === Id.ANY || typeId === Id.SQLNULL;
+export const isUntyped = ({ typeId }: DuckDBType): boolean => typeId === Id.ANY || typeId === Id.SQLNULL;
 
 /** `declared` is the client's type, and `expected` the engine's inferred one. `guess` applies if neither is known, as in `select $1`. */
 export function planParameter(declared: PostgresType | undefined, expected: DuckDBType, guess: PostgresType): Parameter {
-  const own = isOpen(expected) ? undefined : postgresTypeOf(expected);
+  const own = isUntyped(expected) ? undefined : postgresTypeOf(expected);
   // Many clients send everything as text, and expect it to be coerced to the type that the query needs.
   const isText = declared === undefined || declared.category === 'S' || declared.name === 'unknown';
   const type = declared ?? own ?? guess;

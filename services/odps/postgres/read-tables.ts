@@ -27,8 +27,8 @@ async function readList<Item>(engine: Engine, sql: string, itemOf: (row: Row) =>
   const items: Item[] = [];
   try {
     const { columns, rows } = await prepared.run([], new AbortController().signal);
-    const places = new Map(columns.map(({ name }, i) => [name, i]));
-    for await (const portion of rows) items.push(...portion.map((row) => itemOf((name) => row[places.get(name) ?? -1] ?? null)));
+    const indexes = new Map(columns.map(({ name }, i) => [name, i]));
+    for await (const batch of rows) items.push(...batch.map((row) => itemOf((name) => row[indexes.get(name) ?? -1] ?? null)));
   } finally {
     prepared.close();
   }

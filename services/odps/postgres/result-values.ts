@@ -25,17 +25,17 @@ export interface OutputColumn extends DescribedColumn {
 }
 
 /** `reported` overrides the Postgres type that clients see. */
-export function outputColumn({ name, type }: ResultColumn, seen = postgresTypeOf(type)): OutputColumn {
-  return { name, type: seen, modifier: modifierOf(type), ...formatsOf(type, seen) };
+export function outputColumn({ name, type }: ResultColumn, reported = postgresTypeOf(type)): OutputColumn {
+  return { name, type: reported, modifier: modifierOf(type), ...formatsOf(type, reported) };
 }
 
 type ValueFormats = Pick<OutputColumn, 'text' | 'binary'>;
 
 const MICROS_MAX = 2n ** 63n - 1n;
 
-function formatsOf(type: DuckDBType, seen: PostgresType): ValueFormats {
-  if (seen.item) return arrayFormats((type as { valueType: DuckDBType }).valueType, seen.item);
-  switch (seen.name) {
+function formatsOf(type: DuckDBType, reported: PostgresType): ValueFormats {
+  if (reported.item) return arrayFormats((type as { valueType: DuckDBType }).valueType, reported.item);
+  switch (reported.name) {
     case 'bool':
       return { text: (value) => (value ? 't' : 'f'), binary: (value, to) => to.int8(value ? 1 : 0) };
     case 'int2':
@@ -94,7 +94,7 @@ function formatsOf(type: DuckDBType, seen: PostgresType): ValueFormats {
         binary: (value, to) => to.bytes((value as DuckDBBlobValue).bytes),
       };
     default:
-      return asText(type.typeId === Id.VARCHAR || seen.name !== 'json' ? String : (value) => toJson(value, type));
+      return asText(type.typeId === Id.VARCHAR || reported.name !== 'json' ? String : (value) => toJson(value, type));
   }
 }
 

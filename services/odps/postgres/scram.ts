@@ -17,7 +17,7 @@ const malformed = (): PostgresError => new PostgresError('protocolViolation', 'a
 export interface ScramChallenge {
   readonly message: string;
   /** The RFC's AuthMessage, without the client's final message. */
-  readonly said: string;
+  readonly authMessagePrefix: string;
   readonly nonce: string;
   readonly salt: Buffer;
   /** The expected first field of the client's final message, which repeats its channel-binding header. */
@@ -30,7 +30,7 @@ export function scramChallenge(first: string, serverNonce: string, salt: Buffer)
   if (!header || !bare || !clientNonce) throw malformed();
   const nonce = clientNonce + serverNonce;
   const message = `r=${nonce},s=${salt.toString('base64')},i=${ITERATIONS}`;
-  return { message, said: `${bare},${message}`, nonce, salt, binding: `c=${Buffer.from(header).toString('base64')}` };
+  return { message, authMessagePrefix: `${bare},${message}`, nonce, salt, binding: `c=${Buffer.from(header).toString('base64')}` };
 }
 
 /** Verifies the client's final message. @returns the server's proof, or undefined if the password is wrong */
@@ -40,10 +40,10 @@ export async function checkScramProof(last: string, challenge: ScramChallenge, p
   if (withoutProof !== `${challenge.binding},r=${challenge.nonce}`) throw malformed();
   const salted = await pbkdf2(password.normalize('NFKC'), challenge.salt, ITERATIONS, KEY_BYTES, 'sha256');
   const clientKey = hmac(salted, 'Client Key');
-  const all = `${challenge.said},${withoutProof}`;
-  const signature = hmac(createHash('sha256').update(clientKey).digest(), all);
+  const authMessage = `${challenge.authMessagePrefix},${withoutProof}`;
+  const signature = hmac(createHash('sha256').update(clientKey).digest(), authMessage);
   const proof = Buffer.from(proofText, 'base64');
   const expected = clientKey.map((byte, i) => byte ^ signature[i]!);
   if (proof.length !== KEY_BYTES || !timingSafeEqual(proof, expected)) return undefined;
-  return `v=${hmac(hmac(salted, 'Server Key'), all).toString('base64')}`;
+  return `v=${hmac(hmac(salted, 'Server Key'), authMessage).toString('base64')}`;
 }

@@ -6,7 +6,7 @@ import { writeValue } from './result-values.ts';
 import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, writeSuspended } from './server-messages.ts';
 
 /** Rows fetched from the engine at a time. */
-const PORTION = 2_048;
+const BATCH_ROWS = 2_048;
 
 /** Sends at most `rowsMax` rows of an answer. @returns false if rows may remain */
 export async function sendRows(to: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
@@ -16,12 +16,12 @@ export async function sendRows(to: Outbox, answer: Answer, formats: Formats, row
   );
   let sent = 0;
   while (sent < rowsMax) {
-    const portion = await rows.next(Math.min(PORTION, rowsMax - sent));
-    if (!portion) {
+    const batch = await rows.next(Math.min(BATCH_ROWS, rowsMax - sent));
+    if (!batch) {
       writeComplete(to, answer.tag(sent));
       return true;
     }
-    for (const row of portion) {
+    for (const row of batch) {
       sent++;
       // The engine reports the count of changed rows as a row, which clients must not get.
       if (columns.length === 0) continue;
@@ -42,8 +42,8 @@ export async function sendCopy(to: Outbox, { columns, rows, tag, copy }: Answer)
   writeCopyOut(to, columns.length, copy!.format === 'binary');
   writer.begin(to);
   let sent = 0;
-  for (let portion = await rows.next(PORTION); portion; portion = await rows.next(PORTION)) {
-    for (const row of portion) {
+  for (let batch = await rows.next(BATCH_ROWS); batch; batch = await rows.next(BATCH_ROWS)) {
+    for (const row of batch) {
       sent++;
       writer.row(to, row);
       await to.flushIfLong();

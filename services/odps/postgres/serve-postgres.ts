@@ -69,11 +69,11 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
     async stop() {
       const closed = new Promise((resolve) => server.close(resolve));
       for (const client of clients) client.stop();
-      const late = setTimeout(() => {
-        for (const client of clients) client.cut();
+      const deadline = setTimeout(() => {
+        for (const client of clients) client.destroy();
       }, STOP_MS_MAX);
       await closed;
-      clearTimeout(late);
+      clearTimeout(deadline);
     },
   };
 }
@@ -103,11 +103,11 @@ class Client {
   }
 
   async serve(): Promise<void> {
-    const late = setTimeout(() => this.cut(), START_MS_MAX);
+    const deadline = setTimeout(() => this.destroy(), START_MS_MAX);
     try {
       const start = await this.#start();
       const connection = start && (await this.#open(start));
-      clearTimeout(late);
+      clearTimeout(deadline);
       await connection?.serve();
     } catch (error) {
       // Hide other errors: they may reveal cluster internals, and the client may not be authenticated.
@@ -116,7 +116,7 @@ class Client {
       await this.#outbox.flush();
       if (!(error instanceof PostgresError)) throw error;
     } finally {
-      clearTimeout(late);
+      clearTimeout(deadline);
       this.#socket.end();
       await this.#connection?.close();
     }
@@ -124,10 +124,10 @@ class Client {
 
   /** Disconnects an idle client at once, and a busy one after its reply. */
   stop(): void {
-    if (this.#connection?.stop() ?? true) this.#farewell();
+    if (this.#connection?.stop() ?? true) this.#closeForShutdown();
   }
 
-  cut(): void {
+  destroy(): void {
     this.#socket.destroy();
   }
 
@@ -184,7 +184,7 @@ class Client {
     return connection;
   }
 
-  #farewell(): void {
+  #closeForShutdown(): void {
     writeError(this.#outbox, new PostgresError('adminShutdown', 'terminating connection because the server stops'), 'FATAL');
     this.#outbox.flush().finally(() => this.#socket.end());
   }

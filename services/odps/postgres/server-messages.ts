@@ -23,7 +23,7 @@ export function writeMessage(to: ByteWriter, type: string, write: () => void = (
     to.withLength(write, 4);
   } catch (error) {
     // A value that can't be written must not leave half a message behind.
-    to.cut(length);
+    to.truncate(length);
     throw error;
   }
 }
@@ -36,12 +36,12 @@ export const writeNoData = (to: ByteWriter): void => writeMessage(to, 'n');
 export const writeSuspended = (to: ByteWriter): void => writeMessage(to, 's');
 export const writeEmptyQuery = (to: ByteWriter): void => writeMessage(to, 'I');
 export const writeCopyDone = (to: ByteWriter): void => writeMessage(to, 'c');
-export const writeComplete = (to: ByteWriter, tag: string): void => writeMessage(to, 'C', () => to.zeroEnded(tag));
+export const writeComplete = (to: ByteWriter, tag: string): void => writeMessage(to, 'C', () => to.cString(tag));
 
 export function writeParameterStatus(to: ByteWriter, name: string, value: string): void {
   writeMessage(to, 'S', () => {
-    to.zeroEnded(name);
-    to.zeroEnded(value);
+    to.cString(name);
+    to.cString(value);
   });
 }
 
@@ -53,7 +53,7 @@ export function writeNegotiation(to: ByteWriter, unknownOptions: readonly string
   writeMessage(to, 'v', () => {
     to.int32(0);
     to.int32(unknownOptions.length);
-    for (const option of unknownOptions) to.zeroEnded(option);
+    for (const option of unknownOptions) to.cString(option);
   });
 }
 
@@ -68,7 +68,7 @@ export function writeColumns(to: ByteWriter, columns: readonly DescribedColumn[]
   writeMessage(to, 'T', () => {
     to.int16(columns.length);
     columns.forEach(({ name, type, modifier }, i) => {
-      to.zeroEnded(name);
+      to.cString(name);
       // Table oid and column number are 0, because the engine does not report a value's origin.
       to.int32(0);
       to.int16(0);
@@ -105,7 +105,7 @@ export function writeError(to: ByteWriter, error: ErrorFields, severity: 'ERROR'
     for (const [field, value] of Object.entries(fields)) {
       if (value === undefined) continue;
       to.text(field);
-      to.zeroEnded(value);
+      to.cString(value);
     }
     to.int8(0);
   });

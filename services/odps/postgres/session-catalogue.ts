@@ -29,7 +29,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   #settings: CatalogueFacts['settings'];
   #definitions: Map<string, string>;
   /** The views and macros created so far, and whether each reads the base tables. */
-  readonly #made = new Map<string, boolean>();
+  readonly #created = new Map<string, boolean>();
   #opening: Promise<{ instance: DuckDBInstance; connection: DuckDBConnection }> | undefined;
   #listed: unknown;
   /** Incremented whenever the DuckDB's contents change. */
@@ -44,7 +44,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   }
 
   /** Whether a query targets the catalogue. If it names a user's table that starts with `pg_`, preparing fails here and the engine answers. */
-  knows(tokens: readonly Token[]): boolean {
+  handles(tokens: readonly Token[]): boolean {
     return isCatalogueQuery(tokens, (name) => this.#definitions.has(name));
   }
 
@@ -56,7 +56,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   /** Each run sees the session's tables and settings as of that time. */
   async prepare(sql: string): Promise<PreparedSql> {
     const { connection } = await this.#open();
-    const readsTables = await this.#makeAllIn(connection, sql);
+    const readsTables = await this.#createReferenced(connection, sql);
     let prepared = await prepareInDuckDb(connection, sql);
     let version = this.#version;
     return {
@@ -87,22 +87,22 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   }
 
   /** Creates the views and macros that a statement references. @returns whether it reads the base tables */
-  async #makeAllIn(connection: DuckDBConnection, sql: string): Promise<boolean> {
+  async #createReferenced(connection: DuckDBConnection, sql: string): Promise<boolean> {
     let readsTables = false;
-    for (const { kind, value } of sqlTokens(sql)) if (kind !== 'string' && (await this.#make(connection, value))) readsTables = true;
+    for (const { kind, value } of sqlTokens(sql)) if (kind !== 'string' && (await this.#create(connection, value))) readsTables = true;
     return readsTables;
   }
 
-  async #make(connection: DuckDBConnection, name: string): Promise<boolean> {
+  async #create(connection: DuckDBConnection, name: string): Promise<boolean> {
     const definition = this.#definitions.get(name);
     if (definition === undefined) return OWN_TABLE.test(name);
-    if (!this.#made.has(name)) {
+    if (!this.#created.has(name)) {
       // Mark it first to stop the recursion, since a definition contains its own name.
-      this.#made.set(name, false);
-      this.#made.set(name, await this.#makeAllIn(connection, definition));
+      this.#created.set(name, false);
+      this.#created.set(name, await this.#createReferenced(connection, definition));
       await connection.run(definition);
     }
-    return this.#made.get(name)!;
+    return this.#created.get(name)!;
   }
 
   async #updateSettings(connection: DuckDBConnection): Promise<void> {
@@ -110,7 +110,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     if (isDeepStrictEqual(settings, this.#settings)) return;
     this.#definitions = catalogueDefinitions({ ...this.#facts, settings });
     for (const [name, definition] of this.#definitions)
-      if (this.#made.has(name) && definition !== old.get(name)) await connection.run(definition);
+      if (this.#created.has(name) && definition !== old.get(name)) await connection.run(definition);
     this.#settings = settings;
     this.#version++;
   }

@@ -8,7 +8,7 @@ type Timeout = 'statement_timeout' | 'idle_in_transaction_session_timeout' | 'id
 export class SessionSettings {
   /** The values that `reset` restores. */
   readonly #atStart = new Map<string, string>();
-  #ofSession: Values = new Map();
+  #session: Values = new Map();
   /** Values from `set local`, which last until the transaction ends. */
   #local: Values = new Map();
   /** The values last reported to the client. */
@@ -37,7 +37,7 @@ export class SessionSettings {
   }
 
   get(name: string): string {
-    const value = this.#local.get(name) ?? this.#ofSession.get(name) ?? this.#initial(name);
+    const value = this.#local.get(name) ?? this.#session.get(name) ?? this.#initial(name);
     if (value === undefined) throw unknownSetting(name);
     return value;
   }
@@ -49,7 +49,7 @@ export class SessionSettings {
     if (isLocal) local.set(name, next);
     else {
       local.delete(name);
-      this.#ofSession = new Map(this.#ofSession).set(name, next);
+      this.#session = new Map(this.#session).set(name, next);
     }
     this.#local = local;
   }
@@ -69,7 +69,7 @@ export class SessionSettings {
 
   /** Keeps the modes of the open transaction. */
   resetAll(): void {
-    this.#ofSession = new Map();
+    this.#session = new Map();
     this.#local = new Map([...this.#local].filter(([name]) => isTransactionMode(name)));
   }
 
@@ -84,9 +84,9 @@ export class SessionSettings {
 
   /** @returns a function that undoes all later changes */
   savepoint(): () => void {
-    const saved = [this.#ofSession, this.#local] as const;
+    const saved = [this.#session, this.#local] as const;
     return () => {
-      [this.#ofSession, this.#local] = saved;
+      [this.#session, this.#local] = saved;
     };
   }
 
@@ -100,7 +100,7 @@ export class SessionSettings {
 
   /** All settings, including the client's custom ones. */
   all(): [name: string, value: string][] {
-    const own = [...this.#atStart.keys(), ...this.#ofSession.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
+    const own = [...this.#atStart.keys(), ...this.#session.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
     return [...SETTINGS.map(({ name }) => name), ...new Set(own)].map((name) => this.#entry(name));
   }
 

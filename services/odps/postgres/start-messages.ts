@@ -16,9 +16,9 @@ export function readStartMessage(body: Buffer): StartMessage {
   const code = reader.uint32();
   if (code === TLS) return { kind: 'tls' };
   if (code === GSS) return { kind: 'gss' };
-  if (code === CANCEL) return { kind: 'cancel', key: reader.bytes(reader.left).toString('hex') };
+  if (code === CANCEL) return { kind: 'cancel', key: reader.bytes(reader.remaining).toString('hex') };
   if (code >>> 16 !== 3) throw new PostgresError('protocolViolation', 'only version 3 of the Postgres protocol is supported');
   const parameters = new Map<string, string>();
-  for (let name = reader.zeroEnded(); name !== ''; name = reader.zeroEnded()) parameters.set(name, reader.zeroEnded());
+  for (let name = reader.cString(); name !== ''; name = reader.cString()) parameters.set(name, reader.cString());
   return { kind: 'start', minor: code & 0xffff, parameters };
 }

@@ -8,8 +8,8 @@ import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts'
 import { partitionsFor } from '../core/query-size.ts';
 import { bytesRead, chooseParts } from '../engine/fill-tables.ts';
 import { openSource, type QueryTable, type SourceServices } from '../engine/open-source.ts';
-import { cutQuery } from './cut-query.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
+import { splitQuery } from './split-query.ts';
 
 export function createTaskCutter(storage: Storage, sharedDirectories: readonly string[]): CutTask {
   const services = { storage, files: { sharedDirectories }, inputBytesMax: 0 };
@@ -19,7 +19,7 @@ export function createTaskCutter(storage: Storage, sharedDirectories: readonly s
       return await cutTask(services, planner, query);
     } catch (error) {
       // Fall back to one instance, which needs no plan and will report any error in the query or its files.
-      return whole(`it can't be planned: ${messageOf(error)}`);
+      return singleInstance(`it can't be planned: ${messageOf(error)}`);
     } finally {
       planner.close();
       await rm(planner.directory, { recursive: true, force: true });
@@ -27,33 +27,33 @@ export function createTaskCutter(storage: Storage, sharedDirectories: readonly s
   };
 }
 
-const whole = (reason: string): TaskStages => ({ notes: [`one instance runs the whole query, because ${reason}`] });
+const singleInstance = (reason: string): TaskStages => ({ notes: [`one instance runs the whole query, because ${reason}`] });
 
-async function cutTask(services: SourceServices, planner: Planner, asked: TaskQuery): Promise<TaskStages> {
+async function cutTask(services: SourceServices, planner: Planner, request: TaskQuery): Promise<TaskStages> {
   const { connection, directory } = planner;
   const options = {
-    facts: await queryFacts(connection, asked.sql),
+    facts: await queryFacts(connection, request.sql),
     types: undefined,
     directory,
     fetching: { signal: new AbortController().signal },
     used: new LocalFiles(directory, Number.POSITIVE_INFINITY).begin(),
   };
   const tables: QueryTable[] = [];
-  for (const table of asked.tables) tables.push(await openSource(services, connection, table, options));
-  if (await chooseTypes(connection, asked.sql, tables, false)) return whole("it can't be planned from its inputs alone");
-  const reason = await dependsOnOrder(connection, asked.sql);
-  if (reason) return whole(reason);
+  for (const table of request.tables) tables.push(await openSource(services, connection, table, options));
+  if (await chooseTypes(connection, request.sql, tables, false)) return singleInstance("it can't be planned from its inputs alone");
+  const reason = await dependsOnOrder(connection, request.sql);
+  if (reason) return singleInstance(reason);
   const query = {
-    sql: await sortedAsNumbers(connection, asked.sql, tables),
+    sql: await sortedAsNumbers(connection, request.sql, tables),
     tables,
     views: [],
     functions: [],
     planner: async () => planner,
   };
   const needed = await chooseParts({ ...query, connection });
-  const partitions = partitionsFor(bytesRead(tables, needed), 1, asked.partBytes);
+  const partitions = partitionsFor(bytesRead(tables, needed), 1, request.partBytes);
   if (partitions === 1) return { notes: [] };
   // Produce a single result file, as one instance would.
-  const { plan, notes } = await cutQuery({ ...query, needed: async () => needed }, partitions, true);
+  const { plan, notes } = await splitQuery({ ...query, needed: async () => needed }, partitions, true);
   return plan.stages.length > 1 ? { plan, notes } : { notes };
 }

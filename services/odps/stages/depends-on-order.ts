@@ -24,9 +24,9 @@ function unordered(node: Node): string | undefined {
   const name = String(node.function_name).toLowerCase();
   if (node.class === 'FUNCTION') return ORDERED.test(name) && isEmpty((node.order_bys as Node).orders) ? name : undefined;
   if (node.class === 'WINDOW') {
-    const isOfAllRows =
+    const coversWholePartition =
       node.type === 'WINDOW_AGGREGATE' && !ORDERED.test(name) && !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
-    return isOfAllRows || !isEmpty(node.orders) ? undefined : name;
+    return coversWholePartition || !isEmpty(node.orders) ? undefined : name;
   }
   const modifiers = (node.modifiers ?? []) as Node[];
   if (modifiers.some(({ type }) => type === 'ORDER_MODIFIER')) return undefined;

@@ -17,8 +17,8 @@ import type { OpenQuery } from '../engine/open-query.ts';
 import { notesOf, RESULT } from '../engine/run-query.ts';
 import { type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import { type CutQuery, cutQuery } from './cut-query.ts';
 import { toResultTypes, toStoredTypes } from './exact-result.ts';
+import { type StagedQuery, splitQuery } from './split-query.ts';
 import { withValues } from './with-values.ts';
 
 export interface StageServices {
@@ -29,23 +29,23 @@ export interface StageServices {
   identity: Pick<Identity, 'present'> | undefined;
 }
 
-export interface AskedQuery {
+export interface QueryRequest {
   /** The query as the user wrote it. */
   text: string;
   values: readonly DuckDBValue[];
   user: string;
-  seen: StagesSeen | undefined;
+  onProgress: OnStageProgress | undefined;
 }
 
-export type StagesSeen = (stages: StageProgress[]) => void;
+export type OnStageProgress = (stages: StageProgress[]) => void;
 
 export interface StageRunner {
   /** Runs the query as a job, and exposes its result as RESULT, like `runQuery`. Errors: FuxiError. */
-  run(query: OpenQuery, asked: AskedQuery, signal: AbortSignal): Promise<void>;
+  run(query: OpenQuery, request: QueryRequest, signal: AbortSignal): Promise<void>;
   /** @param id the id of the workflow that will run the query */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
   /** Plans the stages that `run` would use, without running them. */
-  describe(query: OpenQuery): Promise<CutQuery>;
+  describe(query: OpenQuery): Promise<StagedQuery>;
 }
 
 interface JobOptions {
@@ -74,7 +74,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
   ): Promise<{ planned: PlannedQuery; columns: ResultColumn[] }> => {
     const problem = await query.overLimit();
     if (problem) throw problem;
-    const { plan, notes, columns } = await cutQuery(query, partitions);
+    const { plan, notes, columns } = await splitQuery(query, partitions);
     const last = plan.stages.at(-1)!;
     if (isReadHere) last.sql = toStoredTypes(last.sql, columns);
     const path = `${directory}/plan.json`;
@@ -95,7 +95,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
 
   const runJob = async (
     query: OpenQuery,
-    { text, values, user, seen }: AskedQuery,
+    { text, values, user, onProgress }: QueryRequest,
     partitions: number,
     signal: AbortSignal,
   ): Promise<void> => {
@@ -114,7 +114,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
       const { planned, columns } = await planJob({ ...query, sql }, document, { id, directory, partitions, isReadHere: true });
       signal.throwIfAborted();
       const running = await (await workflows()).startQuery(id, { ...document, planned });
-      await running.result(signal, seen && (({ tasks }) => seen(stagesOf(tasks))));
+      await running.result(signal, onProgress && (({ tasks }) => onProgress(stagesOf(tasks))));
       const paths: string[] = [];
       for (const { path } of await pangu.glob(`${result}/*`)) {
         const local = join(query.directory, `result-${paths.length}.parquet`);
@@ -129,16 +129,16 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
   };
 
   return {
-    describe: async (query) => cutQuery(query, await partitionsOf(query)),
+    describe: async (query) => splitQuery(query, await partitionsOf(query)),
     async plan(query, id, wanted) {
       return (await planJob(query, wanted, { id, directory: newDirectory(), partitions: partitionsFor(await query.bytes()) })).planned;
     },
-    async run(query, asked, signal) {
+    async run(query, request, signal) {
       const partitions = await partitionsOf(query);
-      await runJob(query, asked, partitions, signal).catch(async (error) => {
+      await runJob(query, request, partitions, signal).catch(async (error) => {
         // Retry with several instances, each of which needs only part of the memory.
         if (partitions > 1 || !messageOf(error).includes('Out of Memory')) throw error;
-        await runJob(query, asked, partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN), signal);
+        await runJob(query, request, partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN), signal);
       });
     },
   };

@@ -1,18 +1,18 @@
 /** A table's assignment to the instances of a query's stages. */
 import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
-import { type Piece, shareOut } from '../core/share-out.ts';
+import { assignPieces, type Piece } from '../core/assign-pieces.ts';
 import type { NeededByTable } from '../engine/fill-tables.ts';
 import { bytesOf, type QueryTable, type TableSource } from '../engine/open-source.ts';
 
-export interface SharedTable {
+export interface AssignedTable {
   plan: QueryTablePlan;
   /** Estimated row count. */
   rows: number;
 }
 
 /** Every instance reads a smaller table whole, which costs less than shuffling its rows. */
-const SHARED_BYTES_MIN = 16 << 20;
+const SPLIT_BYTES_MIN = 16 << 20;
 /** Assumed size of a row in a text file. Only the join order depends on it. */
 const ROW_BYTES = 100;
 
@@ -30,10 +30,10 @@ function piecesOfText({ format, files, sizes, reading }: TableSource, file: numb
 }
 
 /** Assigns the tables' data to instances. For Parquet, only the row groups that the query needs are assigned. */
-export function shareTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, SharedTable> {
+export function assignTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, AssignedTable> {
   // The largest table is always split, or all instances would do the same work.
   const largest = Math.max(0, ...tables.map(bytesOf));
-  const shared = new Map<string, SharedTable>();
+  const shared = new Map<string, AssignedTable>();
   for (const table of tables) {
     const { format, files, versions, sizes, reading, isStar, skipped } = table.source;
     const bytes = bytesOf(table);
@@ -50,7 +50,7 @@ export function shareTables(tables: readonly QueryTable[], needed: NeededByTable
         sizes: [...sizes],
         table: { ...reading, columns: table.columns },
         ...(format === 'json' && isStar ? { isStar } : {}),
-        instances: shareOut(pieces, bytes >= Math.min(largest, SHARED_BYTES_MIN) ? partitions : 1),
+        instances: assignPieces(pieces, bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1),
       },
     });
   }

@@ -18,11 +18,11 @@ export async function withValues(
   const constants = await Promise.all(
     values.map((value, i) => constantOf(connection, value, types[i]!.typeId === DuckDBTypeId.ANY ? undefined : types[i])),
   );
-  const [described] = await answer(connection, `select json_serialize_sql(${quoted(sql)})::varchar`);
+  const [described] = await firstRow(connection, `select json_serialize_sql(${quoted(sql)})::varchar`);
   const filled = described!
     .replace(PARAMETER, (_, number: string) => constants[Number(number) - 1]!)
     .replace(PARAMETER_LIST, '"named_param_map":[]');
-  const [text] = await answer(connection, `select json_deserialize_sql(${quoted(filled)}::json)`);
+  const [text] = await firstRow(connection, `select json_deserialize_sql(${quoted(filled)}::json)`);
   return text!;
 }
 
@@ -36,10 +36,10 @@ async function constantOf(connection: DuckDBConnection, value: DuckDBValue, type
   );
   const [text, exactly] = result.getRows()[0]!;
   const literal = `select cast(${text === null ? 'null' : quoted(String(text))} as ${exactly})`;
-  const [described] = await answer(connection, `select json_serialize_sql(${quoted(literal)})::varchar`);
+  const [described] = await firstRow(connection, `select json_serialize_sql(${quoted(literal)})::varchar`);
   const { statements } = JSON.parse(described!) as { statements: { node: { select_list: unknown[] } }[] };
   return JSON.stringify(statements[0]!.node.select_list[0]);
 }
 
-const answer = async (connection: DuckDBConnection, sql: string): Promise<string[]> =>
+const firstRow = async (connection: DuckDBConnection, sql: string): Promise<string[]> =>
   (await connection.runAndReadAll(sql)).getRows()[0]!.map(String);

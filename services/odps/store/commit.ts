@@ -19,12 +19,12 @@ import type { TableRow } from './stored-table.ts';
 /** @param reads the read set: tables and views that must also be unchanged. Errors: TransactionConflict. */
 export async function commit(tx: Queryable, pending: PendingChanges, reads: readonly TableRow[]): Promise<void> {
   const { tables, schemas, functions, files } = pending;
-  const present = await readSnapshot(tx, {
+  const current = await readSnapshot(tx, {
     tables: [...tables.keys(), ...files.keys(), ...reads.map(({ id }) => id)],
     schemas: [...schemas.keys()],
     functions: [...functions.keys()],
   });
-  const changed = firstConflict(pending, reads, present);
+  const changed = firstConflict(pending, reads, current);
   if (changed !== undefined) throw transactionConflict(changed);
 
   for (const [name, { after }] of schemas)
@@ -37,7 +37,7 @@ export async function commit(tx: Queryable, pending: PendingChanges, reads: read
     if (before && !after) await dropTable(tx, before.name);
     else if (before && before.name !== after!.name) await tx.execute(sql`update odps.tables set name = id::text where id = ${before.id}`);
   }
-  for (const [id, { after }] of tables) if (after) await writeDefinition(tx, after, present.tables.get(id)?.version ?? 0);
+  for (const [id, { after }] of tables) if (after) await writeDefinition(tx, after, current.tables.get(id)?.version ?? 0);
   for (const id of new Set([...tables.keys(), ...files.keys()])) await publishNextVersion(tx, id, pending);
   for (const [name, { after }] of schemas) if (!after) await dropSchema(tx, name).catch(asConflict('InvalidSql', `the schema ${name}`));
   for (const [name, { before, after }] of functions) {
@@ -62,18 +62,18 @@ const asConflict =
 function firstConflict(
   { tables, schemas, functions, files }: PendingChanges,
   reads: readonly TableRow[],
-  present: Snapshot,
+  current: Snapshot,
 ): string | undefined {
-  for (const read of reads) if (!isDeepStrictEqual(read, present.tables.get(read.id))) return `${read.name}, which this one has read`;
-  for (const [id, edit] of tables) if (edit.before && !isCompatible(edit, present.tables.get(id))) return edit.before.name;
+  for (const read of reads) if (!isDeepStrictEqual(read, current.tables.get(read.id))) return `${read.name}, which this one has read`;
+  for (const [id, edit] of tables) if (edit.before && !isCompatible(edit, current.tables.get(id))) return edit.before.name;
   for (const [id, { name, requiredVersion, columnIds }] of files) {
-    const table = present.tables.get(id);
+    const table = current.tables.get(id);
     if (!tables.has(id) && !table) return name;
     if (table && requiredVersion !== undefined && table.version !== requiredVersion) return name;
     if (table && !hasColumns(table, columnIds)) return name;
   }
-  for (const [name, { before }] of schemas) if (!isDeepStrictEqual(before, present.schemas.get(name))) return `the schema ${name}`;
-  for (const [name, { before }] of functions) if (!isDeepStrictEqual(before, present.functions.get(name))) return `the function ${name}`;
+  for (const [name, { before }] of schemas) if (!isDeepStrictEqual(before, current.schemas.get(name))) return `the schema ${name}`;
+  for (const [name, { before }] of functions) if (!isDeepStrictEqual(before, current.functions.get(name))) return `the function ${name}`;
   return undefined;
 }
 
@@ -81,14 +81,14 @@ const hasColumns = ({ columns }: TableRow, ids: readonly number[]): boolean =>
   ids.every((id) => columns.some((column) => column.id === id));
 
 /** A definition change tolerates concurrent inserts, unless it drops the table or a column, which would lose their values. */
-function isCompatible({ before, after }: RowEdit<TableRow>, present: TableRow | undefined): boolean {
+function isCompatible({ before, after }: RowEdit<TableRow>, current: TableRow | undefined): boolean {
   const keepsValues =
     after &&
     hasColumns(
       after,
       before!.columns.map(({ id }) => id),
     );
-  return isDeepStrictEqual(keepsValues ? { ...before, version: present?.version } : before, present);
+  return isDeepStrictEqual(keepsValues ? { ...before, version: current?.version } : before, current);
 }
 
 async function writeDefinition(tx: Queryable, table: TableRow, version: number): Promise<void> {

@@ -10,12 +10,12 @@ export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | '
 /** Creates a table with its first version. Errors: TableExists. */
 export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
   await holdSchemaOf(tx, name);
-  const made = await rows(
+  const inserted = await rows(
     tx,
     sql`insert into odps.tables (id, name, owner, columns, partitioned_by, version)
       values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, 1) on conflict (name) do nothing returning id`,
   );
-  if (made.length === 0) throw tableExists(name);
+  if (inserted.length === 0) throw tableExists(name);
   await addState(tx, id, 1, 'create');
   await addFiles(tx, name, 1, files);
 }
@@ -25,13 +25,13 @@ export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query:
 /** @param replaces whether an existing view may be replaced. Errors: TableExists. */
 export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
   await holdSchemaOf(tx, name);
-  const made = await rows(
+  const inserted = await rows(
     tx,
     sql`insert into odps.tables as t (name, owner, columns, query) values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query})
       on conflict (name) do update set owner = excluded.owner, columns = excluded.columns, query = excluded.query
       where ${replaces} and t.query is not null returning id`,
   );
-  if (made.length === 0) throw tableExists(name);
+  if (inserted.length === 0) throw tableExists(name);
 }
 
 export const tableExists = (name: string): SqlError => new SqlError('TableExists', `there is a table ${name} already`);

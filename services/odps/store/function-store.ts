@@ -40,7 +40,7 @@ export async function createFunction(
   { name, owner, parameters, returns, language, isStrict, code, program }: StoredFunction,
   replaces: boolean,
 ): Promise<boolean> {
-  const made = await rows(
+  const inserted = await rows(
     db,
     sql`insert into odps.functions as f (name, owner, parameters, returns, language, is_strict, code, program)
       values (${name}, ${owner}, ${JSON.stringify(parameters)}::jsonb, ${returns}, ${language}, ${isStrict}, ${code}, ${program})
@@ -48,5 +48,5 @@ export async function createFunction(
         is_strict = excluded.is_strict, code = excluded.code, program = excluded.program
       where ${replaces} returning name`,
   );
-  return made.length > 0;
+  return inserted.length > 0;
 }

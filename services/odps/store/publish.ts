@@ -55,7 +55,7 @@ export async function isReplacedSince(
 }
 
 /** Whether all these files still belong to the current version of their table. */
-export const areFilesPresent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
+export const areFilesCurrent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
   paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${texts(paths)})`)).length === paths.length;
 
 /** Records a new version. Its timestamp is monotonic even if the clock goes back. */

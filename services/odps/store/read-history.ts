@@ -18,11 +18,11 @@ export interface TableHistory {
 
 /** @returns undefined if there is no such table. Views have no history */
 export async function readHistory(db: Queryable, table: { name: string } | { id: string }): Promise<TableHistory | undefined> {
-  const isIt = 'name' in table ? sql`name = ${table.name}` : sql`id = ${table.id}`;
+  const matches = 'name' in table ? sql`name = ${table.name}` : sql`id = ${table.id}`;
   const [found] = await rows<Omit<TableHistory, 'states'>>(
     db,
     sql`select id, name, version, comment, past_columns || jsonb_build_object('until', version + 1, 'columns', columns) as columns
-      from odps.tables where ${isIt} and query is null`,
+      from odps.tables where ${matches} and query is null`,
   );
   if (!found) return undefined;
   const columns = found.columns.map((each) => ({ ...each, columns: withIds(each.columns) }));

@@ -5,7 +5,7 @@ import { FILES, TABLE_ROW, withIds } from './read-tables.ts';
 import type { StateChoice, StoredTable, TableRow } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
-const KEPT = sql`interval '24 hours'`;
+const RETENTION = sql`interval '24 hours'`;
 
 export interface TableState {
   version: number;
@@ -25,7 +25,7 @@ export async function readTableAt(db: Queryable, name: string, choice: StateChoi
 
 /** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
 export async function readTableRowAt(db: Queryable, table: TableRow, choice: StateChoice): Promise<StoredTable> {
-  const { pastColumns, ...present } = table;
+  const { pastColumns, ...current } = table;
   const states = (await readStates(db, table.id)).filter(({ version }) => version <= table.version);
   const state = states.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
   if (!state?.isKept)
@@ -36,7 +36,7 @@ export async function readTableRowAt(db: Queryable, table: TableRow, choice: Sta
     );
   const { version } = state;
   const columns = pastColumns.find(({ until }) => version < until)?.columns ?? table.columns;
-  return { ...present, version, columns: withIds(columns), files: await filesAt(db, table.id, version) };
+  return { ...current, version, columns: withIds(columns), files: await filesAt(db, table.id, version) };
 }
 
 /** Lists a table's versions, oldest first. */
@@ -44,7 +44,7 @@ export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
   rows(
     db,
     sql`select version, (extract(epoch from at) * 1000)::bigint as "atMs", change,
-      coalesce(lead(at) over (order by version) > now() - ${KEPT}, true) as "isKept"
+      coalesce(lead(at) over (order by version) > now() - ${RETENTION}, true) as "isKept"
       from odps.table_states where table_id = ${id} order by version`,
   );
 
@@ -64,9 +64,9 @@ export function filesOfState(id: string | SQL, version: number | SQL): SQL {
 function unknownState(name: string, choice: StateChoice, kept: readonly TableState[]): SqlError {
   const wanted = 'version' in choice ? `version ${choice.version}` : `state at ${timeText(choice.atMs)}`;
   if (kept.length === 0) return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has no committed version`);
-  const there = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);
+  const range = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);
   const hint = 'A version can be read for a day after the next one has come.';
-  return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has the versions ${there.join(' to ')}`, {
+  return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has the versions ${range.join(' to ')}`, {
     details: { hint },
   });
 }

@@ -20,7 +20,7 @@ export async function readTables(db: Queryable, names: readonly string[]): Promi
 }
 
 /** Whether these versions are still current. */
-export async function arePresent(db: Queryable, tables: readonly StoredTable[]): Promise<boolean> {
+export async function areCurrent(db: Queryable, tables: readonly StoredTable[]): Promise<boolean> {
   if (tables.length === 0) return true;
   const known = tables.map(({ id, name, version, query }) => ({ id, name, version, query }));
   const found = await rows(

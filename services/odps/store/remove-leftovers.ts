@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000;
 /** A version is readable for a day, and a query that starts at the end gets another hour to fetch its files. */
 const PAST_MS = 25 * HOUR_MS;
 /** Longer than any query takes between storing a file and publishing it. */
-const LEFT_MS = 24 * HOUR_MS;
+const UNPUBLISHED_MS = 24 * HOUR_MS;
 const FILES_AT_ONCE = 1_000;
 
 type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
@@ -18,7 +18,7 @@ type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
   await removePastStates(db, pangu, new Date(nowMs - PAST_MS).toISOString());
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);
-  const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - LEFT_MS).map(({ path }) => path);
+  const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - UNPUBLISHED_MS).map(({ path }) => path);
   for await (const paths of inBatches(old, FILES_AT_ONCE)) {
     const unused = await rows<{ path: string }>(
       db,
@@ -27,8 +27,8 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
     );
     await unlinkAll(pangu, unused);
   }
-  await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - LEFT_MS).toISOString()}`);
-  await removeDirectories(db, pangu, nowMs - LEFT_MS);
+  await db.execute(sql`delete from odps.pending_files where created_at < ${new Date(nowMs - UNPUBLISHED_MS).toISOString()}`);
+  await removeDirectories(db, pangu, nowMs - UNPUBLISHED_MS);
 }
 
 async function removePastStates(db: Database, pangu: Files, until: string): Promise<void> {

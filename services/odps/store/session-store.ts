@@ -25,7 +25,7 @@ export class SessionStore {
       ...shared,
       list: () => current().list(),
       read: (names) => current().read(names),
-      arePresent: (tables) => current().arePresent(tables),
+      areCurrent: (tables) => current().areCurrent(tables),
       readAt: (name, choice) => current().readAt(name, choice),
       states: (id) => current().states(id),
       store: async (id, files, signal) => {

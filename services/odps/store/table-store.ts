@@ -14,7 +14,7 @@ import { listTables, type TableSummary } from './list-tables.ts';
 import { PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
 import { readStates, readTableAt, type TableState } from './read-table-at.ts';
-import { arePresent, readTables } from './read-tables.ts';
+import { areCurrent, readTables } from './read-tables.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
 import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
@@ -26,7 +26,7 @@ export interface Catalogue {
   /** Reads the current versions. Unknown names are skipped. */
   read(names: readonly string[]): Promise<StoredTable[]>;
   /** Whether these versions are still current. */
-  arePresent(tables: readonly StoredTable[]): Promise<boolean>;
+  areCurrent(tables: readonly StoredTable[]): Promise<boolean>;
   /** Errors: UnknownTable, UnknownState. */
   readAt(name: string, choice: StateChoice): Promise<StoredTable>;
   /** Lists a table's versions, oldest first. */
@@ -59,7 +59,7 @@ export interface TableStore extends Catalogue {
   /** See `PendingFiles.sweep`. */
   sweep(): Promise<void>;
   /** Runs `work` under a cluster-wide lock on the path. */
-  alone<T>(path: string, work: () => Promise<T>): Promise<T>;
+  withPathLock<T>(path: string, work: () => Promise<T>): Promise<T>;
 }
 
 export function createTableStore(db: Database, pangu: PanguClient): TableStore {
@@ -68,7 +68,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     begin: (isolation) => Transaction.begin(db, isolation),
     list: () => listTables(db),
     read: (names) => readTables(db, names),
-    arePresent: (tables) => arePresent(db, tables),
+    areCurrent: (tables) => areCurrent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
     states: (id) => readStates(db, id),
     store: (id, files, signal) => storeFiles({ pangu, pending }, id, files, signal),
@@ -83,7 +83,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     alter: (id, alter) => inTransaction(db, (tx) => alterTable(tx, id, alter)),
     rename: (id, to) => inTransaction(db, (tx) => renameTable(tx, id, to)),
     comment: (id, text, column) => inTransaction(db, (tx) => commentOn(tx, id, text, column)),
-    alone: (path, work) =>
+    withPathLock: (path, work) =>
       db.transaction(async (tx) => {
         await tx.execute(sql`select pg_advisory_xact_lock(hashtextextended(${`odps ${path}`}, 0))`);
         return work();

@@ -19,7 +19,7 @@ import { tableExists } from './create-table.ts';
 import type { FunctionStore, StoredFunction } from './function-store.ts';
 import { sizesAt } from './list-tables.ts';
 import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withPublication } from './pending-changes.ts';
-import { areFilesPresent, type Publication } from './publish.ts';
+import { areFilesCurrent, type Publication } from './publish.ts';
 import { filesAt, readStates, readTableRowAt } from './read-table-at.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
@@ -101,7 +101,7 @@ export class Transaction {
       const found = this.#tables().filter(({ name }) => names.includes(name));
       return Promise.all(found.sort(byName).map((table) => this.#withFiles(table)));
     },
-    arePresent: async (tables) => isDeepStrictEqual(await this.catalogue.read(tables.map(({ name }) => name)), [...tables].sort(byName)),
+    areCurrent: async (tables) => isDeepStrictEqual(await this.catalogue.read(tables.map(({ name }) => name)), [...tables].sort(byName)),
     readAt: async (name, choice) => {
       const table = this.#named(name);
       if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
@@ -189,7 +189,7 @@ export class Transaction {
     const columnIds = this.#snapshot.tables.get(id)?.columns.map((column) => column.id) ?? [];
     const changes = withPublication(earlier, { ...table, columnIds }, publication, isExclusive);
     // Fail early, since the commit would fail anyway.
-    if (!(await areFilesPresent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
+    if (!(await areFilesCurrent(this.#db, changes.remove.slice(earlier?.remove.length)))) throw transactionConflict(table.name);
     this.#change({ files: new Map(this.#pending.files).set(id, changes) });
   }
 

@@ -1,6 +1,6 @@
 import { checkKey, createKey, keys, revokeKey } from '../../access-keys/client.ts';
 import { AccessKeyError } from '../../access-keys/contract.ts';
-import { isDatabaseAway } from '../../base/database.ts';
+import { isDatabaseUnavailable } from '../../base/database.ts';
 import type { CallContext, ServiceHandlers } from '../../kuafu/contract.ts';
 import { unavailableWhile } from '../../kuafu/server.ts';
 import { type OssCode, OssError, type ossService } from '../contract.ts';
@@ -10,7 +10,7 @@ import type { AdminContext, Caller } from './context.ts';
 import { narrowKey } from './narrow-key.ts';
 
 /** Translates the store's S3 errors to those of the administration service. */
-const OF_STORAGE: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: string) => string]>> = {
+const STORE_ERRORS: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: string) => string]>> = {
   NoSuchBucket: ['NoSuchBucket', (bucket) => `there is no bucket ${bucket}`],
   BucketAlreadyExists: ['BucketExists', (bucket) => `there is a bucket ${bucket} already`],
   BucketAlreadyOwnedByYou: ['BucketExists', (bucket) => `there is a bucket ${bucket} already`],
@@ -18,11 +18,11 @@ const OF_STORAGE: Partial<Record<S3Error['code'], readonly [OssCode, (bucket: st
 };
 
 export function adminHandlers(context: AdminContext): ServiceHandlers<typeof ossService> {
-  const guarded = unavailableWhile(isDatabaseAway, 'Postgres');
+  const guarded = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const handle =
     <Request, Reply>(op: (context: AdminContext, request: Request, caller: Caller) => Promise<Reply>) =>
     (request: Request, { caller }: CallContext) =>
-      guarded((asked: Request) => op(context, asked, caller).catch(rethrow))(request);
+      guarded((received: Request) => op(context, received, caller).catch(rethrow))(request);
   return {
     buckets: handle(buckets),
     createBucket: handle(createBucket),
@@ -38,7 +38,7 @@ export function adminHandlers(context: AdminContext): ServiceHandlers<typeof oss
 
 function rethrow(error: unknown): never {
   if (error instanceof AccessKeyError) throw new OssError(error.code, error.reason, { cause: error });
-  const [code, message] = (error instanceof S3Error && OF_STORAGE[error.code]) || [];
+  const [code, message] = (error instanceof S3Error && STORE_ERRORS[error.code]) || [];
   if (!code) throw error;
   throw new OssError(code, message!((error as S3Error).details.BucketName ?? ''), { cause: error });
 }

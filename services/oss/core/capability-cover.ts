@@ -5,18 +5,18 @@ import { unescapeSegment } from '../../base/escape-segment.ts';
  * a slash: `a` covers the keys `a` and `a/../b`, but not `ab`.
  */
 export function coversKey(resource: string, name: string): boolean {
-  const covered = plain(resource);
+  const covered = unescaped(resource);
   return name === covered || coversListing(resource, name);
 }
 
 /** A listing with the prefix `a` also shows `ab`, so its prefix must include the slash after the covered resource. */
 export function coversListing(resource: string, name: string): boolean {
-  const covered = plain(resource);
+  const covered = unescaped(resource);
   return name.startsWith(covered.endsWith('/') ? covered : `${covered}/`);
 }
 
 /** Unescapes a resource name for comparison with object keys, which have no escapes. */
-const plain = (resource: string): string =>
+const unescaped = (resource: string): string =>
   resource.includes('%')
     ? resource
         .split('/')

@@ -20,7 +20,7 @@ export interface Statement {
   readonly conditions: readonly Condition[];
 }
 
-export interface Question {
+export interface PolicyRequest {
   /** An access key id; undefined for an anonymous request. */
   readonly caller: string | undefined;
   readonly action: string;
@@ -29,7 +29,7 @@ export interface Question {
   readonly facts: Facts;
 }
 
-export function decide(policy: Policy, { caller, action, resource, facts }: Question): 'allow' | 'deny' | undefined {
+export function decide(policy: Policy, { caller, action, resource, facts }: PolicyRequest): 'allow' | 'deny' | undefined {
   let decision: 'allow' | undefined;
   for (const { allows, principals, actions, resources, conditions } of policy.statements) {
     if (allows && decision) continue;

@@ -3,7 +3,7 @@ import type { FindKey } from '../../access-keys/client.ts';
 import { checkAnonymousCall } from '../core/anonymous-calls.ts';
 import type { Website } from '../core/website.ts';
 import { S3Error } from '../error.ts';
-import type { Answer, ServiceCall } from '../ops/operation.ts';
+import type { S3Response, ServiceCall } from '../ops/operation.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
 import { answerCors, answerPreflight } from './answer-cors.ts';
 import { answerTables, type Tables } from './answer-tables.ts';
@@ -11,7 +11,7 @@ import { answerWebsite, errorPage } from './answer-website.ts';
 import { authenticate } from './authenticate.ts';
 import { authorize, authorizeCreation } from './authorize.ts';
 import { type Call, findCall } from './calls.ts';
-import { NO_QUERY, readAddress } from './incoming.ts';
+import { NO_QUERY, parseIncoming } from './incoming.ts';
 import { bodyOf } from './payload.ts';
 import type { Incoming, S3Request } from './request.ts';
 
@@ -32,10 +32,10 @@ export async function answerRequest(
   message: IncomingMessage,
   id: string,
   onCall: (action: string) => void,
-): Promise<Answer> {
-  const incoming = readAddress(message, id, context.domains);
+): Promise<S3Response> {
+  const incoming = parseIncoming(message, id, context.domains);
   if (incoming.method === 'OPTIONS') return { headers: answerPreflight(incoming, await findBucket(context.store, incoming.bucket)) };
-  if (incoming.isForWebsite) return forWebsite(context, incoming, onCall);
+  if (incoming.isForWebsite) return serveWebsite(context, incoming, onCall);
   const { tables } = context;
   if (tables && incoming.bucket === tables.iceberg.bucket) return answerTables({ ...context, ...tables }, incoming, onCall);
   const call = findCall(incoming);
@@ -54,7 +54,7 @@ export async function answerRequest(
     shared.allow(call.action, bucket, incoming.key);
     return call.run(shared);
   }
-  return forReader(request, bucket, () => runOn(call, { ...shared, bucket }));
+  return withCors(request, bucket, () => runOn(call, { ...shared, bucket }));
 }
 
 function callOf({ store, region, cluster, findKey }: RequestContext, request: S3Request): ServiceCall {
@@ -76,14 +76,14 @@ function callOf({ store, region, cluster, findKey }: RequestContext, request: S3
   };
 }
 
-async function forWebsite(context: RequestContext, incoming: Incoming, onCall: (action: string) => void): Promise<Answer> {
+async function serveWebsite(context: RequestContext, incoming: Incoming, onCall: (action: string) => void): Promise<S3Response> {
   onCall('s3:GetObject');
   const bucket = await findBucket(context.store, incoming.bucket);
   const request = { ...incoming, query: NO_QUERY, body: await bodyOf(incoming) };
   const website = bucket?.settings.website as Website | undefined;
   // Same error for both, so that bucket names are not revealed.
   if (!bucket || !website) return errorPage(new S3Error('NoSuchWebsiteConfiguration'), request);
-  return forReader(request, bucket, () => answerWebsite({ ...callOf(context, request), bucket }, website));
+  return withCors(request, bucket, () => answerWebsite({ ...callOf(context, request), bucket }, website));
 }
 
 /** Undefined instead of NoSuchBucket, for anonymous callers, who must not learn which buckets exist. */
@@ -95,7 +95,7 @@ async function findBucket(store: ObjectStore, name: string | undefined): Promise
   });
 }
 
-async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall & { bucket: Bucket }): Promise<Answer> {
+async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall & { bucket: Bucket }): Promise<S3Response> {
   const { request, bucket, allow } = shared;
   const owner = request.headers['x-amz-expected-bucket-owner'];
   if (owner !== undefined && owner !== bucket.owner) throw new S3Error('AccessDenied');
@@ -104,7 +104,7 @@ async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall
 }
 
 /** Runs an operation and adds CORS headers to its response or error. */
-async function forReader(request: S3Request, bucket: Bucket, run: () => Promise<Answer>): Promise<Answer> {
+async function withCors(request: S3Request, bucket: Bucket, run: () => Promise<S3Response>): Promise<S3Response> {
   const cors = answerCors(request, bucket);
   try {
     const answer = await run();

@@ -4,7 +4,7 @@ import type { IcebergHandler } from '../../odps/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { S3Error } from '../error.ts';
 import { getObject, headObject, type ReadCall } from '../ops/get-object.ts';
-import type { Answer } from '../ops/operation.ts';
+import type { S3Response } from '../ops/operation.ts';
 import { readText } from '../ops/read-document.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
 import type { RequestContext } from './answer-request.ts';
@@ -25,13 +25,13 @@ type Context = Pick<RequestContext, 'findKey' | 'region' | 'cluster'> & Tables;
 const FORM_BYTES_MAX = 64 * 1024;
 const BUCKET: Omit<Bucket, 'name'> = { createdAtMs: 0, owner: '', versioning: 'off', bytesMax: null, objectsMax: null, settings: {} };
 
-export function answerTables(context: Context, incoming: Incoming, onCall: (action: string) => void): Promise<Answer> {
+export function answerTables(context: Context, incoming: Incoming, onCall: (action: string) => void): Promise<S3Response> {
   const isForCatalogue = incoming.key?.startsWith('v1/') ?? false;
   onCall(isForCatalogue ? 'iceberg:Catalogue' : 's3:GetObject');
-  return isForCatalogue ? forCatalogue(context, incoming) : readObject(context, incoming);
+  return isForCatalogue ? serveCatalogue(context, incoming) : readObject(context, incoming);
 }
 
-async function forCatalogue(context: Context, incoming: Incoming): Promise<Answer> {
+async function serveCatalogue(context: Context, incoming: Incoming): Promise<S3Response> {
   const { method, headers, rawPath, query } = incoming;
   // A reverse proxy may terminate TLS.
   const scheme = headers['x-forwarded-proto'] === 'https' ? 'https' : schemeOf(incoming);
@@ -48,7 +48,7 @@ async function forCatalogue(context: Context, incoming: Incoming): Promise<Answe
   return { status, headers: { 'content-type': 'application/json', 'cache-control': 'no-store' }, body: JSON.stringify(body) };
 }
 
-async function readObject(context: Context, incoming: Incoming): Promise<Answer> {
+async function readObject(context: Context, incoming: Incoming): Promise<S3Response> {
   const { run } = findCall(incoming);
   const request = await authenticate(incoming, { ...context, nowMs: Date.now() });
   const { caller, key } = request;

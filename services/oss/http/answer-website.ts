@@ -6,12 +6,12 @@ import { escapeXml } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { getObject, headObject } from '../ops/get-object.ts';
 import { REDIRECT } from '../ops/object-details.ts';
-import type { Answer, BucketCall } from '../ops/operation.ts';
+import type { BucketCall, S3Response } from '../ops/operation.ts';
 import type { S3Request } from './request.ts';
 import { schemeOf } from './scheme.ts';
 
 /** Serves a request from a bucket's static website. The caller has removed the query, so that it selects no S3 operation. */
-export async function answerWebsite(call: BucketCall, website: Website): Promise<Answer> {
+export async function answerWebsite(call: BucketCall, website: Website): Promise<S3Response> {
   const { request } = call;
   try {
     if (request.method !== 'GET' && request.method !== 'HEAD') throw new S3Error('MethodNotAllowed', undefined, {}, { allow: 'GET, HEAD' });
@@ -22,7 +22,7 @@ export async function answerWebsite(call: BucketCall, website: Website): Promise
   }
 }
 
-async function answerPage(call: BucketCall, website: Website): Promise<Answer> {
+async function answerPage(call: BucketCall, website: Website): Promise<S3Response> {
   const { index = '' } = website;
   const address = addressFrom(call.request);
   const early = redirectOf(website, address);
@@ -33,7 +33,7 @@ async function answerPage(call: BucketCall, website: Website): Promise<Answer> {
     return await sendPage(call, page);
   } catch (error) {
     if (!isFailure(error)) throw error;
-    if (error.code === 'NoSuchKey' && page === key && (await isThere(call, `${key}/${index}`)))
+    if (error.code === 'NoSuchKey' && page === key && (await pageExists(call, `${key}/${index}`)))
       return redirect({ status: 302, location: addressOf({ ...address, key: `${key}/` }) });
     const late = redirectOf(website, address, error.status);
     if (late) return redirect(late);
@@ -47,7 +47,7 @@ async function answerPage(call: BucketCall, website: Website): Promise<Answer> {
   }
 }
 
-async function sendPage(call: BucketCall, key: string): Promise<Answer> {
+async function sendPage(call: BucketCall, key: string): Promise<S3Response> {
   call.allow('s3:GetObject', call.bucket, key);
   const answer = await (call.request.method === 'HEAD' ? headObject : getObject)({ ...call, key });
   const location = answer.headers?.[REDIRECT];
@@ -56,7 +56,7 @@ async function sendPage(call: BucketCall, key: string): Promise<Answer> {
   return redirect({ status: 301, location });
 }
 
-const isThere = (call: BucketCall, key: string): Promise<boolean> =>
+const pageExists = (call: BucketCall, key: string): Promise<boolean> =>
   sendPage({ ...call, request: { ...call.request, method: 'HEAD', headers: {} } }, key).then(
     () => true,
     (error) => {
@@ -73,9 +73,9 @@ function addressFrom(request: S3Request): WebsiteRequest {
   return { protocol: schemeOf(request), host: headers.host ?? '', key, rawQuery };
 }
 
-const redirect = ({ status, location }: Redirect): Answer => ({ status, headers: { location } });
+const redirect = ({ status, location }: Redirect): S3Response => ({ status, headers: { location } });
 
-export function errorPage({ code, message, status, details, headers }: S3Error, { id, method }: S3Request): Answer {
+export function errorPage({ code, message, status, details, headers }: S3Error, { id, method }: S3Request): S3Response {
   const title = `${status} ${STATUS_CODES[status]}`;
   const facts = Object.entries({ Code: code, Message: message, ...details, RequestId: id });
   const lines = facts.map(([name, value]) => `<li>${name}: ${escapeXml(value)}</li>`);

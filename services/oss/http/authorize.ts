@@ -14,7 +14,7 @@ import type { Incoming } from './request.ts';
 
 type Request = Incoming & { readonly caller?: KeyHolder };
 
-const ABOUT_POLICY = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy'];
+const POLICY_ACTIONS = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy'];
 
 /**
  * Throws AccessDenied unless the caller may do the action. One of these is enough: a capability, ownership of the bucket, its policy, or its ACL. An
@@ -22,10 +22,10 @@ const ABOUT_POLICY = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBuck
  */
 export function authorize(request: Request, cluster: string, action: string, bucket: Bucket, key?: string): void {
   const { caller } = request;
-  const exactAction = request.query.has('versionId') ? onVersion(action) : action;
+  const exactAction = request.query.has('versionId') ? versionedAction(action) : action;
   const isHolder =
-    caller !== undefined && (caller.accessKeyId === bucket.owner || isCapable(request, cluster, exactAction, bucket.name, key));
-  const isAboutPolicy = ABOUT_POLICY.includes(action);
+    caller !== undefined && (caller.accessKeyId === bucket.owner || hasCapability(request, cluster, exactAction, bucket.name, key));
+  const isAboutPolicy = POLICY_ACTIONS.includes(action);
   if (isHolder && isAboutPolicy) return;
   const decision = decideByPolicy(request, exactAction, bucket, key);
   if (decision === 'deny') throw refusal(caller, exactAction, resourceOf(bucket, key));
@@ -40,13 +40,13 @@ export function authorize(request: Request, cluster: string, action: string, buc
 
 /** Only a capability can allow this, because the bucket has no owner or policy yet. */
 export function authorizeCreation(request: Request, cluster: string, bucket: string): void {
-  if (!isCapable(request, cluster, 's3:CreateBucket', bucket)) throw new S3Error('AccessDenied');
+  if (!hasCapability(request, cluster, 's3:CreateBucket', bucket)) throw new S3Error('AccessDenied');
 }
 
 /** A request with `?versionId=…` needs a different action, such as `s3:GetObjectVersionTagging`. */
-const onVersion = (action: string): string => action.replace(/^(s3:(?:Get|Put|Delete)Object)(|Tagging|Attributes)$/, '$1Version$2');
+const versionedAction = (action: string): string => action.replace(/^(s3:(?:Get|Put|Delete)Object)(|Tagging|Attributes)$/, '$1Version$2');
 
-function isCapable({ caller, query }: Request, cluster: string, action: string, bucket: string, key?: string): boolean {
+function hasCapability({ caller, query }: Request, cluster: string, action: string, bucket: string, key?: string): boolean {
   if (!caller) return false;
   const operation = operationOf(action);
   const name = `oss://${cluster}/${bucket}`;

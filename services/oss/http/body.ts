@@ -66,7 +66,7 @@ class CheckedBody implements Body {
     const announced = checksum?.value === undefined ? checksum?.algorithm : undefined;
     const pieces = (chunking ? readChunks(this.#source, chunking) : this.#source)[Symbol.asyncIterator]();
     for (;;) {
-      const next = await pieces.next().catch(brokenOff);
+      const next = await pieces.next().catch(rethrowReadError);
       if (next.done) return chunking?.hasTrailer ? checksumOfTrailer(next.value, announced) : undefined;
       for (const hasher of hashers) hasher.update(next.value);
       yield next.value;
@@ -94,10 +94,10 @@ class CheckedBody implements Body {
   }
 }
 
-const BROKEN_OFF = ['ECONNRESET', 'ERR_STREAM_PREMATURE_CLOSE'];
+const DISCONNECT_CODES = ['ECONNRESET', 'ERR_STREAM_PREMATURE_CLOSE'];
 
 /** Converts read errors to S3 errors: a connection closed in mid-body, or a bad chunk signature. */
-function brokenOff(error: NodeJS.ErrnoException): never {
-  if (BROKEN_OFF.includes(error.code ?? '')) throw new S3Error('IncompleteBody');
+function rethrowReadError(error: NodeJS.ErrnoException): never {
+  if (DISCONNECT_CODES.includes(error.code ?? '')) throw new S3Error('IncompleteBody');
   refuseSignature(error);
 }

@@ -57,9 +57,9 @@ const UNSUPPORTED = { GET: NOT_IMPLEMENTED, PUT: NOT_IMPLEMENTED, POST: NOT_IMPL
 
 const callsOf = (calls: Record<string, Partial<Record<Method, Call>>>): Calls => new Map(Object.entries(calls));
 
-const OF_SERVICE = callsOf({ '': { GET: service('ListAllMyBuckets', listBuckets) } });
+const SERVICE_CALLS = callsOf({ '': { GET: service('ListAllMyBuckets', listBuckets) } });
 
-const OF_BUCKET = callsOf({
+const BUCKET_CALLS = callsOf({
   '': {
     GET: bucket('ListBucket', listObjects),
     HEAD: bucket('ListBucket', headBucket),
@@ -123,7 +123,7 @@ const OF_BUCKET = callsOf({
   requestPayment: UNSUPPORTED,
 });
 
-const OF_OBJECT = callsOf({
+const OBJECT_CALLS = callsOf({
   '': {
     GET: object('GetObject', getObject),
     HEAD: object('GetObject', headObject),
@@ -158,7 +158,7 @@ const COPY_PART = object('PutObject', copyPart);
 /** Selects the operation for a request. */
 export function findCall(incoming: Incoming): Call {
   const { method, query, key } = incoming;
-  const table = key !== undefined ? OF_OBJECT : incoming.bucket !== undefined ? OF_BUCKET : OF_SERVICE;
+  const table = key !== undefined ? OBJECT_CALLS : incoming.bucket !== undefined ? BUCKET_CALLS : SERVICE_CALLS;
   const call = select(table, query)[method as Method];
   const source = incoming.headers['x-amz-copy-source'];
   if (source !== undefined) {

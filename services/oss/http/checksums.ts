@@ -56,16 +56,16 @@ class Crc implements Hasher {
  */
 interface Instance {
   readonly hasher: IHasher;
-  user: Turn | undefined;
+  user: SharedHasher | undefined;
 }
 
 const instances = new Map<ChecksumAlgorithm, Instance | Promise<Instance>>();
 
 function shared(algorithm: ChecksumAlgorithm, create: () => Promise<IHasher>): Hasher | Promise<Hasher> {
   const known = instances.get(algorithm);
-  if (known && 'hasher' in known) return new Turn(known);
+  if (known && 'hasher' in known) return new SharedHasher(known);
   const starting = known ?? start(algorithm, create);
-  return starting.then((instance) => new Turn(instance));
+  return starting.then((instance) => new SharedHasher(instance));
 }
 
 function start(algorithm: ChecksumAlgorithm, create: () => Promise<IHasher>): Promise<Instance> {
@@ -78,7 +78,7 @@ function start(algorithm: ChecksumAlgorithm, create: () => Promise<IHasher>): Pr
   return starting;
 }
 
-class Turn implements Hasher {
+class SharedHasher implements Hasher {
   readonly #instance: Instance;
   #saved: Uint8Array | undefined;
 

@@ -10,7 +10,7 @@ export const NO_QUERY: ReadonlyMap<string, string> = new Map();
  * Parses a request's URL: `/bucket/key`, or `/key` at the host `bucket.<domain>`, or `bucket.website.<domain>` for the bucket's website. Everything
  * after the bucket is the key, verbatim: slashes, dots and plus signs in it are not interpreted.
  */
-export function readAddress(message: IncomingMessage, id: string, domains: readonly string[]): Incoming {
+export function parseIncoming(message: IncomingMessage, id: string, domains: readonly string[]): Incoming {
   const url = message.url!;
   const mark = url.indexOf('?');
   const rawPath = mark < 0 ? url : url.slice(0, mark);

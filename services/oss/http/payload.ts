@@ -14,8 +14,8 @@ const TRAILER = '-TRAILER';
 const UNSIGNED_CHUNKS = `STREAMING-UNSIGNED-PAYLOAD${TRAILER}`;
 const SIGNED_CHUNKS = 'STREAMING-AWS4-HMAC-SHA256-PAYLOAD';
 /** Asymmetric signatures (SigV4A), which this server does not support. */
-const OTHER_CHUNKS = 'STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD';
-const KINDS = [UNSIGNED, UNSIGNED_CHUNKS, SIGNED_CHUNKS, SIGNED_CHUNKS + TRAILER, OTHER_CHUNKS, OTHER_CHUNKS + TRAILER];
+const ECDSA_CHUNKS = 'STREAMING-AWS4-ECDSA-P256-SHA256-PAYLOAD';
+const KINDS = [UNSIGNED, UNSIGNED_CHUNKS, SIGNED_CHUNKS, SIGNED_CHUNKS + TRAILER, ECDSA_CHUNKS, ECDSA_CHUNKS + TRAILER];
 
 /** The header `x-amz-content-sha256`: a hash in hex, or how the body is signed instead. */
 export function payloadKind(incoming: Incoming): string | undefined {
@@ -54,7 +54,7 @@ function chunkedBody(incoming: Incoming, kind: string, isObject: boolean, signin
       "Anonymous requests don't support this x-amz-content-sha256 value. " +
         'Please use UNSIGNED-PAYLOAD or STREAMING-UNSIGNED-PAYLOAD-TRAILER.',
     );
-  if (kind.startsWith(OTHER_CHUNKS)) throw new S3Error('NotImplemented', `The chunk encoding algorithm ${kind} is not supported.`);
+  if (kind.startsWith(ECDSA_CHUNKS)) throw new S3Error('NotImplemented', `The chunk encoding algorithm ${kind} is not supported.`);
   const length = headers['x-amz-decoded-content-length'] as string | undefined;
   if (length === undefined || !/^\d+$/.test(length)) throw new S3Error('MissingContentLength');
   const size = checkSize(Number(length));

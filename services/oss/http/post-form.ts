@@ -22,7 +22,7 @@ import { withHeaders } from './with-headers.ts';
 
 const AUTH_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'];
 /** Fields that don't become headers: those consumed here, and headers that only the browser may set. */
-const NO_HEADERS = ['key', 'policy', 'tagging', 'host', 'origin', 'referer', 'user-agent'];
+const NON_HEADER_FIELDS = ['key', 'policy', 'tagging', 'host', 'origin', 'referer', 'user-agent'];
 const KEY_BYTES_MAX = 1024;
 /** Upper limit for the age of a form's signature, whatever expiry its policy states. */
 const SIGNED_MS_MAX = SIGNATURE_S_MAX * 1000;
@@ -50,7 +50,7 @@ export async function readPostForm(incoming: Incoming, options: AuthenticateOpti
   if (tagging) fields.set('x-amz-tagging', String(new URLSearchParams(parseObjectTags(readXml(tagging)))));
   const request = withHeaders(
     withoutHeaders(incoming),
-    [...fields].filter(([name]) => !NO_HEADERS.includes(name)),
+    [...fields].filter(([name]) => !NON_HEADER_FIELDS.includes(name)),
   );
   const body = createBody(sizes ? inRange(file, sizes) : file, { checksum: parseChecksumHeaders(request.headers) });
   return { ...request, key, caller: signer, body };

@@ -6,7 +6,7 @@ import type { measureRequests } from '../../base/measure-requests.ts';
 import { type EndpointOptions, serveEndpoint } from '../../base/serve-endpoint.ts';
 import { S3Error } from '../error.ts';
 import { answerRequest, type RequestContext } from './answer-request.ts';
-import { errorAnswer, errorXml, sendAnswer } from './send-answer.ts';
+import { errorResponse, errorXml, sendResponse } from './send-response.ts';
 
 export interface ServeOptions extends EndpointOptions, RequestContext {
   log: Logger;
@@ -37,12 +37,12 @@ async function answer(options: ServeOptions, id: string, message: IncomingMessag
   const onCall = (action: string): void => void (measured.action = action);
   try {
     const found = await answerRequest(options, message, id, onCall).catch((error) =>
-      errorAnswer(toS3Error(error, request, options.log), request),
+      errorResponse(toS3Error(error, request, options.log), request),
     );
     const isUnsent = message.headers.expect !== undefined && !message.readableDidRead && !message.complete;
     // Drain the request body, or the client never sees the response. An operation that gave up may have left a listener on it.
     if (!isUnsent && !message.complete) message.removeAllListeners('readable').resume();
-    await sendAnswer(response, id, isUnsent ? { ...found, headers: { ...found.headers, connection: 'close' } } : found);
+    await sendResponse(response, id, isUnsent ? { ...found, headers: { ...found.headers, connection: 'close' } } : found);
   } catch (error) {
     if (!response.destroyed) options.log.warn({ ...request, error }, 'oss.answer.broken');
     response.destroy();

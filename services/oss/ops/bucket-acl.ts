@@ -4,9 +4,9 @@ import { parseAclDocument, parseAclHeaders } from '../core/parse-acl.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { readXml } from '../http/read-xml.ts';
-import { ownerXml } from './answer-xml.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readText } from './read-document.ts';
+import { ownerXml } from './response-xml.ts';
 
 export const putBucketAcl: Operation<BucketCall> = async ({ request, store, bucket, hasKey }) => {
   if (!allowsAcl(bucket.settings.ownership)) throw new S3Error('AccessControlListNotSupported');

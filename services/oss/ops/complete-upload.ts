@@ -15,10 +15,10 @@ import { S3Error } from '../error.ts';
 import { createHasher } from '../http/checksums.ts';
 import { schemeOf } from '../http/scheme.ts';
 import type { Checksum, ObjectVersion, Part } from '../store-contract.ts';
-import { checksumXml } from './answer-xml.ts';
 import { newVersionId } from './object-headers.ts';
-import type { Answer, ObjectCall, Operation } from './operation.ts';
+import type { ObjectCall, Operation, S3Response } from './operation.ts';
 import { readDocument } from './read-document.ts';
+import { checksumXml } from './response-xml.ts';
 import { readChecksumType } from './start-upload.ts';
 
 export const completeUpload: Operation<ObjectCall> = async (call) => {
@@ -81,7 +81,7 @@ async function complete({ request, store, bucket, key }: ObjectCall, id: string,
   });
 }
 
-function answerWith({ request, bucket, key }: ObjectCall, version: ObjectVersion): Answer {
+function answerWith({ request, bucket, key }: ObjectCall, version: ObjectVersion): S3Response {
   const { host } = request.headers;
   const path = key.split('/').map(encodeURIComponent).join('/');
   const isPathStyle = request.rawPath.startsWith(`/${bucket.name}/`);

@@ -5,11 +5,11 @@ import { xmlDocument, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { createHasher } from '../http/checksums.ts';
 import type { Checksum, ChecksumAlgorithm, ObjectDetails, ObjectStore, ObjectVersion } from '../store-contract.ts';
-import { checksumXml, isoSeconds } from './answer-xml.ts';
 import { findSource } from './copy-source.ts';
 import { checkAcl, REDIRECT, readHeaders, readLock, readMetadata } from './object-details.ts';
 import { newVersionId } from './object-headers.ts';
 import type { ObjectCall, Operation } from './operation.ts';
+import { checksumXml, isoSeconds } from './response-xml.ts';
 
 const SIZE_MAX = 5 * 1024 ** 3;
 

@@ -5,9 +5,9 @@ import { parseCopyRange } from '../core/ranges.ts';
 import { xmlDocument, xmlText } from '../core/xml.ts';
 import { createHasher } from '../http/checksums.ts';
 import type { Checksum } from '../store-contract.ts';
-import { isoSeconds } from './answer-xml.ts';
 import { findSource } from './copy-source.ts';
 import type { ObjectCall, Operation } from './operation.ts';
+import { isoSeconds } from './response-xml.ts';
 
 /** Reads and rewrites the bytes, because the part needs its own checksums. */
 export const copyPart: Operation<ObjectCall> = async (call) => {

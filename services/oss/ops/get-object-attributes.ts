@@ -2,9 +2,9 @@ import { parsePageSize } from '../core/page-size.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { ObjectVersion } from '../store-contract.ts';
-import { checksumXml } from './answer-xml.ts';
 import { findVersion } from './find-version.ts';
 import type { ObjectCall, Operation } from './operation.ts';
+import { checksumXml } from './response-xml.ts';
 
 type Attribute = (version: ObjectVersion, call: ObjectCall) => string;
 

@@ -5,13 +5,13 @@ import { S3Error } from '../error.ts';
 import type { ObjectStore, ObjectVersion } from '../store-contract.ts';
 import { findVersion } from './find-version.ts';
 import { checksumHeaders, objectHeaders } from './object-headers.ts';
-import type { Answer, ObjectCall } from './operation.ts';
+import type { ObjectCall, S3Response } from './operation.ts';
 
 export interface ReadCall extends Pick<ObjectCall, 'request' | 'bucket' | 'key'> {
   readonly store: Pick<ObjectStore, 'find' | 'readBytes'>;
 }
 
-export const getObject = async (call: ReadCall): Promise<Answer> => {
+export const getObject = async (call: ReadCall): Promise<S3Response> => {
   const { version, answer, range } = await describe(call);
   const { store } = call;
   const { size } = version.content;
@@ -19,9 +19,9 @@ export const getObject = async (call: ReadCall): Promise<Answer> => {
   return { ...answer, body };
 };
 
-export const headObject = async (call: ReadCall): Promise<Answer> => (await describe(call)).answer;
+export const headObject = async (call: ReadCall): Promise<S3Response> => (await describe(call)).answer;
 
-async function describe(call: ReadCall): Promise<{ version: ObjectVersion; answer: Answer; range: Range | undefined }> {
+async function describe(call: ReadCall): Promise<{ version: ObjectVersion; answer: S3Response; range: Range | undefined }> {
   const { request, store, bucket, key } = call;
   const { query, headers } = request;
   const partNumber = query.get('partNumber');

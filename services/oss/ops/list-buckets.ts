@@ -1,7 +1,7 @@
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
-import { isoSeconds, ownerXml } from './answer-xml.ts';
 import type { Operation, ServiceCall } from './operation.ts';
+import { isoSeconds, ownerXml } from './response-xml.ts';
 
 const PAGE_MAX = 10_000;
 

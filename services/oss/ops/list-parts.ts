@@ -1,8 +1,8 @@
 import { uploadChecksum } from '../core/complete-upload.ts';
 import { parseCount, parsePageSize } from '../core/page-size.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
-import { isoSeconds, ownerXml } from './answer-xml.ts';
 import type { ObjectCall, Operation } from './operation.ts';
+import { isoSeconds, ownerXml } from './response-xml.ts';
 
 export const listParts: Operation<ObjectCall> = async ({ request, store, bucket, key }) => {
   const { query } = request;

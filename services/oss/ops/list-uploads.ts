@@ -2,8 +2,8 @@ import { uploadChecksum } from '../core/complete-upload.ts';
 import { parsePageSize } from '../core/page-size.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import type { Upload } from '../store-contract.ts';
-import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './answer-xml.ts';
 import type { BucketCall, Operation } from './operation.ts';
+import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './response-xml.ts';
 
 export const listUploads: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;

@@ -2,7 +2,7 @@ import { parseObjectTags, type Tags, tagSetXml } from '../core/tags.ts';
 import { xmlDocument } from '../core/xml.ts';
 import type { ObjectVersion } from '../store-contract.ts';
 import { findVersion } from './find-version.ts';
-import type { Answer, ObjectCall, Operation } from './operation.ts';
+import type { ObjectCall, Operation, S3Response } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
 export const putObjectTagging: Operation<ObjectCall> = async (call) => {
@@ -26,6 +26,6 @@ async function changeTags({ request, store, bucket, key }: ObjectCall, tags: Tag
   return store.changeDetails(bucket.name, key, versionId, ({ details: { tags: _, ...rest } }) => (tags ? { ...rest, tags } : rest));
 }
 
-const versionHeader = ({ bucket }: ObjectCall, { versionId }: ObjectVersion): Answer['headers'] => ({
+const versionHeader = ({ bucket }: ObjectCall, { versionId }: ObjectVersion): S3Response['headers'] => ({
   'x-amz-version-id': bucket.versioning === 'off' ? undefined : versionId,
 });

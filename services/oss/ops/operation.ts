@@ -23,7 +23,7 @@ export interface ObjectCall extends BucketCall {
   readonly key: string;
 }
 
-export interface Answer {
+export interface S3Response {
   /** @default 200 */
   readonly status?: number;
   /** Undefined values are omitted. */
@@ -33,4 +33,4 @@ export interface Answer {
 }
 
 /** Handles one S3 operation. Each file of this folder has one, or the few for one subresource. */
-export type Operation<C extends ServiceCall> = (call: C) => Promise<Answer>;
+export type Operation<C extends ServiceCall> = (call: C) => Promise<S3Response>;

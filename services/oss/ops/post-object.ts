@@ -1,7 +1,7 @@
 import { xmlDocument, xmlText } from '../core/xml.ts';
 import type { S3Request } from '../http/request.ts';
 import { schemeOf } from '../http/scheme.ts';
-import type { Answer, ObjectCall, Operation } from './operation.ts';
+import type { ObjectCall, Operation, S3Response } from './operation.ts';
 import { putObject } from './put-object.ts';
 
 /** Stores an object from a browser form upload. The form chooses the status or redirect, because the user sees the response. */
@@ -12,7 +12,7 @@ export const postObject: Operation<ObjectCall> = async (call) => {
   const redirect = redirectTo(request.headers.success_action_redirect as string | undefined, { bucket: bucket.name, key, etag });
   if (redirect !== undefined) return { status: 303, headers: { ...answer.headers, location: redirect } };
   const location = locationOf(request, key);
-  const headers: Answer['headers'] = { ...answer.headers, location };
+  const headers: S3Response['headers'] = { ...answer.headers, location };
   switch (request.headers.success_action_status) {
     case '200':
       return { status: 200, headers };

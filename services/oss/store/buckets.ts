@@ -9,21 +9,21 @@ import { References } from './files.ts';
 type BucketRow = typeof buckets.$inferSelect;
 const UNIQUE_VIOLATION = '23505';
 /** TTL of the bucket cache: other processes may miss a change for this long. Object writes read the bucket's row instead. */
-const KNOWN_MS = 1_000;
+const CACHE_TTL_MS = 1_000;
 
 /** The table of buckets, with batched lookups and a short-lived cache. */
 export class Buckets {
   readonly #db: Database;
   readonly #lookUps: Gather<string, BucketRow | undefined>;
-  readonly #known = new Map<string, { row: BucketRow; untilMs: number }>();
+  readonly #cache = new Map<string, { row: BucketRow; untilMs: number }>();
   /** Counts this process's bucket changes, so that a lookup that overlaps one is not cached. */
   #changes = 0;
 
   constructor(db: Database) {
     this.#db = db;
     this.#lookUps = new Gather({
-      atOnce: 2,
-      most: 500,
+      concurrency: 2,
+      batchSizeMax: 500,
       work: async (names) => {
         const found = await db
           .select()
@@ -32,27 +32,27 @@ export class Buckets {
         const byName = new Map(found.map((row) => [row.name, row]));
         return names.map((name) => byName.get(name));
       },
-      alone: (_, error) => Promise.reject(error),
+      onItemFailed: (_, error) => Promise.reject(error),
     });
   }
 
   /** Errors: NoSuchBucket. */
   async row(name: string): Promise<BucketRow> {
-    const known = this.#known.get(name);
-    if (known && known.untilMs > performance.now()) return known.row;
+    const cached = this.#cache.get(name);
+    if (cached && cached.untilMs > performance.now()) return cached.row;
     const before = this.#changes;
-    const row = await this.#lookUps.ask(name);
+    const row = await this.#lookUps.add(name);
     if (!row) {
-      this.#known.delete(name);
+      this.#cache.delete(name);
       throw new S3Error('NoSuchBucket', undefined, { BucketName: name });
     }
-    if (before === this.#changes) this.#known.set(name, { row, untilMs: performance.now() + KNOWN_MS });
+    if (before === this.#changes) this.#cache.set(name, { row, untilMs: performance.now() + CACHE_TTL_MS });
     return row;
   }
 
   #changed(name: string): void {
     this.#changes++;
-    this.#known.delete(name);
+    this.#cache.delete(name);
   }
 
   async find(name: string): Promise<Bucket> {

@@ -3,7 +3,7 @@ import { Gather } from '../../base/gather.ts';
 import { type Outcome, type Replacement, replaceLatest } from './replace.ts';
 
 const AT_ONCE = 2;
-const MOST = 200;
+const BATCH_MAX = 200;
 
 /** Group commit: concurrent object writes share a transaction. */
 export class Changes {
@@ -15,16 +15,16 @@ export class Changes {
     this.#db = db;
     this.#shard = shard;
     this.#gather = new Gather({
-      atOnce: AT_ONCE,
-      most: MOST,
+      concurrency: AT_ONCE,
+      batchSizeMax: BATCH_MAX,
       work: (replacements) => this.#inTurns(replacements),
-      alone: async (replacement) => (await this.#replace([replacement]))[0]!,
+      onItemFailed: async (replacement) => (await this.#replace([replacement]))[0]!,
     });
   }
 
   /** Errors: NoSuchBucket, QuotaExceeded, those of the condition. */
-  async ask(replacement: Replacement): Promise<Exclude<Outcome, { refused: unknown }>> {
-    const outcome = await this.#gather.ask(replacement);
+  async submit(replacement: Replacement): Promise<Exclude<Outcome, { refused: unknown }>> {
+    const outcome = await this.#gather.add(replacement);
     if ('refused' in outcome) throw outcome.refused;
     return outcome;
   }
@@ -33,9 +33,9 @@ export class Changes {
   async #inTurns(replacements: readonly Replacement[]): Promise<Outcome[]> {
     const outcomes = new Map<Replacement, Outcome>();
     for (let left = replacements; left.length > 0; ) {
-      const byPlace = new Map<string, Replacement>();
-      for (const each of left) if (!byPlace.has(placeOf(each))) byPlace.set(placeOf(each), each);
-      const turn = [...byPlace.values()];
+      const byObject = new Map<string, Replacement>();
+      for (const each of left) if (!byObject.has(objectIdOf(each))) byObject.set(objectIdOf(each), each);
+      const turn = [...byObject.values()];
       for (const [i, outcome] of (await this.#replace(turn)).entries()) outcomes.set(turn[i]!, outcome);
       left = left.filter((each) => !outcomes.has(each));
     }
@@ -48,4 +48,4 @@ export class Changes {
 }
 
 /** Unambiguous, because bucket names have no slash. */
-const placeOf = ({ bucket, key }: Replacement): string => `${bucket}/${key}`;
+const objectIdOf = ({ bucket, key }: Replacement): string => `${bucket}/${key}`;

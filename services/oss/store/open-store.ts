@@ -69,11 +69,11 @@ export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): 
     writeBytes: (source, options) => write({ db, pangu, packs, recent }, source, options),
     readBytes: (content, start, end) => reader.read(content, start, end),
 
-    putObject: async ({ bucket, key, condition, ...object }) => toVersion((await changes.ask({ bucket, key, object, condition })).row!),
+    putObject: async ({ bucket, key, condition, ...object }) => toVersion((await changes.submit({ bucket, key, object, condition })).row!),
     find: (bucket, key, versionId) => (versionId === undefined ? latest.find(bucket, key) : findVersion(db, { bucket, key }, versionId)),
     remove: async (bucket, key, { versionId, condition } = {}) => {
       if (versionId !== undefined) return removeVersion(db, { bucket, key }, { versionId, condition, shard });
-      const { row } = await changes.ask({ bucket, key, condition });
+      const { row } = await changes.submit({ bucket, key, condition });
       return row ? { versionId: versionIdOf(row), isDeleteMarker: true } : { isDeleteMarker: false };
     },
     changeDetails: (bucket, key, versionId, change) => changeDetails(db, { bucket, key }, versionId, change),

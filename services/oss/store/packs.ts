@@ -37,7 +37,7 @@ export class Packs {
       const { offset } = await pack.writer.append(record);
       return [pack.id, offset, record.length];
     } catch (error) {
-      this.#leave(pack);
+      this.#rotate(pack);
       throw error;
     }
   }
@@ -58,7 +58,7 @@ export class Packs {
         pack.bytes += bytes;
         return pack;
       }
-      this.#leave(pack);
+      this.#rotate(pack);
     }
   }
 
@@ -68,7 +68,7 @@ export class Packs {
   }
 
   /** Closes the pack, so that the next record goes into a new one. */
-  #leave(pack: Pack): void {
+  #rotate(pack: Pack): void {
     void this.#pack?.then((current) => {
       if (current !== pack) return;
       this.#pack = undefined;

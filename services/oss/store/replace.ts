@@ -17,7 +17,7 @@ export interface Replacement {
 /** The new and the previous row, if any; or the error of a failed precondition or quota. */
 export type Outcome = { row?: VersionRow; before?: VersionRow } | { refused: unknown };
 
-interface Place {
+interface LockedKey {
   /** Index in the list of replacements. */
   index: number;
   bucket: number;
@@ -36,17 +36,17 @@ export async function replaceLatest(
   { shard, references = new References() }: { shard: number; references?: References },
 ): Promise<Outcome[]> {
   const outcomes: Outcome[] = replacements.map(() => ({ refused: new S3Error('NoSuchBucket') }));
-  const places = await lockPlaces(tx, replacements);
+  const lockedKeys = await lockKeys(tx, replacements);
   const usage = new Usage(shard);
-  const accepted = await keepAllowed(tx, places, replacements, outcomes);
+  const accepted = await keepAllowed(tx, lockedKeys, replacements, outcomes);
 
   const old = accepted.filter(({ current }) => current !== undefined);
   // A key without a latest version has no versions to remove.
-  const gone = await removeNullVersions(
+  const removed = await removeNullVersions(
     tx,
     old.filter(({ versioning }) => versioning !== 'enabled'),
   );
-  for (const { bucket, ...row } of gone) {
+  for (const { bucket, ...row } of removed) {
     references.add(row, -1);
     usage.add(bucket, row, -1);
   }
@@ -70,30 +70,30 @@ export async function replaceLatest(
 
 async function keepAllowed(
   tx: Queryable,
-  places: readonly Place[],
+  lockedKeys: readonly LockedKey[],
   replacements: readonly Replacement[],
   outcomes: Outcome[],
-): Promise<Place[]> {
-  const accepted: Place[] = [];
-  for (const place of places) {
-    const { condition, object } = replacements[place.index]!;
+): Promise<LockedKey[]> {
+  const accepted: LockedKey[] = [];
+  for (const lockedKey of lockedKeys) {
+    const { condition, object } = replacements[lockedKey.index]!;
     try {
-      condition?.(place.current && toVersion(place.current));
-      if (place.limited && object) {
-        const freed = place.versioning === 'off' && place.current;
-        await checkQuota(tx, place.bucket, { objects: freed ? 0 : 1, bytes: object.content.size - (freed ? freed.size : 0) });
+      condition?.(lockedKey.current && toVersion(lockedKey.current));
+      if (lockedKey.limited && object) {
+        const freed = lockedKey.versioning === 'off' && lockedKey.current;
+        await checkQuota(tx, lockedKey.bucket, { objects: freed ? 0 : 1, bytes: object.content.size - (freed ? freed.size : 0) });
       }
-      accepted.push(place);
+      accepted.push(lockedKey);
     } catch (refused) {
-      outcomes[place.index] = { refused };
+      outcomes[lockedKey.index] = { refused };
     }
   }
   return accepted;
 }
 
-async function lockPlaces(tx: Queryable, replacements: readonly Replacement[]): Promise<Place[]> {
+async function lockKeys(tx: Queryable, replacements: readonly Replacement[]): Promise<LockedKey[]> {
   const asked = replacements.map(({ bucket, key }, index) => ({ index, bucket, key: asBytea(key) }));
-  const found = await rows<Omit<Place, 'current'> & VersionRow>(
+  const found = await rows<Omit<LockedKey, 'current'> & VersionRow>(
     tx,
     sql`
       with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (index int, bucket text, key bytea)),
@@ -112,9 +112,9 @@ async function lockPlaces(tx: Queryable, replacements: readonly Replacement[]): 
   }));
 }
 
-async function removeNullVersions(tx: Queryable, places: readonly Place[]): Promise<(VersionRow & { bucket: number })[]> {
-  if (places.length === 0) return [];
-  const asked = places.map(({ bucket, current }) => ({ bucket, key: `\\x${current!.key.toString('hex')}` }));
+async function removeNullVersions(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<(VersionRow & { bucket: number })[]> {
+  if (lockedKeys.length === 0) return [];
+  const asked = lockedKeys.map(({ bucket, current }) => ({ bucket, key: `\\x${current!.key.toString('hex')}` }));
   return await rows(
     tx,
     sql`
@@ -124,9 +124,13 @@ async function removeNullVersions(tx: Queryable, places: readonly Place[]): Prom
   );
 }
 
-async function demote(tx: Queryable, places: readonly Place[]): Promise<void> {
-  if (places.length === 0) return;
-  const asked = places.map(({ bucket, current }) => ({ bucket, key: `\\x${current!.key.toString('hex')}`, sequence: current!.sequence }));
+async function demote(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<void> {
+  if (lockedKeys.length === 0) return;
+  const asked = lockedKeys.map(({ bucket, current }) => ({
+    bucket,
+    key: `\\x${current!.key.toString('hex')}`,
+    sequence: current!.sequence,
+  }));
   await tx.execute(sql`
     with asked as materialized (select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as asked (bucket int, key bytea, sequence bigint))
     update oss.versions v set is_latest = false from asked where v.bucket = asked.bucket and v.key = asked.key and v.sequence = asked.sequence`);
@@ -134,11 +138,11 @@ async function demote(tx: Queryable, places: readonly Place[]): Promise<void> {
 
 async function insertLatest(
   tx: Queryable,
-  places: readonly Place[],
+  lockedKeys: readonly LockedKey[],
   replacements: readonly Replacement[],
 ): Promise<(VersionRow & { index: number; bucket: number })[]> {
-  if (places.length === 0) return [];
-  const fresh = places.map(({ index, bucket, versioning }) => {
+  if (lockedKeys.length === 0) return [];
+  const fresh = lockedKeys.map(({ index, bucket, versioning }) => {
     const { key, object } = replacements[index]!;
     return {
       bucket,
@@ -162,5 +166,5 @@ async function insertLatest(
       )
       returning ${VERSION_COLUMNS}`,
   );
-  return inserted.map((row, i) => ({ ...row, index: places[i]!.index, bucket: places[i]!.bucket }));
+  return inserted.map((row, i) => ({ ...row, index: lockedKeys[i]!.index, bucket: lockedKeys[i]!.bucket }));
 }

@@ -7,31 +7,31 @@ import { References } from './files.ts';
 import { Usage } from './usage.ts';
 import { asBytea, parseVersionId, toVersion, VERSION_COLUMNS, type VersionRow, versionIdOf } from './version-row.ts';
 
-interface Place {
+interface ObjectId {
   readonly bucket: string;
   readonly key: string;
 }
 
 /** Looks up latest versions. Concurrent lookups are batched into one statement. */
 export class LatestVersions {
-  readonly #gather: Gather<Place, ObjectVersion | undefined>;
+  readonly #gather: Gather<ObjectId, ObjectVersion | undefined>;
 
   constructor(db: Database) {
     this.#gather = new Gather({
-      atOnce: 2,
-      most: 500,
-      work: (places) => findLatest(db, places),
-      alone: (_, error) => Promise.reject(error),
+      concurrency: 2,
+      batchSizeMax: 500,
+      work: (ids) => findLatest(db, ids),
+      onItemFailed: (_, error) => Promise.reject(error),
     });
   }
 
   find(bucket: string, key: string): Promise<ObjectVersion | undefined> {
-    return this.#gather.ask({ bucket, key });
+    return this.#gather.add({ bucket, key });
   }
 }
 
-async function findLatest(db: Queryable, places: readonly Place[]): Promise<(ObjectVersion | undefined)[]> {
-  const asked = places.map(({ bucket, key }, index) => ({ index, bucket, key: asBytea(key) }));
+async function findLatest(db: Queryable, ids: readonly ObjectId[]): Promise<(ObjectVersion | undefined)[]> {
+  const asked = ids.map(({ bucket, key }, index) => ({ index, bucket, key: asBytea(key) }));
   const found = await rows<VersionRow & { index: number }>(
     db,
     sql`
@@ -40,30 +40,30 @@ async function findLatest(db: Queryable, places: readonly Place[]): Promise<(Obj
         select ${VERSION_COLUMNS} from oss.versions v where v.bucket = b.id and v.key = asked.key and v.is_latest limit 1
       ) v`,
   );
-  const versions: (ObjectVersion | undefined)[] = places.map(() => undefined);
+  const versions: (ObjectVersion | undefined)[] = ids.map(() => undefined);
   for (const { index, ...row } of found) versions[index] = toVersion(row);
   return versions;
 }
 
-export async function findVersion(db: Queryable, place: Place, versionId: string): Promise<ObjectVersion | undefined> {
-  const row = await rowOf(db, place, versionId);
+export async function findVersion(db: Queryable, id: ObjectId, versionId: string): Promise<ObjectVersion | undefined> {
+  const row = await rowOf(db, id, versionId);
   return row && toVersion(row);
 }
 
 async function rowOf(
   db: Queryable,
-  { bucket, key }: Place,
+  { bucket, key }: ObjectId,
   versionId: string | undefined,
   lock: SQL = sql``,
 ): Promise<(VersionRow & { bucket: number }) | undefined> {
   const which = versionId === undefined ? undefined : parseVersionId(versionId);
   if (versionId !== undefined && !which) return undefined;
-  const isMeant = !which ? sql`v.is_latest` : which.isNull ? sql`v.is_null` : sql`v.sequence = ${which.sequence} and not v.is_null`;
+  const matchesVersion = !which ? sql`v.is_latest` : which.isNull ? sql`v.is_null` : sql`v.sequence = ${which.sequence} and not v.is_null`;
   const [row] = await rows<VersionRow & { bucket: number }>(
     db,
     sql`
       select v.bucket, ${VERSION_COLUMNS} from oss.versions v
-      where v.bucket = (select id from oss.buckets where name = ${bucket}) and v.key = ${Buffer.from(key)} and ${isMeant} limit 1 ${lock}`,
+      where v.bucket = (select id from oss.buckets where name = ${bucket}) and v.key = ${Buffer.from(key)} and ${matchesVersion} limit 1 ${lock}`,
   );
   return row;
 }
@@ -71,13 +71,13 @@ async function rowOf(
 /** Deletes one version permanently. If it was the latest, the previous one becomes the latest. */
 export function removeVersion(
   db: Database,
-  place: Place,
+  id: ObjectId,
   { versionId, condition, shard }: { versionId: string; condition?: Condition | undefined; shard: number },
 ): Promise<Removed> {
   return inTransaction(db, async (tx) => {
     // Every writer of this key locks its latest version first.
-    await rowOf(tx, place, undefined, sql`for update`);
-    const row = await rowOf(tx, place, versionId, sql`for update`);
+    await rowOf(tx, id, undefined, sql`for update`);
+    const row = await rowOf(tx, id, versionId, sql`for update`);
     condition?.(row && toVersion(row));
     if (!row) return { isDeleteMarker: false };
     const { bucket, key, sequence } = row;
@@ -99,12 +99,12 @@ export function removeVersion(
 /** Errors: NoSuchKey, NoSuchVersion. */
 export function changeDetails(
   db: Database,
-  place: Place,
+  id: ObjectId,
   versionId: string | undefined,
   change: (version: ObjectVersion) => ObjectDetails,
 ): Promise<ObjectVersion> {
   return inTransaction(db, async (tx) => {
-    const row = await rowOf(tx, place, versionId, sql`for update`);
+    const row = await rowOf(tx, id, versionId, sql`for update`);
     if (!row) throw new S3Error(versionId === undefined ? 'NoSuchKey' : 'NoSuchVersion');
     const details = change(toVersion(row));
     await tx.execute(sql`

@@ -15,7 +15,7 @@ export interface WorkContext {
 }
 
 /** Runs one step of a kind of work, until the step's time is up or all is done. */
-export type Doing = (
+export type WorkStepRunner = (
   context: WorkContext,
   work: OssWork,
   pace: Pace,

@@ -3,19 +3,19 @@ import { seal, unseal } from '../../base/seal.ts';
 import { credentialsSchema, OssWorkError } from '../work-contract.ts';
 import type { Credentials, WorkContext } from './context.ts';
 
-const PLACE = 'import credentials';
+const PURPOSE = 'import credentials';
 
 /** Derives a separate key, because the secrets of the cluster's own access keys come from the cluster key too. */
-const keyFor = (clusterKey: Uint8Array): Buffer => Buffer.from(hkdfSync('sha256', clusterKey, '', PLACE, 32));
+const keyFor = (clusterKey: Uint8Array): Buffer => Buffer.from(hkdfSync('sha256', clusterKey, '', PURPOSE, 32));
 
 async function open(clusterKey: Uint8Array, sealed: string): Promise<Credentials> {
-  const text = unseal(keyFor(clusterKey), PLACE, sealed);
+  const text = unseal(keyFor(clusterKey), PURPOSE, sealed);
   if (text === undefined) throw new OssWorkError('WorkFailed', 'this cluster did not encrypt "credentials"; use feitian oss import');
   return credentialsSchema.parse(JSON.parse(text));
 }
 
 /** Encrypts access keys of other services with the cluster's key, so that they can be part of a workflow's input. */
 export const credentialsFor = (clusterKey: Uint8Array): Pick<WorkContext, 'openCredentials' | 'sealCredentials'> => ({
-  sealCredentials: (credentials) => seal(keyFor(clusterKey), PLACE, JSON.stringify(credentials)),
+  sealCredentials: (credentials) => seal(keyFor(clusterKey), PURPOSE, JSON.stringify(credentials)),
   openCredentials: (sealed) => open(clusterKey, sealed),
 });

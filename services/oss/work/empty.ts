@@ -2,23 +2,23 @@ import { inParallel } from '../../base/in-parallel.ts';
 import { quantity } from '../../base/units.ts';
 import { isLocked } from '../core/lock.ts';
 import { OssWorkError } from '../work-contract.ts';
-import type { Doing } from './context.ts';
+import type { WorkStepRunner } from './context.ts';
 import { endUpload } from './end-upload.ts';
 
 const PAGE = 200;
 
 /** Removes all versions and uploads of a bucket, except versions under Object Lock. */
-export const empty: Doing = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
+export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
   let after = cursor === undefined ? undefined : (JSON.parse(cursor) as { key: string; versionId?: string; left: number });
   let left = after?.left ?? 0;
   // Without versioning, every version is the latest, and such deletes can be batched into shared transactions.
-  const isPlain = (await store.bucket(bucket!)).versioning === 'off';
+  const isUnversioned = (await store.bucket(bucket!)).versioning === 'off';
   while (pace.hasTime) {
     const { versions, next } = await store.listVersions(bucket!, { max: PAGE, after: after?.key, afterVersion: after?.versionId });
     let started = 0;
     await inParallel(
       versions,
-      isPlain ? pace.atOnce(PAGE) : 1,
+      isUnversioned ? pace.atOnce(PAGE) : 1,
       () => started === 0 || pace.hasTime,
       async ({ key, versionId, content, details }) => {
         started++;
@@ -26,13 +26,13 @@ export const empty: Doing = async ({ store, nowMs }, { bucket, removeBucket }, p
           left++;
           return;
         }
-        await store.remove(bucket!, key, isPlain ? {} : { versionId });
-        await pace.did(1, content.size);
+        await store.remove(bucket!, key, isUnversioned ? {} : { versionId });
+        await pace.record(1, content.size);
       },
     );
-    const goOnAfter = started < versions.length ? versions[started - 1] : next;
-    if (goOnAfter) {
-      after = { key: goOnAfter.key, versionId: goOnAfter.versionId, left };
+    const resumeAfter = started < versions.length ? versions[started - 1] : next;
+    if (resumeAfter) {
+      after = { key: resumeAfter.key, versionId: resumeAfter.versionId, left };
       continue;
     }
     for (const upload of (await store.uploads(bucket!, { max: PAGE })).uploads) await endUpload(store, upload);

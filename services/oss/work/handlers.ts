@@ -1,22 +1,22 @@
 import { Pace } from '../../base/pace.ts';
 import { S3Error } from '../error.ts';
 import { type OssStep, type OssWork, OssWorkError, type OssWorkKind } from '../work-contract.ts';
-import type { Credentials, Doing, WorkContext } from './context.ts';
+import type { Credentials, WorkContext, WorkStepRunner } from './context.ts';
 import { empty } from './empty.ts';
 import { failureOfService } from './import-failures.ts';
 import { lifecycle, rulesOf } from './lifecycle.ts';
 
 /** Frees the space of deleted small objects. */
-const compact: Doing = async ({ store }, _, pace) => {
+const compact: WorkStepRunner = async ({ store }, _, pace) => {
   while (pace.hasTime) {
     const moved = await store.compact();
     if (!moved) return { done: true };
-    await pace.did(moved.objects, moved.bytes);
+    await pace.record(moved.objects, moved.bytes);
   }
   return { done: false };
 };
 
-const DOINGS: Readonly<Record<OssWorkKind, () => Promise<Doing>>> = {
+const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>> = {
   lifecycle: async () => lifecycle,
   compact: async () => compact,
   empty: async () => empty,
@@ -37,8 +37,8 @@ export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
     const pace = new Pace(limits);
     try {
-      const doing = await DOINGS[kind]();
-      const { message = '', ...rest } = await doing(context, work, pace, cursor);
+      const runStep = await STEP_RUNNERS[kind]();
+      const { message = '', ...rest } = await runStep(context, work, pace, cursor);
       return { objects: pace.objects, bytes: pace.bytes, message, ...rest };
     } catch (error) {
       if (error instanceof S3Error)

@@ -10,7 +10,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Errors about the access key, the clock or the bucket, which would be the same for all objects. */
-const ABOUT_ALL = [
+const GLOBAL_ERRORS = [
   'AccountProblem',
   'AllAccessDisabled',
   'AuthorizationHeaderMalformed',
@@ -55,6 +55,6 @@ export function reasonOf(error: unknown): string | undefined {
   if (error instanceof ObjectFailure) return error.message;
   const { name = '', $metadata } = error as ServiceError;
   const status = $metadata?.httpStatusCode ?? 500;
-  if (status < 400 || status === 401 || isTemporary(status) || ABOUT_ALL.includes(name)) return undefined;
+  if (status < 400 || status === 401 || isTemporary(status) || GLOBAL_ERRORS.includes(name)) return undefined;
   return REASONS[name] ?? messageOf(error);
 }

@@ -11,7 +11,7 @@ import { isPathStyle } from '../../base/s3-settings.ts';
 import { quantity } from '../../base/units.ts';
 import type { ObjectDetails } from '../store-contract.ts';
 import { type OssWork, OssWorkError } from '../work-contract.ts';
-import type { Doing, WorkContext } from './context.ts';
+import type { WorkContext, WorkStepRunner } from './context.ts';
 import { ObjectFailure, reasonOf } from './import-failures.ts';
 
 const AT_ONCE = 8;
@@ -34,7 +34,7 @@ interface Cursor {
  * Copies objects from another S3 service, skipping those that exist with the same size and ETag. An object that can't be copied doesn't stop the
  * others. The work then ends as failed, with a list of such objects, so that the copy is not mistaken for complete.
  */
-export const importObjects: Doing = async (context, work, pace, cursor) => {
+export const importObjects: WorkStepRunner = async (context, work, pace, cursor) => {
   const from = work.from!;
   const before = (cursor === undefined ? {} : JSON.parse(cursor)) as Cursor;
   let { after, failed = 0 } = before;
@@ -59,8 +59,8 @@ export const importObjects: Doing = async (context, work, pace, cursor) => {
         () => started === 0 || pace.hasTime,
         async (object) => {
           started++;
-          const there = await context.store.find(work.bucket!, object.key);
-          if (there && !there.isDeleteMarker && there.content.size === object.size && there.etag === object.etag) return;
+          const existing = await context.store.find(work.bucket!, object.key);
+          if (existing && !existing.isDeleteMarker && existing.content.size === object.size && existing.etag === object.etag) return;
           try {
             await copy(context, client, { work, ...object });
           } catch (error) {
@@ -71,7 +71,7 @@ export const importObjects: Doing = async (context, work, pace, cursor) => {
             if (listed.length < LISTED_MAX) listed.push(`${object.key}: ${reason}`);
             return;
           }
-          await pace.did(1, object.size);
+          await pace.record(1, object.size);
         },
       );
       after = objects[started - 1]?.key ?? after;
@@ -104,25 +104,25 @@ async function copy(
   client: S3Client,
   { work, key, size, etag }: { work: OssWork; key: string; size: number; etag: string },
 ): Promise<void> {
-  const answer = await client.send(new GetObjectCommand({ Bucket: work.from!.bucket, Key: key, IfMatch: `"${etag}"` }));
-  const body = answer.Body as Readable;
+  const response = await client.send(new GetObjectCommand({ Bucket: work.from!.bucket, Key: key, IfMatch: `"${etag}"` }));
+  const body = response.Body as Readable;
   const content = await store.writeBytes(body).catch((error) => {
     // `$metadata` marks the error as the source's, like the S3 client's own errors, and not this cluster's.
     throw body.errored ? Object.assign(body.errored, { $metadata: {} }) : error;
   });
   // Some services decompress objects when they send them.
   if (content.size !== size) throw new ObjectFailure(`the service sent ${content.size} instead of ${size} bytes`);
-  const tags = answer.TagCount ? await tagsOf(client, work.from!.bucket, key) : undefined;
+  const tags = response.TagCount ? await tagsOf(client, work.from!.bucket, key) : undefined;
   const headers = {
-    'content-type': answer.ContentType,
-    'content-encoding': answer.ContentEncoding,
-    'content-language': answer.ContentLanguage,
-    'content-disposition': answer.ContentDisposition,
-    'cache-control': answer.CacheControl,
+    'content-type': response.ContentType,
+    'content-encoding': response.ContentEncoding,
+    'content-language': response.ContentLanguage,
+    'content-disposition': response.ContentDisposition,
+    'cache-control': response.CacheControl,
   };
   const details: ObjectDetails = {
     headers: Object.fromEntries(Object.entries(headers).filter((entry): entry is [string, string] => entry[1] !== undefined)),
-    ...(Object.keys(answer.Metadata ?? {}).length > 0 ? { metadata: answer.Metadata! } : {}),
+    ...(Object.keys(response.Metadata ?? {}).length > 0 ? { metadata: response.Metadata! } : {}),
     ...(tags ? { tags } : {}),
   };
   await store.putObject({ bucket: work.bucket!, key, content, etag, details });

@@ -3,7 +3,7 @@ import { type Expired, expired, expiredUpload, type LifecycleRule } from '../cor
 import { isLocked } from '../core/lock.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
-import type { Doing, WorkContext } from './context.ts';
+import type { WorkContext, WorkStepRunner } from './context.ts';
 import { endUpload } from './end-upload.ts';
 
 const PAGE = 1_000;
@@ -15,7 +15,7 @@ interface Cursor {
 }
 
 /** Applies the lifecycle rules of buckets. Each key is evaluated with all its versions. */
-export const lifecycle: Doing = async (context, { bucket: only }, pace, cursor) => {
+export const lifecycle: WorkStepRunner = async (context, { bucket: only }, pace, cursor) => {
   const { store } = context;
   const at = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
   const all = only === undefined ? await store.buckets() : [await store.bucket(only)];
@@ -93,7 +93,7 @@ async function removeExpired({ store, log, nowMs }: WorkContext, bucket: string,
     });
     if (!isSame) continue;
     log.info({ bucket, key, versionId, rule }, 'oss.expired');
-    await pace.did(1, content.size);
+    await pace.record(1, content.size);
   }
 }
 

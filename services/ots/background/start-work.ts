@@ -1,11 +1,11 @@
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { listTables } from '../store/catalogue.ts';
 import { findExpired } from '../store/expire.ts';
 import { openTasks } from '../store/tasks.ts';
 import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract.ts';
 
 /** Starts a workflow for all pending work in the database, so none is lost if a frontend dies or Temporal is down. Every frontend does this. */
-export async function startWantedWork({ store: { db }, nowMs }: Front, workflows: () => Promise<OtsWorkPort>): Promise<void> {
+export async function startWantedWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });
   for (const { id, kind } of await openTasks(db)) await start(kind, { task: id });

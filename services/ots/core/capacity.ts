@@ -1,6 +1,6 @@
 /** Capacity units, as DynamoDB would charge them. They are reported to clients that ask, but not enforced. */
 import type { Item } from '../contract.ts';
-import { type Index, keyNames, shownBy, type Table, visibleIndexes } from './table.ts';
+import { type Index, keyNames, projectToIndex, type Table, visibleIndexes } from './table.ts';
 import { isSameItem, itemBytes, pick } from './value.ts';
 
 export const CAPACITY_MODES = ['INDEXES', 'TOTAL', 'NONE'] as const;
@@ -22,10 +22,10 @@ const writeUnits = (item: Item | undefined): number => Math.ceil(itemBytes(item)
 export function writeCharges(table: Table, before: Item | undefined, after: Item | undefined, factor = 1): Charge[] {
   const charges: Charge[] = [{ table: table.name, units: factor * Math.max(1, writeUnits(before), writeUnits(after)) }];
   for (const index of visibleIndexes(table)) {
-    const [old, now] = [shownBy(index, table, before), shownBy(index, table, after)];
+    const [old, now] = [projectToIndex(index, table, before), projectToIndex(index, table, after)];
     if (isSameItem(old, now)) continue;
-    const staysInPlace = old && now && isSameItem(pick(old, keyNames(index)), pick(now, keyNames(index)));
-    const units = staysInPlace ? Math.max(writeUnits(old), writeUnits(now)) : writeUnits(old) + writeUnits(now);
+    const keepsKey = old && now && isSameItem(pick(old, keyNames(index)), pick(now, keyNames(index)));
+    const units = keepsKey ? Math.max(writeUnits(old), writeUnits(now)) : writeUnits(old) + writeUnits(now);
     charges.push({ table: table.name, index, units });
   }
   return charges;

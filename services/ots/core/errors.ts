@@ -14,7 +14,7 @@ export const notFound = (what?: string): OtsError =>
   new OtsError('ResourceNotFoundException', `Requested resource not found${what === undefined ? '' : `: ${what}`}`);
 
 /** An error that DynamoDB raises while it deserializes the request. Its message is the same in all calls. */
-export class EarlyRefusal extends OtsError {
+export class EarlyValidationError extends OtsError {
   constructor(message: string) {
     super('ValidationException', message);
   }
@@ -29,6 +29,6 @@ export function asViolation<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw isInvalid(error) && !(error instanceof EarlyRefusal) ? new EarlyRefusal(violationsText([error.reason])) : error;
+    throw isInvalid(error) && !(error instanceof EarlyValidationError) ? new EarlyValidationError(violationsText([error.reason])) : error;
   }
 }

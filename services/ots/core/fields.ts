@@ -2,7 +2,7 @@
  * Reads and validates the fields of a request. A wrong type throws at once. Constraint violations are collected, and `check` throws them together, as
  * DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
  */
-import { EarlyRefusal, violationsText } from './errors.ts';
+import { EarlyValidationError, violationsText } from './errors.ts';
 import { asBoolean, asList, asNumber, asObject, asText, type JsonObject } from './json.ts';
 
 export interface Bounds {
@@ -114,7 +114,7 @@ export class Fields {
   }
 
   check(): void {
-    if (this.#violations.length > 0) throw new EarlyRefusal(violationsText(this.#violations));
+    if (this.#violations.length > 0) throw new EarlyValidationError(violationsText(this.#violations));
   }
 
   #pathOf(name: string): string {

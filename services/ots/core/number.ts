@@ -26,7 +26,7 @@ export function toDecimal(text: string): Decimal {
 }
 
 /** The canonical plain notation of a number. Rejects a number that cannot be stored exactly. */
-export function normalNumber(text: string): string {
+export function normalizeNumber(text: string): string {
   if (SMALL_INTEGER.test(text)) return text;
   const { isNegative, digits, exponent } = toDecimal(text);
   if (digits === '') return '0';
@@ -42,16 +42,17 @@ export function normalNumber(text: string): string {
 /** Both numbers as integer multiples of the same power of ten. */
 function aligned(a: string, b: string): { x: bigint; y: bigint; power: number } {
   const [first, second] = [toDecimal(a), toDecimal(b)];
-  const lastPlace = ({ digits, exponent }: Decimal): number => exponent - digits.length;
-  const power = Math.min(lastPlace(first), lastPlace(second));
-  const scaled = (each: Decimal): bigint => BigInt(`${each.isNegative ? '-' : ''}0${each.digits}${'0'.repeat(lastPlace(each) - power)}`);
+  const lastDigitPower = ({ digits, exponent }: Decimal): number => exponent - digits.length;
+  const power = Math.min(lastDigitPower(first), lastDigitPower(second));
+  const scaled = (each: Decimal): bigint =>
+    BigInt(`${each.isNegative ? '-' : ''}0${each.digits}${'0'.repeat(lastDigitPower(each) - power)}`);
   return { x: scaled(first), y: scaled(second), power };
 }
 
 /** Rejects a result that would have to be rounded. */
 export function calculate(a: string, operator: '+' | '-', b: string): string {
   const { x, y, power } = aligned(a, b);
-  return normalNumber(`${operator === '+' ? x + y : x - y}e${power}`);
+  return normalizeNumber(`${operator === '+' ? x + y : x - y}e${power}`);
 }
 
 export function compareNumbers(a: string, b: string): number {

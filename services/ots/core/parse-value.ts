@@ -1,9 +1,9 @@
 /** Parses the attribute values of a request into their canonical form. */
 import type { Item, Value } from '../contract.ts';
-import { EarlyRefusal, invalid, invalidParameter, malformed } from './errors.ts';
+import { EarlyValidationError, invalid, invalidParameter, malformed } from './errors.ts';
 import { asBoolean, asList, asObject, asText } from './json.ts';
-import { normalNumber } from './number.ts';
-import { LEVELS_MAX, type SetType, setOf, type ValueType } from './value.ts';
+import { normalizeNumber } from './number.ts';
+import { NESTING_MAX, type SetType, setOf, type ValueType } from './value.ts';
 
 export const VALUE_TYPES: readonly ValueType[] = ['S', 'N', 'B', 'BOOL', 'NULL', 'SS', 'NS', 'BS', 'L', 'M'];
 export const TOO_DEEP = 'Nesting Levels have exceeded supported limits';
@@ -27,11 +27,11 @@ export function parseItem(json: unknown, wording: Wording = 'single', level = 1)
 }
 
 export function parseValue(json: unknown, wording: Wording = 'single', level = 1): Value {
-  if (level > LEVELS_MAX) throw invalid(`${TOO_DEEP}: Attributes in the item have nested levels beyond supported limit`);
+  if (level > NESTING_MAX) throw invalid(`${TOO_DEEP}: Attributes in the item have nested levels beyond supported limit`);
   const fields = asObject(json ?? {});
   const [type, other] = Object.keys(fields).filter((each) => VALUE_TYPES.includes(each as ValueType) && fields[each] !== null);
-  if (type === undefined) throw new EarlyRefusal(`Supplied AttributeValue is empty, ${ONE_TYPE}`);
-  if (other !== undefined) throw new EarlyRefusal(`Supplied AttributeValue has more than one datatypes set, ${ONE_TYPE}`);
+  if (type === undefined) throw new EarlyValidationError(`Supplied AttributeValue is empty, ${ONE_TYPE}`);
+  if (other !== undefined) throw new EarlyValidationError(`Supplied AttributeValue has more than one datatypes set, ${ONE_TYPE}`);
   const content = fields[type];
   switch (type) {
     case 'S':
@@ -56,7 +56,7 @@ export function parseValue(json: unknown, wording: Wording = 'single', level = 1
 
 function parseNumber(json: unknown, wording: Wording): string {
   if (json === '' && wording === 'batch') throw invalid('The parameter cannot be converted to a numeric value');
-  return normalNumber(asText(json));
+  return normalizeNumber(asText(json));
 }
 
 /** Validates base64 strictly, because Node's decoder skips invalid characters, which would store the wrong bytes. */

@@ -74,7 +74,7 @@ export const keyAttributes = ({ partition, sort }: KeySchema): KeyAttribute[] =>
 export const keyNames = (schema: KeySchema): string[] => keyAttributes(schema).map(({ name }) => name);
 
 /** The key attributes of the table, and of the index if one is given. */
-export const placeNames = (table: KeySchema, index?: Index): string[] => [
+export const allKeyNames = (table: KeySchema, index?: Index): string[] => [
   ...new Set([...keyNames(table), ...(index ? keyNames(index) : [])]),
 ];
 
@@ -92,7 +92,7 @@ export const keyBytes = (item: Item, attributes: readonly KeyAttribute[]): numbe
   attributes.reduce((bytes, { name }) => bytes + valueBytes(item[name]!), 0);
 
 /** An index's projection of an item. Undefined if a key attribute is missing, or predates the index and is invalid as a key. */
-export function shownBy(index: Index, table: KeySchema, item: Item | undefined): Item | undefined {
+export function projectToIndex(index: Index, table: KeySchema, item: Item | undefined): Item | undefined {
   const isKey = ({ name, type }: KeyAttribute): boolean => {
     const value = attribute(item, name);
     return value !== undefined && typeOf(value) === type && value[type] !== '';
@@ -100,5 +100,5 @@ export function shownBy(index: Index, table: KeySchema, item: Item | undefined):
   if (!item || !keyAttributes(index).every(isKey)) return undefined;
   if (keyBytes(item, index.partition) > PARTITION_KEY_BYTES_MAX || keyBytes(item, index.sort) > SORT_KEY_BYTES_MAX) return undefined;
   const { ProjectionType, NonKeyAttributes = [] } = index.projection;
-  return ProjectionType === 'ALL' ? item : pick(item, [...placeNames(table, index), ...NonKeyAttributes]);
+  return ProjectionType === 'ALL' ? item : pick(item, [...allKeyNames(table, index), ...NonKeyAttributes]);
 }

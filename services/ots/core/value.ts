@@ -7,7 +7,7 @@ export type SetType = 'SS' | 'NS' | 'BS';
 
 export const ITEM_BYTES_MAX = 400 * 1024;
 /** Maximum nesting depth of lists and maps. A top-level attribute is level 1. */
-export const LEVELS_MAX = 32;
+export const NESTING_MAX = 32;
 
 export const typeOf = (value: Value): ValueType => Object.keys(value)[0] as ValueType;
 
@@ -52,8 +52,8 @@ export function valueBytes({ S, N, B, SS, NS, BS, L, M }: Value): number {
 export const itemBytes = (item: Item | undefined): number =>
   item ? sum(Object.keys(item), (name) => textBytes(name) + valueBytes(item[name]!)) : 0;
 
-export function levelsOf({ L, M }: Value): number {
-  return 1 + (L ?? Object.values(M ?? {})).reduce((most, each) => Math.max(most, levelsOf(each)), 0);
+export function depthOf({ L, M }: Value): number {
+  return 1 + (L ?? Object.values(M ?? {})).reduce((most, each) => Math.max(most, depthOf(each)), 0);
 }
 
 export function isEqual(a: Value | undefined, b: Value | undefined): boolean {

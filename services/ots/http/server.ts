@@ -8,12 +8,12 @@ import type { measureRequests } from '../../base/measure-requests.ts';
 import { type Endpoint, type EndpointOptions, serveEndpoint } from '../../base/serve-endpoint.ts';
 import { type OtsCode, OtsError } from '../contract.ts';
 import { invalid, malformed } from '../core/errors.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { answerCall, CALLS, toOtsError } from '../ops/calls.ts';
 import { authenticate } from './authenticate.ts';
 
 export interface ServeOptions extends EndpointOptions {
-  front: Front;
+  frontend: Frontend;
   findKey: FindKey;
   measure?: ReturnType<typeof measureRequests>;
 }
@@ -33,7 +33,7 @@ export function serveTables(options: ServeOptions): Promise<Endpoint> {
   return serveEndpoint(options, (server) => server.on('request', (message, response) => void answer(options, message, response)));
 }
 
-async function answer({ front, findKey, measure }: ServeOptions, message: IncomingMessage, response: ServerResponse): Promise<void> {
+async function answer({ frontend, findKey, measure }: ServeOptions, message: IncomingMessage, response: ServerResponse): Promise<void> {
   // Health check for load balancers.
   if (message.method === 'GET' && message.url === '/') return void response.end('healthy: Feitian OTS\n');
   const action = TARGET.exec(String(message.headers['x-amz-target']))?.[1] ?? '';
@@ -46,12 +46,12 @@ async function answer({ front, findKey, measure }: ServeOptions, message: Incomi
         'UnknownOperationException',
         "This address speaks DynamoDB's protocol, and the header X-Amz-Target names no call of it",
       );
-    const caller = await authenticate(message, body, findKey, front.nowMs());
+    const caller = await authenticate(message, body, findKey, frontend.nowMs());
     if (!isUtf8(body)) throw malformed('The request is not UTF-8');
-    send(response, 200, await answerCall({ ...front, action, caller }, body.toString()));
+    send(response, 200, await answerCall({ ...frontend, action, caller }, body.toString()));
   } catch (error) {
     if (response.destroyed) return;
-    const { code, reason, details } = toOtsError(error, { action, log: front.log });
+    const { code, reason, details } = toOtsError(error, { action, log: frontend.log });
     const __type = `${NAMESPACES[code] ?? 'com.amazonaws.dynamodb.v20120810'}#${code}`;
     // DynamoDB capitalizes the field for these errors, and some clients read only that spelling.
     const field = /^(TransactionCanceled|Serialization|IdempotentParameterMismatch)/.test(code) ? 'Message' : 'message';

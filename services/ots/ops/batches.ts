@@ -10,7 +10,7 @@ import { parseItem } from '../core/parse-value.ts';
 import { capacityMode, onlyProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { parseWholeItem } from '../core/requests/item-write.ts';
 import { itemBytes } from '../core/value.ts';
-import { areDistinct, placeOf } from '../store/keys.ts';
+import { addressOf, areDistinct } from '../store/keys.ts';
 import { readItems } from '../store/read.ts';
 import { type Operation, tablesOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
@@ -60,9 +60,9 @@ export const batchGetItem: Operation = async (call, fields) => {
   });
   const tables = await tablesOfItems(call, gets);
   for (const [i, { key }] of gets.entries()) checkKey(tables[i]!, key);
-  const places = gets.map(({ key }, i) => placeOf(tables[i]!, key));
-  if (!areDistinct(places)) throw invalid(DUPLICATES);
-  const items = await readItems(call.store.db, places);
+  const addresses = gets.map(({ key }, i) => addressOf(tables[i]!, key));
+  if (!areDistinct(addresses)) throw invalid(DUPLICATES);
+  const items = await readItems(call.store.db, addresses);
 
   const responses = new Map(parts.map(({ given }): [string, Item[]] => [given, []]));
   const unprocessed = new Map<string, JsonObject & { Keys: Item[] }>();
@@ -106,9 +106,12 @@ export const batchWriteItem: Operation = async (call, fields) => {
     (isPut ? checkKeyIn : checkKey)(table, item);
     if (isPut) checkIndexKeys(table, item);
   }
-  const places = writes.map(({ table, item }) => placeOf(table, item));
-  if (!areDistinct(places)) throw invalid(DUPLICATES);
-  const { before, after } = await call.store.write({ places, decide: () => writes.map(({ item, isPut }) => (isPut ? item : undefined)) });
+  const addresses = writes.map(({ table, item }) => addressOf(table, item));
+  if (!areDistinct(addresses)) throw invalid(DUPLICATES);
+  const { before, after } = await call.store.write({
+    addresses,
+    decide: () => writes.map(({ item, isPut }) => (isPut ? item : undefined)),
+  });
   return {
     UnprocessedItems: {},
     ConsumedCapacity: consumedCapacity(mode, () => tables.flatMap((table, i) => writeCharges(table, before[i], after[i]))),

@@ -4,7 +4,7 @@ import { tableArn } from '../core/describe.ts';
 import { notFound } from '../core/errors.ts';
 import type { Fields } from '../core/fields.ts';
 import type { Table } from '../core/table.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { noSuchTable } from '../store/catalogue.ts';
 
 export type Right = 'read' | 'write' | 'admin';
@@ -16,7 +16,7 @@ export interface Caller {
   may(operation: Right, resource: string): boolean;
 }
 
-export interface Call extends Front {
+export interface Call extends Frontend {
   /** Such as `GetItem`. */
   readonly action: string;
   readonly caller: Caller;
@@ -32,7 +32,7 @@ export const ANY_RIGHT: readonly Right[] = ['read', 'write', 'admin'];
 export const may = ({ caller, cluster }: Pick<Call, 'caller' | 'cluster'>, rights: readonly Right[], tableName: string): boolean =>
   rights.some((right) => caller.may(right, `ots://${cluster}/${tableName}`));
 
-export function demand(call: Pick<Call, 'caller' | 'cluster' | 'action'>, rights: readonly Right[], tableName: string): void {
+export function requireRight(call: Pick<Call, 'caller' | 'cluster' | 'action'>, rights: readonly Right[], tableName: string): void {
   if (may(call, rights, tableName)) return;
   const needed = `ots://${call.cluster}/${tableName}:${rights[0]}`;
   throw new OtsError(
@@ -43,7 +43,7 @@ export function demand(call: Pick<Call, 'caller' | 'cluster' | 'action'>, rights
 
 /** Checks the caller's rights and finds the table, for calls on the table itself. */
 export async function tableFor(call: Call, rights: readonly Right[], name: string): Promise<Table> {
-  demand(call, rights, name);
+  requireRight(call, rights, name);
   const table = await call.store.findTable(name);
   if (!table) throw noSuchTable(name);
   return table;
@@ -51,7 +51,7 @@ export async function tableFor(call: Call, rights: readonly Right[], name: strin
 
 /** Like `tableFor`, for calls on items. Also charges `count` requests against the rate limits of the table and the access key. */
 export async function tableOfItems(call: Call, right: 'read' | 'write', name: string, count = 1): Promise<Table> {
-  demand(call, [right], name);
+  requireRight(call, [right], name);
   const table = await call.store.findTable(name);
   if (!table || table.isCreating) throw notFound();
   await call.limits.admit(right, count, name, call.caller.accessKeyId);

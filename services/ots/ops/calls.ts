@@ -1,5 +1,5 @@
 /** All calls of the protocol. */
-import { isDatabaseAway } from '../../base/database.ts';
+import { isDatabaseUnavailable } from '../../base/database.ts';
 import { messageOf } from '../../base/errors.ts';
 import { OtsError } from '../contract.ts';
 import { malformed } from '../core/errors.ts';
@@ -51,7 +51,7 @@ export const CALLS: ReadonlyMap<string, Operation> = new Map(
   }),
 );
 
-const LEFT_OUT: readonly (readonly [RegExp, string])[] = [
+const UNSUPPORTED_CALLS: readonly (readonly [RegExp, string])[] = [
   [/Execute/, 'Feitian has no PartiQL. Use the calls on items, or SQL: select … from ots.TABLE'],
   [/Global|Replica/, 'Feitian has no global tables'],
   [/Backup/, 'Feitian has no backups of single tables. Use an export, or restore a table to a point in time'],
@@ -64,7 +64,7 @@ export async function answerCall(call: Call, request: string): Promise<string> {
   if (!operation)
     throw new OtsError(
       'UnknownOperationException',
-      LEFT_OUT.find(([pattern]) => pattern.test(action))?.[1] ?? `Feitian does not know the call ${action}`,
+      UNSUPPORTED_CALLS.find(([pattern]) => pattern.test(action))?.[1] ?? `Feitian does not know the call ${action}`,
     );
   try {
     return JSON.stringify(await operation(call, new Fields(parseJson(request))));
@@ -76,7 +76,7 @@ export async function answerCall(call: Call, request: string): Promise<string> {
 export function toOtsError(error: unknown, { action, log }: Pick<Call, 'action' | 'log'>): OtsError {
   if (error instanceof OtsError) return error;
   if (error instanceof UnknownOutcome) return new OtsError('InternalServerError', error.message, { cause: error });
-  if (isDatabaseAway(error))
+  if (isDatabaseUnavailable(error))
     return new OtsError('ServiceUnavailable', 'The database of the tables does not answer. Try again.', { cause: error });
   // Logs the cause, because a query error quotes its parameters, which are users' items.
   log.error({ action, error: messageOf((error as Error).cause ?? error) }, 'ots.request.failed');

@@ -8,16 +8,16 @@ import { invalid } from '../core/errors.ts';
 import type { Fields } from '../core/fields.ts';
 import { tableNameOfArn } from '../core/requests/common.ts';
 import { findTask, listTasks, type Task } from '../store/tasks.ts';
-import { type Call, demand, may, type Right } from './call.ts';
+import { type Call, may, type Right, requireRight } from './call.ts';
 
 const NAMES = { export: 'Export', import: 'Import' } as const;
 const TOKEN_MS = 8 * 3_600_000;
 const PAGE_MAX = 25;
 /** The errors of a failed import quote parts of its items, so `write` is not enough. */
-const TO_SEE: readonly Right[] = ['read', 'admin'];
+const VIEW_RIGHTS: readonly Right[] = ['read', 'admin'];
 
 /** Requires a right on the object `key` and everything below it. */
-export function demandObjects({ caller, cluster, action }: Call, right: 'read' | 'write', bucket: string, key: string): void {
+export function requireObjectRight({ caller, cluster, action }: Call, right: 'read' | 'write', bucket: string, key: string): void {
   const resource = keyResource(cluster, bucket, key);
   if (caller.may(right, resource)) return;
   throw new OtsError(
@@ -27,7 +27,7 @@ export function demandObjects({ caller, cluster, action }: Call, right: 'read' |
 }
 
 /** A `catch` handler that translates object storage errors to OtsErrors. */
-export const refuseFor =
+export const translateStorageError =
   (bucket: string) =>
   (cause: unknown): never => {
     if (hasCode(cause, 'NoSuchBucket')) throw invalid(`There is no bucket ${bucket}`);
@@ -44,7 +44,7 @@ export async function startOnce<State extends CopyState>(
   call: Call,
   kind: CopyKind,
   { fields, request }: { fields: Fields; request: object },
-  insert: (id: string, begun: Omit<CopyState, 'table'>) => Promise<unknown>,
+  insert: (id: string, initialState: Omit<CopyState, 'table'>) => Promise<unknown>,
 ): Promise<Task<State>> {
   const { caller, store } = call;
   const token = fields.text('ClientToken', { min: 1, max: 1_000 });
@@ -73,7 +73,7 @@ export async function findCopy<State extends CopyState>(call: Call, kind: CopyKi
   fields.check();
   const named = parseCopyArn(kind, arn!);
   if (!named) throw invalid(`Invalid ${NAMES[kind]} ARN`);
-  demand(call, TO_SEE, named.tableName);
+  requireRight(call, VIEW_RIGHTS, named.tableName);
   const task = await findTask<State>(call.store.db, kind, named.id);
   if (task?.state.table.name !== named.tableName) throw new OtsError(`${NAMES[kind]}NotFoundException`, `There is no ${kind} ${arn}`);
   return task;
@@ -89,8 +89,8 @@ export async function listCopies<State extends CopyState>(
   const [size = PAGE_MAX, after] = [fields.integer(sizeField, { min: 1, max: PAGE_MAX }), fields.text('NextToken')];
   fields.check();
   const only = fields.has('TableArn') ? tableNameOfArn(fields, 'TableArn') : undefined;
-  if (only !== undefined) demand(call, TO_SEE, only);
-  const isShown = ({ state: { table } }: Task<State>): boolean => (only ?? table.name) === table.name && may(call, TO_SEE, table.name);
+  if (only !== undefined) requireRight(call, VIEW_RIGHTS, only);
+  const isShown = ({ state: { table } }: Task<State>): boolean => (only ?? table.name) === table.name && may(call, VIEW_RIGHTS, table.name);
   const all = (await listTasks<State>(call.store.db, kind)).filter(isShown);
   const start = all.findIndex(({ id }) => id === after) + 1;
   if (after !== undefined && start === 0) throw invalid('Invalid NextToken');

@@ -5,9 +5,9 @@ import { exportedTable } from '../core/copies/exported-table.ts';
 import { parseExport } from '../core/copies/requests.ts';
 import { objectsOf } from '../objects.ts';
 import { insertTask } from '../store/tasks.ts';
-import { holdMoment } from '../work/hold-moment.ts';
-import { demand, type Operation } from './call.ts';
-import { demandObjects, findCopy, listCopies, refuseFor, startOnce } from './copies.ts';
+import { holdExportSnapshot } from '../work/export-snapshot.ts';
+import { type Operation, requireRight } from './call.ts';
+import { findCopy, listCopies, requireObjectRight, startOnce, translateStorageError } from './copies.ts';
 
 /** An `ExportTime` this close to the frontend's clock means now. */
 const NOW_MS = 5_000;
@@ -15,9 +15,9 @@ const NOW_MS = 5_000;
 const exportTable: Operation = async (call, fields) => {
   const request = parseExport(fields);
   const { tableName, bucket, prefix, atMs } = request;
-  demand(call, ['read'], tableName);
-  demandObjects(call, 'write', bucket, asDirectory(prefix));
-  const task = await startOnce<ExportState>(call, 'export', { fields, request }, async (id, begun) => {
+  requireRight(call, ['read'], tableName);
+  requireObjectRight(call, 'write', bucket, asDirectory(prefix));
+  const task = await startOnce<ExportState>(call, 'export', { fields, request }, async (id, initialState) => {
     if (atMs !== undefined && Math.abs(atMs - call.nowMs()) > NOW_MS)
       throw new OtsError(
         'InvalidExportTimeException',
@@ -28,12 +28,20 @@ const exportTable: Operation = async (call, fields) => {
       throw new OtsError('TableNotFoundException', `${found ? 'Table is being created' : 'Table not found'}: ${tableName}`);
     await objectsOf(call)
       .list({ bucket, prefix: `${asDirectory(prefix)}AWSDynamoDB/${id}/` })
-      .catch(refuseFor(bucket));
+      .catch(translateStorageError(bucket));
     const table = { id: found.id, name: found.name, uuid: found.uuid };
     const definition = exportedTable(found);
     const insert = (more: Partial<ExportState>): Promise<boolean> =>
-      insertTask(call.store.db, id, 'export', { ...begun, table, definition, bucket, prefix, files: [], ...more } satisfies ExportState);
-    if (await holdMoment(call, id, table, (snapshot) => insert({ snapshot }))) return;
+      insertTask(call.store.db, id, 'export', {
+        ...initialState,
+        table,
+        definition,
+        bucket,
+        prefix,
+        files: [],
+        ...more,
+      } satisfies ExportState);
+    if (await holdExportSnapshot(call, id, table, (snapshot) => insert({ snapshot }))) return;
     if (atMs !== undefined) throw new OtsError('LimitExceededException', 'Too many exports are running to begin one at this ExportTime');
     await insert({});
   });

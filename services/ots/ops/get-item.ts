@@ -4,7 +4,7 @@ import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
 import { capacityMode, onlyProjectionOf, tableNameOfItems } from '../core/requests/common.ts';
 import { itemBytes } from '../core/value.ts';
-import { placeOf } from '../store/keys.ts';
+import { addressOf } from '../store/keys.ts';
 import { type Operation, tableOfItems } from './call.ts';
 
 export const getItem: Operation = async (call, fields) => {
@@ -17,7 +17,7 @@ export const getItem: Operation = async (call, fields) => {
   ];
   const table = await tableOfItems(call, 'read', name);
   checkKey(table, key);
-  const item = await call.store.readItem(placeOf(table, key));
+  const item = await call.store.readItem(addressOf(table, key));
   return {
     Item: item && projection ? project(item, projection) : item,
     ConsumedCapacity: consumedCapacity(mode, () => [{ table: name, units: readUnits(itemBytes(item), isConsistent) }])?.[0],

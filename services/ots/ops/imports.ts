@@ -6,9 +6,9 @@ import { inTransaction } from '../../base/database.ts';
 import { FeitianError } from '../../base/errors.ts';
 import { SUMMARY_MANIFEST } from '../core/copies/export.ts';
 import { type ExportedTable, exportedTableSchema, featuresOf } from '../core/copies/exported-table.ts';
-import { describeImport, type ImportState, NONE, type SourceFile, summarizeImport } from '../core/copies/import.ts';
-import { type ImportSource, parseImportSource, showPlace } from '../core/copies/requests.ts';
-import { coveringKey, exportOf, hasItems, isMeant } from '../core/copies/source-files.ts';
+import { describeImport, EMPTY_TALLY, type ImportState, type SourceFile, summarizeImport } from '../core/copies/import.ts';
+import { formatObjectLocation, type ImportSource, parseImportSource } from '../core/copies/requests.ts';
+import { coveringKey, exportOf, hasItems, matchesPrefix } from '../core/copies/source-files.ts';
 import { headerProblem } from '../core/copies/to-item.ts';
 import { invalid } from '../core/errors.ts';
 import { Fields } from '../core/fields.ts';
@@ -16,8 +16,8 @@ import { defineTable } from '../core/requests/define-table.ts';
 import { listObjects, type Objects, objectsOf, readObject } from '../objects.ts';
 import { insertTable } from '../store/catalogue.ts';
 import { insertTask, updateTask } from '../store/tasks.ts';
-import { demand, type Operation } from './call.ts';
-import { demandObjects, findCopy, listCopies, refuseFor, startOnce } from './copies.ts';
+import { type Operation, requireRight } from './call.ts';
+import { findCopy, listCopies, requireObjectRight, startOnce, translateStorageError } from './copies.ts';
 
 /** As in DynamoDB. It limits how long the call takes. */
 const OBJECTS_MAX = 50_000;
@@ -32,58 +32,65 @@ interface Manifest {
 
 const importTable: Operation = async (call, fields) => {
   const source = parseImportSource(fields);
-  const asked = fields.object('TableCreationParameters')!;
+  const creation = fields.object('TableCreationParameters')!;
   const given = fields.raw('TableCreationParameters');
   const define = (parameters: Fields) => defineTable(parameters, { uuid: randomUUID(), nowMs: call.nowMs() });
   // `LikeExport` is a Feitian extension: use the keys and indexes of the exported table.
-  const own = asked.boolean('LikeExport') ? undefined : define(asked);
-  const name = own?.name ?? asked.need('TableName').name('TableName')!;
-  asked.check();
+  const own = creation.boolean('LikeExport') ? undefined : define(creation);
+  const name = own?.name ?? creation.need('TableName').name('TableName')!;
+  creation.check();
   const problem = own && source.header && headerProblem(own.definition, source.header);
   if (problem) throw invalid(`In HeaderList, ${problem}`);
-  demand(call, ['admin'], name);
-  demandObjects(call, 'read', source.bucket, coveringKey(source));
-  const task = await startOnce<ImportState>(call, 'import', { fields, request: { source, parameters: given } }, async (id, begun) => {
-    const { exported, ...found } = await survey(objectsOf(call), source).catch(refuseFor(source.bucket));
-    if (!own && !exported)
-      throw invalid(
-        `${showPlace(source)} has no manifest that names the keys. Name the whole directory of an export, or give them with --key and --sort`,
-      );
-    const parameters = own ? given : { ...exported!.parameters, TableName: name };
-    const { definition } = own ?? define(new Fields(parameters));
-    const lacks = exported?.features.filter((feature) => !featuresOf(definition).includes(feature));
-    await inTransaction(call.store.db, async (tx) => {
-      // Insert the task first, so that a concurrent retry waits here instead of failing on the table that the first call created.
-      if (!(await insertTask(tx, id, 'import', {}))) return;
-      const made = await insertTable(tx, name, { ...definition, isCreating: true });
-      const table = { id: made.id, name, uuid: made.uuid };
-      const counts = { files: 0, errors: NONE, duplicates: NONE, notes: NONE };
-      const state: ImportState = { ...begun, table, source, parameters, found, lacks, ...counts };
-      await updateTask(tx, id, { state });
-    });
-  });
+  requireRight(call, ['admin'], name);
+  requireObjectRight(call, 'read', source.bucket, coveringKey(source));
+  const task = await startOnce<ImportState>(
+    call,
+    'import',
+    { fields, request: { source, parameters: given } },
+    async (id, initialState) => {
+      const { exported, ...found } = await surveySource(objectsOf(call), source).catch(translateStorageError(source.bucket));
+      if (!own && !exported)
+        throw invalid(
+          `${formatObjectLocation(source)} has no manifest that names the keys. Name the whole directory of an export, or give them with --key and --sort`,
+        );
+      const parameters = own ? given : { ...exported!.parameters, TableName: name };
+      const { definition } = own ?? define(new Fields(parameters));
+      const lacks = exported?.features.filter((feature) => !featuresOf(definition).includes(feature));
+      await inTransaction(call.store.db, async (tx) => {
+        // Insert the task first, so that a concurrent retry waits here instead of failing on the table that the first call created.
+        if (!(await insertTask(tx, id, 'import', {}))) return;
+        const made = await insertTable(tx, name, { ...definition, isCreating: true });
+        const table = { id: made.id, name, uuid: made.uuid };
+        const counts = { files: 0, errors: EMPTY_TALLY, duplicates: EMPTY_TALLY, notes: EMPTY_TALLY };
+        const state: ImportState = { ...initialState, table, source, parameters, found, lacks, ...counts };
+        await updateTask(tx, id, { state });
+      });
+    },
+  );
   return { ImportTableDescription: describeImport(task) };
 };
 
 /** Lists the source objects, and rejects a source that is empty, too large or ambiguous. */
-async function survey(objects: Objects, source: ImportSource): Promise<ImportState['found'] & Partial<Manifest>> {
+async function surveySource(objects: Objects, source: ImportSource): Promise<ImportState['found'] & Partial<Manifest>> {
   let [listed, files, newestMs, areAllExported] = [0, 0, 0, true];
   let directory: string | undefined;
   let manifest: SourceFile | undefined;
   for await (const file of listObjects(objects, source)) {
-    if (++listed > OBJECTS_MAX) throw invalid(`More than ${OBJECTS_MAX} objects begin with ${showPlace(source)}`);
-    if (!isMeant(source, file.key)) continue;
+    if (++listed > OBJECTS_MAX) throw invalid(`More than ${OBJECTS_MAX} objects begin with ${formatObjectLocation(source)}`);
+    if (!matchesPrefix(source, file.key)) continue;
     const own = exportOf(file.key);
     directory ??= own;
     if (own !== undefined && own !== directory)
-      throw invalid(`${showPlace(source)} has several exports. Name one of them, such as ${showPlace({ ...source, prefix: own })}`);
+      throw invalid(
+        `${formatObjectLocation(source)} has several exports. Name one of them, such as ${formatObjectLocation({ ...source, prefix: own })}`,
+      );
     if (own !== undefined && file.key === own + SUMMARY_MANIFEST) manifest = file;
     if (!hasItems(file)) continue;
     files++;
     newestMs = Math.max(newestMs, file.modifiedAtMs);
     areAllExported &&= own !== undefined;
   }
-  if (files === 0) throw invalid(`There is no object with items at ${showPlace(source)}`);
+  if (files === 0) throw invalid(`There is no object with items at ${formatObjectLocation(source)}`);
   return {
     files,
     newestMs,
@@ -99,7 +106,7 @@ async function readManifest(objects: Objects, bucket: string, manifest: SourceFi
     },
   );
   const { data } = summarySchema.safeParse(summary);
-  if (!data) throw invalid(`${showPlace({ bucket, prefix: manifest.key })} is not the manifest of an export`);
+  if (!data) throw invalid(`${formatObjectLocation({ bucket, prefix: manifest.key })} is not the manifest of an export`);
   return { items: data.itemCount, exported: data.feitianTable };
 }
 

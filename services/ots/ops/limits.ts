@@ -2,14 +2,14 @@
 import { and, eq } from 'drizzle-orm';
 import type { Limit } from '../contract.ts';
 import { limits } from '../tables.ts';
-import { type Call, demand, may, tableFor } from './call.ts';
+import { type Call, may, requireRight, tableFor } from './call.ts';
 
 /** Limiting an access key needs `admin` on all tables, which the empty name stands for. */
 const tableOf = ({ kind, name }: Limit): string => (kind === 'table' ? name : '');
 
 export async function setLimit(call: Call, limit: Limit): Promise<void> {
   const { kind, name, reads, writes } = limit;
-  demand(call, ['admin'], tableOf(limit));
+  requireRight(call, ['admin'], tableOf(limit));
   if (kind === 'table') await tableFor(call, ['admin'], name);
   const { db } = call.store;
   if (reads === null && writes === null) await db.delete(limits).where(and(eq(limits.kind, kind), eq(limits.name, name)));

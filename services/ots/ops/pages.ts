@@ -6,7 +6,7 @@ import { holds, pathsOf } from '../core/expressions/condition.ts';
 import { project } from '../core/expressions/path.ts';
 import { bindKeyTests, checkStartsWithin } from '../core/requests/key-condition.ts';
 import { boundedInteger, checkPageRequest, type PageRequest, parsePageRequest } from '../core/requests/page-request.ts';
-import { type Index, keyNames, placeNames, shownBy, type Table } from '../core/table.ts';
+import { allKeyNames, type Index, keyNames, projectToIndex, type Table } from '../core/table.ts';
 import { itemBytes, pick } from '../core/value.ts';
 import { entryKey, itemKey, type Range, rangeAfter, rangeOf, segmentRange } from '../store/keys.ts';
 import { readRange } from '../store/read.ts';
@@ -30,10 +30,10 @@ export const query: Operation = async (call, fields) => {
   const index = checkPageRequest(table, request);
   const condition = bindKeyTests(request.keyTests, index ?? table);
   if (request.start) checkStartsWithin(condition, request.start);
-  const [ofKey] = (request.filter ? pathsOf(request.filter) : []).find(([name]) => keyNames(index ?? table).includes(name)) ?? [];
-  if (ofKey !== undefined)
+  const [filteredKey] = (request.filter ? pathsOf(request.filter) : []).find(([name]) => keyNames(index ?? table).includes(name)) ?? [];
+  if (filteredKey !== undefined)
     throw invalid(
-      `${fields.has('QueryFilter') ? 'QueryFilter' : 'Filter Expression'} can only contain non-primary key attributes: Primary key attribute: ${ofKey}`,
+      `${fields.has('QueryFilter') ? 'QueryFilter' : 'Filter Expression'} can only contain non-primary key attributes: Primary key attribute: ${filteredKey}`,
     );
   return answerPage(call, request, { table, index, range: rangeOf(condition), isForward });
 };
@@ -61,10 +61,10 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
   const { filter, projection, select, limit } = request;
   const { seen, bytes, isCut } = await readPage(call, { ...source, range: startingAt(source, request.start) }, limit);
   // A local index fetches unprojected attributes from the table.
-  const reach = ({ item, shown }: Seen): Item => (index?.kind === 'local' ? item : shown);
-  const passed = filter ? seen.filter((each) => holds(filter, reach(each))) : seen;
-  const selected = (each: Seen): Item =>
-    projection ? project(reach(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.shown;
+  const available = ({ item, shown }: ScannedItem): Item => (index?.kind === 'local' ? item : shown);
+  const passed = filter ? seen.filter((each) => holds(filter, available(each))) : seen;
+  const selected = (each: ScannedItem): Item =>
+    projection ? project(available(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.shown;
   const charge = (read: number, index?: Index) => ({ table: table.name, index, units: readUnits(read, request.isConsistent) });
   const fetches = select === 'ALL_ATTRIBUTES' && index !== undefined && index.projection.ProjectionType !== 'ALL';
   const charges = () => [charge(bytes, index), ...(fetches ? [charge(seen.reduce((sum, { item }) => sum + itemBytes(item), 0))] : [])];
@@ -72,7 +72,7 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
     Items: select === 'COUNT' ? undefined : passed.map(selected),
     Count: passed.length,
     ScannedCount: seen.length,
-    LastEvaluatedKey: isCut ? pick(seen.at(-1)!.item, placeNames(table, index)) : undefined,
+    LastEvaluatedKey: isCut ? pick(seen.at(-1)!.item, allKeyNames(table, index)) : undefined,
     ConsumedCapacity: consumedCapacity(request.capacity, charges)?.[0],
   };
 }
@@ -84,7 +84,7 @@ function startingAt({ table, index, range, isForward }: Source, start: Item | un
   throw invalid('The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with correct Segment');
 }
 
-interface Seen {
+interface ScannedItem {
   readonly item: Item;
   /** The index's projection of the item. */
   readonly shown: Item;
@@ -95,9 +95,9 @@ async function readPage(
   { store }: Call,
   source: Source,
   limit = Number.POSITIVE_INFINITY,
-): Promise<{ seen: Seen[]; bytes: number; isCut: boolean }> {
+): Promise<{ seen: ScannedItem[]; bytes: number; isCut: boolean }> {
   const { table, index, isForward } = source;
-  const seen: Seen[] = [];
+  const seen: ScannedItem[] = [];
   let [bytes, wholeBytes] = [0, 0];
   for (let range: Range | undefined = source.range; range; ) {
     const { found, rest } = await readRange(store.db, {
@@ -105,16 +105,16 @@ async function readPage(
       indexId: index?.id,
       range,
       isForward,
-      most: limit - seen.length,
+      limit: limit - seen.length,
     });
-    for (const { item, bytes: ofItem } of found) {
-      const shown = index ? shownBy(index, table, item)! : item;
-      const ofShown = shown === item ? ofItem : itemBytes(shown);
+    for (const { item, bytes: wholeSize } of found) {
+      const shown = index ? projectToIndex(index, table, item)! : item;
+      const projectedSize = shown === item ? wholeSize : itemBytes(shown);
       // Items are read whole even if the index projects little of them. The second limit bounds the memory and time of such a page.
-      if (bytes + ofShown > PAGE_BYTES_MAX || wholeBytes + ofItem > 16 * PAGE_BYTES_MAX) return { seen, bytes, isCut: true };
+      if (bytes + projectedSize > PAGE_BYTES_MAX || wholeBytes + wholeSize > 16 * PAGE_BYTES_MAX) return { seen, bytes, isCut: true };
       seen.push({ item, shown });
-      bytes += ofShown;
-      wholeBytes += ofItem;
+      bytes += projectedSize;
+      wholeBytes += wholeSize;
     }
     if (seen.length === limit) return { seen, bytes, isCut: true };
     range = rest;

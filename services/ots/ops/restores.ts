@@ -11,11 +11,11 @@ import { describeTable } from '../core/describe.ts';
 import { tableNameOf } from '../core/requests/common.ts';
 import { parseRestore, restoredDefinition, UNKNOWN_SOURCE } from '../core/requests/restore-table.ts';
 import type { Table } from '../core/table.ts';
-import { fixMoment, flush, newestMoments, type TableArchive } from '../restore/archive.ts';
+import { flush, newestRestorableRange, pinRestorePoint, type TableArchive } from '../restore/archive.ts';
 import type { RestoreState } from '../restore/task.ts';
 import { insertTable } from '../store/catalogue.ts';
 import { insertTask, openTasks } from '../store/tasks.ts';
-import { ANY_RIGHT, type Call, demand, type Operation, type Right } from './call.ts';
+import { ANY_RIGHT, type Call, type Operation, type Right, requireRight } from './call.ts';
 import { administer } from './tables.ts';
 
 const DAY_MS = 86_400_000;
@@ -26,7 +26,7 @@ const NO_ARCHIVE =
   'restore with the tools of that server, or keep the tables in a database of RDS (see: feitian ots use --help)';
 
 async function existingTable(call: Call, rights: readonly Right[], name: string): Promise<Table> {
-  demand(call, rights, name);
+  requireRight(call, rights, name);
   const table = await call.store.findTable(name);
   if (!table) throw new OtsError('TableNotFoundException', `Table not found: ${name}`);
   return table;
@@ -37,8 +37,8 @@ async function withArchive<T>(call: Call, code: OtsCode, use: (archive: TableArc
   try {
     const archive = await call.archive?.();
     if (!archive) throw new OtsError(code, NO_ARCHIVE);
-    if (!(await newestMoments(archive)))
-      throw new OtsError(code, `The archive in ${archive.store.place} has no complete base backup. See: feitian status`);
+    if (!(await newestRestorableRange(archive)))
+      throw new OtsError(code, `The archive in ${archive.store.location} has no complete base backup. See: feitian status`);
     return await use(archive);
   } catch (cause) {
     if (hasCode(cause, 'NoMoment')) throw new OtsError('InvalidRestoreTimeException', cause.reason, { cause });
@@ -48,17 +48,17 @@ async function withArchive<T>(call: Call, code: OtsCode, use: (archive: TableArc
 
 async function describeBackups(call: Call, { createdAtMs, recoverySinceMs }: Table): Promise<object> {
   const archive = await call.archive?.();
-  const moments = archive && (await newestMoments(archive));
+  const restorable = archive && (await newestRestorableRange(archive));
   const answer = (PointInTimeRecoveryDescription: object): object => ({
-    ContinuousBackupsDescription: { ContinuousBackupsStatus: moments ? 'ENABLED' : 'DISABLED', PointInTimeRecoveryDescription },
+    ContinuousBackupsDescription: { ContinuousBackupsStatus: restorable ? 'ENABLED' : 'DISABLED', PointInTimeRecoveryDescription },
   });
-  if (!archive || !moments || recoverySinceMs === undefined) return answer({ PointInTimeRecoveryStatus: 'DISABLED' });
+  if (!archive || !restorable || recoverySinceMs === undefined) return answer({ PointInTimeRecoveryStatus: 'DISABLED' });
   // For a table newer than the archive, the time when it was completely filled is unknown, but is no later than `recoverySinceMs`.
-  const fromMs = createdAtMs < moments.fromMs ? moments.fromMs : recoverySinceMs;
+  const fromMs = createdAtMs < restorable.fromMs ? restorable.fromMs : recoverySinceMs;
   return answer({
     PointInTimeRecoveryStatus: 'ENABLED',
     RecoveryPeriodInDays: Math.floor(archive.keepMs / DAY_MS) || undefined,
-    ...(fromMs <= moments.toMs && { EarliestRestorableDateTime: fromMs / 1_000, LatestRestorableDateTime: moments.toMs / 1_000 }),
+    ...(fromMs <= restorable.toMs && { EarliestRestorableDateTime: fromMs / 1_000, LatestRestorableDateTime: restorable.toMs / 1_000 }),
   });
 }
 
@@ -89,8 +89,8 @@ const updateContinuousBackups: Operation = async (call, fields) => {
 
 const restoreTableToPointInTime: Operation = async (call, fields) => {
   const { source, target, moment: wanted, overrides } = parseRestore(fields);
-  demand(call, ['read', 'admin'], source);
-  demand(call, ['admin'], target);
+  requireRight(call, ['read', 'admin'], source);
+  requireRight(call, ['admin'], target);
   const { store } = call;
   const isTaken = (): OtsError => new OtsError('TableAlreadyExistsException', `Table already exists: ${target}`);
   if (await store.findTable(target)) throw isTaken();
@@ -101,21 +101,26 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
     throw new OtsError('InvalidRestoreTimeException', `${new Date(wanted).toISOString()} is in the future`);
   if ((await openTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
     throw new OtsError('LimitExceededException', `${RESTORES_MAX} tables are being restored. Wait until one of them is done`);
-  const moment = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => fixMoment(archive, wanted));
+  const restorePoint = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => pinRestorePoint(archive, wanted));
   // Only the replay shows which keys and indexes the table had. Until then, the new table has the source's current keys.
   const identity = { uuid: randomUUID(), createdAtMs: call.nowMs() };
   const definition = {
     ...restoredDefinition(present ?? UNKNOWN_SOURCE, { ...overrides, global: [], local: [] }, identity),
-    restoredFrom: { name: source, momentMs: moment.ms },
+    restoredFrom: { name: source, momentMs: restorePoint.ms },
   };
   const table = await inTransaction(store.db, async (tx) => {
     const made = await insertTable(tx, target, definition);
-    await insertTask(tx, made.uuid, 'restore', { source, target: { id: made.id, name: target }, moment, overrides } satisfies RestoreState);
+    await insertTask(tx, made.uuid, 'restore', {
+      source,
+      target: { id: made.id, name: target },
+      moment: restorePoint,
+      overrides,
+    } satisfies RestoreState);
     return made;
   }).catch((error) => {
     throw hasCode(error, 'ResourceInUseException') ? isTaken() : error;
   });
-  call.log.info({ source, table: target, momentMs: moment.ms, task: table.uuid, by: call.caller.name }, 'ots.restore_begun');
+  call.log.info({ source, table: target, momentMs: restorePoint.ms, task: table.uuid, by: call.caller.name }, 'ots.restore_begun');
   call.wakeWork();
   return { TableDescription: describeTable(table, new Map()) };
 };

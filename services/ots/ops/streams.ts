@@ -7,7 +7,7 @@ import { describeRecord, formatSequence, parseSequence } from '../core/stream-re
 import type { StreamSettings } from '../core/table.ts';
 import { isPosition, positionBefore, readRecords, type Stream } from '../store/streams.ts';
 import { streams } from '../tables.ts';
-import { type Call, demand, may, type Operation } from './call.ts';
+import { type Call, may, type Operation, requireRight } from './call.ts';
 
 const [STREAMS_MAX, RECORDS_MAX] = [100, 1_000];
 const STREAM_ARN = /^arn:aws:dynamodb:[^:]*:[^:]*:table\/([\w.-]+)\/stream\/([\w:.-]+)$/;
@@ -20,7 +20,7 @@ const iteratorOf = (stream: Stream, after: number): string => `${arnOf(stream)}|
 async function streamFor(call: Call, arn: string): Promise<Stream> {
   const [, tableName, label] = STREAM_ARN.exec(arn) ?? [];
   if (!tableName || !label) throw notFound(`Stream: ${arn}`);
-  demand(call, ['read'], tableName);
+  requireRight(call, ['read'], tableName);
   const [stream] = await call.store.db
     .select()
     .from(streams)
@@ -114,7 +114,7 @@ export const getRecords: Operation = async (call, fields) => {
   const next = records.at(-1)?.sequence ?? after;
   const about = { streamId: stream.id, view: stream.view as StreamSettings['view'] };
   return {
-    Records: records.map(({ record, ...place }) => describeRecord(record, { ...about, ...place })),
+    Records: records.map(({ record, ...metadata }) => describeRecord(record, { ...about, ...metadata })),
     NextShardIterator: stream.endedAt && next === stream.last ? undefined : iteratorOf(stream, next),
   };
 };

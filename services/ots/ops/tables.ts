@@ -9,13 +9,13 @@ import { tableNameOf } from '../core/requests/common.ts';
 import { defineTable } from '../core/requests/define-table.ts';
 import type { Table } from '../core/table.ts';
 import { changeTable, insertTable, listTables as readTables, readUsage } from '../store/catalogue.ts';
-import { ANY_RIGHT, type Call, demand, may, type Operation, tableFor } from './call.ts';
+import { ANY_RIGHT, type Call, may, type Operation, requireRight, tableFor } from './call.ts';
 
 const NAMES_MAX = 100;
 
 export const createTable: Operation = async (call, fields) => {
   const { name, definition } = defineTable(fields, { uuid: randomUUID(), nowMs: call.nowMs() });
-  demand(call, ['admin'], name);
+  requireRight(call, ['admin'], name);
   const table = await inTransaction(call.store.db, (tx) => insertTable(tx, name, definition));
   call.log.info({ table: name, by: call.caller.name }, 'ots.table_created');
   // The table is usable at once, but DynamoDB answers `CREATING`.

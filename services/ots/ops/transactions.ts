@@ -12,7 +12,7 @@ import { allOrCancel, canonicalJson, parseTransaction, readActions } from '../co
 import type { Table } from '../core/table.ts';
 import { itemBytes } from '../core/value.ts';
 import { TOKENS } from '../store/catalogue.ts';
-import { areDistinct, type Place, placeOf } from '../store/keys.ts';
+import { addressOf, areDistinct, type ItemAddress } from '../store/keys.ts';
 import { readItems } from '../store/read.ts';
 import { type Operation, tablesOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
@@ -20,8 +20,8 @@ import { collectionSizes } from './collection-sizes.ts';
 /** How long a `ClientRequestToken` makes retries idempotent. As in DynamoDB. */
 const TOKEN_S = 600;
 
-function checkDistinct(places: readonly Place[]): void {
-  if (!areDistinct(places)) throw invalid('Transaction request cannot include multiple operations on one item');
+function checkDistinct(addresses: readonly ItemAddress[]): void {
+  if (!areDistinct(addresses)) throw invalid('Transaction request cannot include multiple operations on one item');
 }
 
 const readCharges = (tables: readonly Table[], items: readonly (Item | undefined)[]): Charge[] =>
@@ -37,9 +37,9 @@ export const transactGetItems: Operation = async (call, fields) => {
   );
   const tables = await tablesOfItems(call, gets);
   allOrCancel(gets, ({ key }, i) => checkKey(tables[i]!, key));
-  const places = gets.map(({ key }, i) => placeOf(tables[i]!, key));
-  checkDistinct(places);
-  const items = await readItems(call.store.db, places);
+  const addresses = gets.map(({ key }, i) => addressOf(tables[i]!, key));
+  checkDistinct(addresses);
+  const items = await readItems(call.store.db, addresses);
   const Responses = gets.map(({ projection }, i) => {
     const item = items[i] && projection ? project(items[i], projection) : items[i];
     return item && Object.keys(item).length > 0 ? { Item: item } : {};
@@ -57,8 +57,8 @@ export const transactWriteItems: Operation = async (call, fields) => {
   const uses = writes.map(({ tableName, kind }) => ({ tableName, right: kind === 'ConditionCheck' ? 'read' : 'write' }) as const);
   const tables = await tablesOfItems(call, uses);
   allOrCancel(writes, (write, i) => checkWrite(tables[i]!, write), { refusesEmptyKeys: true });
-  const places = writes.map(({ item }, i) => placeOf(tables[i]!, item));
-  checkDistinct(places);
+  const addresses = writes.map(({ item }, i) => addressOf(tables[i]!, item));
+  checkDistinct(addresses);
 
   const nowS = Math.floor(call.nowMs() / 1_000);
   const receipts: Item[] =
@@ -73,9 +73,9 @@ export const transactWriteItems: Operation = async (call, fields) => {
         ];
   const isRepeated = (receipt: Item | undefined): boolean => Number(receipt?.until?.N) > nowS;
   const { before, after } = await call.store.write({
-    places: [...places, ...receipts.map((receipt) => placeOf(TOKENS, receipt))],
+    addresses: [...addresses, ...receipts.map((receipt) => addressOf(TOKENS, receipt))],
     decide(found, present) {
-      const receipt = found[places.length];
+      const receipt = found[addresses.length];
       if (!isRepeated(receipt)) return [...allOrCancel(writes, (write, i) => applyWrite(present[i]!, write, found[i])), ...receipts];
       if (receipt!.digest!.S === receipts[0]!.digest!.S) return found;
       throw new OtsError(
@@ -86,7 +86,7 @@ export const transactWriteItems: Operation = async (call, fields) => {
   });
   const written = tables.map((table, i) => ({ table, item: writes[i]!.item }));
   return {
-    ConsumedCapacity: isRepeated(before[places.length])
+    ConsumedCapacity: isRepeated(before[addresses.length])
       ? consumedCapacity(mode, () => readCharges(tables, before), 'Read')
       : consumedCapacity(mode, () => tables.flatMap((table, i) => writeCharges(table, before[i], after[i], TRANSACTION_FACTOR)), 'Write'),
     ItemCollectionMetrics: wantsSizes ? await collectionSizes(call, written) : undefined,

@@ -5,7 +5,7 @@ import { asViolation } from '../core/errors.ts';
 import { type Path, project } from '../core/expressions/path.ts';
 import { capacityMode, tableNameOfItems, wantsCollectionSizes } from '../core/requests/common.ts';
 import { applyWrite, checkWrite, type ItemWrite, noteWriteFields, parseWrite } from '../core/requests/item-write.ts';
-import { placeOf } from '../store/keys.ts';
+import { addressOf } from '../store/keys.ts';
 import { type Operation, tableOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
@@ -26,7 +26,7 @@ export const writeItem =
     const table = await tableOfItems(call, 'write', name);
     checkWrite(table, write);
     const written = await call.store.write({
-      places: [placeOf(table, write.item)],
+      addresses: [addressOf(table, write.item)],
       decide: ([before], [present]) => [applyWrite(present!, write, before)],
     });
     const [before, after] = [written.before[0], written.after[0]];

@@ -1,7 +1,7 @@
 /** The WAL archive of the tables' database, and the points in time that it can restore. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
-import { joined, readSeries, type Span, spanFor, spansOf } from '../../archive/client.ts';
+import { mergeSpans, readSeries, type Span, spanFor, spansOf } from '../../archive/client.ts';
 import { ArchiveError } from '../../archive/contract.ts';
 import type { BackupStore } from '../../backup/contract.ts';
 import { openDatabase, rows } from '../../base/database.ts';
@@ -18,7 +18,7 @@ export interface TableArchive {
 }
 
 /** A point in time, with the files to restore it from. They are pinned because the archive grows, so every replay ends at the same commit. */
-export interface Moment {
+export interface RestorePoint {
   readonly ms: number;
   /** The restore point is the end of `lastSegment`, and `ms` is only approximate. */
   readonly isLatest: boolean;
@@ -35,8 +35,8 @@ const inUtc = (ms: number): string => new Date(ms).toISOString();
 const seriesOf = async ({ store, cluster }: TableArchive) => (await readSeries(store)).filter((each) => each.cluster === cluster);
 
 /** The newest gapless range of restorable time. Undefined before the first base backup. */
-export const newestMoments = async (archive: TableArchive): Promise<{ fromMs: number; toMs: number } | undefined> =>
-  joined(spansOf(await seriesOf(archive))).at(-1);
+export const newestRestorableRange = async (archive: TableArchive): Promise<{ fromMs: number; toMs: number } | undefined> =>
+  mergeSpans(spansOf(await seriesOf(archive))).at(-1);
 
 /** Makes Postgres archive its newest WAL now, rather than within a minute. @returns whether all commits so far are in the archive */
 export async function flush(archive: TableArchive): Promise<boolean> {
@@ -55,9 +55,9 @@ export async function flush(archive: TableArchive): Promise<boolean> {
 }
 
 /** `wanted` must not be in the future. Errors: NoMoment, listing the restorable ranges. */
-export async function fixMoment(archive: TableArchive, wanted: number | 'latest'): Promise<Moment> {
+export async function pinRestorePoint(archive: TableArchive, wanted: number | 'latest'): Promise<RestorePoint> {
   const isLatest = wanted === 'latest';
-  const isBeyond = isLatest || wanted > ((await newestMoments(archive))?.toMs ?? Number.POSITIVE_INFINITY);
+  const isBeyond = isLatest || wanted > ((await newestRestorableRange(archive))?.toMs ?? Number.POSITIVE_INFINITY);
   const isFlushed = isBeyond && (await flush(archive));
   // A file's modification time lags the clock by some milliseconds, so a very recent time may seem to be missing even after a flush.
   const series = await seriesOf(archive);
@@ -68,9 +68,9 @@ export async function fixMoment(archive: TableArchive, wanted: number | 'latest'
 }
 
 /** Errors: NoMoment. */
-export async function spanOf(archive: TableArchive, { ms, series, base, lastSegment }: Moment): Promise<Span> {
+export async function spanOf(archive: TableArchive, { ms, series, base, lastSegment }: RestorePoint): Promise<Span> {
   const span = spansOf(await seriesOf(archive)).find((each) => each.series.id === series && each.base.id === base);
   const count = (span?.segments.findIndex(({ file }) => file === lastSegment) ?? -1) + 1;
-  if (!span || count === 0) throw new ArchiveError('NoMoment', `${archive.store.place} no longer has all files for ${inUtc(ms)}`);
+  if (!span || count === 0) throw new ArchiveError('NoMoment', `${archive.store.location} no longer has all files for ${inUtc(ms)}`);
   return { ...span, segments: span.segments.slice(0, count) };
 }

@@ -3,9 +3,9 @@ import type { Pace } from '../../base/pace.ts';
 import { quantity } from '../../base/units.ts';
 import { restoredDefinition } from '../core/requests/restore-table.ts';
 import type { Table } from '../core/table.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { changeTable, findTables, readUsage } from '../store/catalogue.ts';
-import { rangeAfter, WHOLE } from '../store/keys.ts';
+import { FULL_RANGE, rangeAfter } from '../store/keys.ts';
 import { readRange } from '../store/read.ts';
 import { updateTask } from '../store/tasks.ts';
 import { type Write, writeAll } from '../store/write.ts';
@@ -26,7 +26,7 @@ async function sourceIn(past: Queryable, state: RestoreState): Promise<Table> {
 
 /** Copies items from the replayed database until the step's time is up, then opens the new table if it is complete. The cursor is the last key. */
 export async function copyTable(
-  { store: { db }, log }: Front,
+  { store: { db }, log }: Frontend,
   { id, state, past }: { id: string; state: RestoreState; past: Queryable },
   cursor: string | undefined,
   pace: Pace,
@@ -40,14 +40,14 @@ export async function copyTable(
         : table,
     );
   for (let after = cursor; ; ) {
-    const range = after === undefined ? WHOLE : rangeAfter(WHOLE, after);
-    const { found, rest } = await readRange(past, { tableId: source.id, range, most: pace.atOnce(ITEMS_AT_ONCE) });
-    const places = found.map(({ key }) => ({ tableId: target.id, key }));
+    const range = after === undefined ? FULL_RANGE : rangeAfter(FULL_RANGE, after);
+    const { found, rest } = await readRange(past, { tableId: source.id, range, limit: pace.atOnce(ITEMS_AT_ONCE) });
+    const addresses = found.map(({ key }) => ({ tableId: target.id, key }));
     // A delayed retry of a step must not change a table that clients already use.
     const decide: Write['decide'] = (before, [table]) => (table!.isCreating ? found.map(({ item }) => item) : before);
-    const [written] = found.length > 0 ? await writeAll(db, [{ places, decide }]) : [];
+    const [written] = found.length > 0 ? await writeAll(db, [{ addresses, decide }]) : [];
     if (written instanceof Error) throw written;
-    await pace.did(
+    await pace.record(
       found.length,
       found.reduce((sum, { bytes }) => sum + bytes, 0),
     );

@@ -2,15 +2,15 @@ import { sql } from 'drizzle-orm';
 import { REQUESTS_DIRECTORY } from '../../archive/client.ts';
 import { openStore } from '../../backup/client.ts';
 import { type Queryable, rows } from '../../base/database.ts';
-import type { Machine } from '../machine.ts';
+import type { OtsHost } from '../host.ts';
 import type { TableArchive } from './archive.ts';
 
 /** The archive of the cluster's own database, if archiving is enabled. */
 export async function ownArchive(
-  machine: Pick<Machine, 'ownArchive'>,
+  host: Pick<OtsHost, 'ownArchive'>,
   { cluster, url, db }: { cluster: string; url: string; db: Queryable },
 ): Promise<TableArchive | undefined> {
-  const settings = machine.ownArchive();
+  const settings = host.ownArchive();
   if (!settings) return undefined;
   // Stale archive settings remain in the directory of a cluster that has switched to the server at FEITIAN_DATABASE_URL.
   const [server] = await rows<{ command: string }>(db, sql`select current_setting('archive_command') as command`);

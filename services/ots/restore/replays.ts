@@ -8,10 +8,10 @@ import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
-import type { Machine } from '../machine.ts';
-import { type Moment, spanOf, type TableArchive } from './archive.ts';
+import type { OtsHost } from '../host.ts';
+import { type RestorePoint, spanOf, type TableArchive } from './archive.ts';
 
-const LOOK_EVERY_MS = 1_000;
+const POLL_MS = 1_000;
 /** A restore that is paused for longer frees its disk space, and has to replay again. */
 const UNUSED_MS_MAX = 10 * 60_000;
 
@@ -23,20 +23,20 @@ interface Replay {
 }
 
 export interface ReplayRequest {
-  readonly moment: Moment;
+  readonly moment: RestorePoint;
   archive(): Promise<TableArchive>;
   isOver(): Promise<boolean>;
 }
 
 export class Replays {
   /** Unique id of this frontend. */
-  readonly front: string = newId('front');
-  readonly #machine: Pick<Machine, 'openPast'>;
+  readonly frontendId: string = newId('front');
+  readonly #host: Pick<OtsHost, 'openReplay'>;
   readonly #log: Logger;
   readonly #byTask = new Map<string, Replay>();
 
-  constructor(machine: Pick<Machine, 'openPast'>, log: Logger) {
-    this.#machine = machine;
+  constructor(host: Pick<OtsHost, 'openReplay'>, log: Logger) {
+    this.#host = host;
     this.#log = log;
   }
 
@@ -86,13 +86,13 @@ export class Replays {
     const { username, pathname } = new URL(archive.adminUrl);
     const login = { user: decodeURIComponent(username), database: decodeURIComponent(pathname.slice(1)) };
     const span = await spanOf(archive, moment);
-    return this.#machine.openPast({ store: archive.store, span, moment: moment.isLatest ? 'latest' : moment.ms, ...login, signal });
+    return this.#host.openReplay({ store: archive.store, span, moment: moment.isLatest ? 'latest' : moment.ms, ...login, signal });
   }
 
   async #watch(task: string, replay: Replay, { isOver }: ReplayRequest): Promise<void> {
     const { signal } = replay.closing;
     while (!signal.aborted) {
-      await pause(LOOK_EVERY_MS, signal);
+      await pause(POLL_MS, signal);
       const isUnused = performance.now() - replay.usedAtMs > UNUSED_MS_MAX;
       if (!signal.aborted && (isUnused || (await isOver().catch(() => false))) && !signal.aborted) await this.drop(task);
     }

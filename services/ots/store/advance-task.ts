@@ -4,7 +4,7 @@ import { tasks } from '../tables.ts';
 import type { Task } from './tasks.ts';
 
 /** Thrown when a concurrent step has changed or ended the task since it was read. */
-export class Overtaken extends Error {
+export class TaskConflict extends Error {
   override readonly name = 'TaskConflict';
 }
 
@@ -20,6 +20,6 @@ export async function advanceTask<State>(
     .set({ state: JSON.stringify(state), ...(end && { endedAt: sql`now()`, failure: end.failure ?? null }) })
     .where(and(eq(tasks.id, task.id), isNull(tasks.endedAt), eq(tasks.state, JSON.stringify(task.state))))
     .returning({ endedAt: tasks.endedAt, failure: tasks.failure });
-  if (!row) throw new Overtaken();
+  if (!row) throw new TaskConflict();
   return { ...task, ...row, state };
 }

@@ -7,7 +7,7 @@ import { notFound } from '../core/errors.ts';
 import { type Definition, expiryIndexOn, type Table } from '../core/table.ts';
 import { leftovers, limits, tables } from '../tables.ts';
 import { integers, texts } from './columns.ts';
-import { followDefinition } from './streams.ts';
+import { syncStream } from './streams.ts';
 
 /** The first key of our advisory locks; the second is a table id. Arbitrary, but the same in every version. */
 const LOCKS = sql.raw('7203682');
@@ -48,7 +48,7 @@ export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
 }
 
 /** Takes shared locks, so that these definitions cannot change until the transaction ends. @returns the tables that still exist */
-export async function holdTables(tx: Queryable, ids: readonly number[]): Promise<Map<number, Table>> {
+export async function lockTablesShared(tx: Queryable, ids: readonly number[]): Promise<Map<number, Table>> {
   const sorted = integers([...new Set(ids)].sort((a, b) => a - b));
   // Unlike a row lock, an advisory lock is fair: a stream of writers cannot starve a change of the definition.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(${LOCKS}, id) from unnest(${sorted}) as id`);
@@ -65,7 +65,7 @@ export async function insertTable(tx: Queryable, name: string, definition: Defin
     .returning();
   if (!row) throw new OtsError('ResourceInUseException', `Table already exists: ${name}`);
   const table = toTable(row);
-  await followDefinition(tx, undefined, table);
+  await syncStream(tx, undefined, table);
   return table;
 }
 
@@ -95,9 +95,9 @@ export function changeTable<Changed extends Table | undefined>(
       await tx.delete(limits).where(sql`${limits.kind} = 'table' and ${limits.name} = ${name}`);
     }
     const idsOf = (table: Table | undefined): number[] => (table ? [0, ...table.indexes.map((index) => index.id)] : []);
-    const gone = idsOf(before).filter((indexId) => !idsOf(after).includes(indexId));
-    if (gone.length > 0) await tx.insert(leftovers).values(gone.map((indexId) => ({ tableId: id, indexId })));
-    await followDefinition(tx, before, after);
+    const deletedIds = idsOf(before).filter((indexId) => !idsOf(after).includes(indexId));
+    if (deletedIds.length > 0) await tx.insert(leftovers).values(deletedIds.map((indexId) => ({ tableId: id, indexId })));
+    await syncStream(tx, before, after);
     return after as Changed;
   });
 }

@@ -2,7 +2,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
-import { type Index, shownBy, type Table } from '../core/table.ts';
+import { type Index, projectToIndex, type Table } from '../core/table.ts';
 import { itemBytes } from '../core/value.ts';
 import { integers, texts } from './columns.ts';
 import { entryKey } from './keys.ts';
@@ -16,7 +16,7 @@ export interface Entry {
 }
 
 /** A change in the item count and size of a table (index 0) or an index. */
-export interface Gain {
+export interface UsageDelta {
   readonly tableId: number;
   readonly indexId: number;
   readonly items: number;
@@ -27,41 +27,43 @@ export interface Gain {
 const SLOTS = 16;
 
 export function entryOf(table: Table, index: Index, itemKey: string, item: Item | undefined): Entry | undefined {
-  const shown = shownBy(index, table, item);
-  return shown && { tableId: table.id, indexId: index.id, key: entryKey(index, shown, itemKey), itemKey, bytes: itemBytes(shown) };
+  const projected = projectToIndex(index, table, item);
+  return (
+    projected && { tableId: table.id, indexId: index.id, key: entryKey(index, projected, itemKey), itemKey, bytes: itemBytes(projected) }
+  );
 }
 
-const places = (entries: readonly Entry[]) =>
+const keyColumns = (entries: readonly Entry[]) =>
   sql`${integers(entries.map(({ tableId }) => tableId))}, ${integers(entries.map(({ indexId }) => indexId))}, ${texts(entries.map(({ key }) => key))}`;
 
 /** An index that is backfilling may lack an entry, or have it already. So this and `addEntries` count only the rows that they change. */
-export async function removeEntries(tx: Queryable, entries: readonly Entry[]): Promise<Gain[]> {
+export async function removeEntries(tx: Queryable, entries: readonly Entry[]): Promise<UsageDelta[]> {
   if (entries.length === 0) return [];
-  return rows<Gain>(
+  return rows<UsageDelta>(
     tx,
-    sql`delete from ots.entries e using unnest(${places(entries)}) as u(table_id, index_id, key)
+    sql`delete from ots.entries e using unnest(${keyColumns(entries)}) as u(table_id, index_id, key)
         where e.table_id = u.table_id and e.index_id = u.index_id and e.key = decode(u.key, 'hex')
         returning e.table_id as "tableId", e.index_id as "indexId", -1 as items, -e.bytes as bytes`,
   );
 }
 
-export async function addEntries(tx: Queryable, entries: readonly Entry[]): Promise<Gain[]> {
+export async function addEntries(tx: Queryable, entries: readonly Entry[]): Promise<UsageDelta[]> {
   if (entries.length === 0) return [];
-  return rows<Gain>(
+  return rows<UsageDelta>(
     tx,
     sql`insert into ots.entries (table_id, index_id, key, item_key, bytes)
         select table_id, index_id, decode(key, 'hex'), decode(item_key, 'hex'), bytes
-        from unnest(${places(entries)}, ${texts(entries.map(({ itemKey }) => itemKey))}, ${integers(entries.map(({ bytes }) => bytes))})
+        from unnest(${keyColumns(entries)}, ${texts(entries.map(({ itemKey }) => itemKey))}, ${integers(entries.map(({ bytes }) => bytes))})
           as u(table_id, index_id, key, item_key, bytes)
         on conflict do nothing
         returning table_id as "tableId", index_id as "indexId", 1 as items, bytes`,
   );
 }
 
-export async function addUsage(tx: Queryable, all: readonly Gain[]): Promise<void> {
-  const gains = all.filter(({ items, bytes }) => items !== 0 || bytes !== 0);
-  if (gains.length === 0) return;
-  const column = (name: keyof Gain) => integers(gains.map((gain) => gain[name]));
+export async function addUsage(tx: Queryable, all: readonly UsageDelta[]): Promise<void> {
+  const deltas = all.filter(({ items, bytes }) => items !== 0 || bytes !== 0);
+  if (deltas.length === 0) return;
+  const column = (name: keyof UsageDelta) => integers(deltas.map((delta) => delta[name]));
   await tx.execute(
     sql`insert into ots.usage as old (table_id, index_id, slot, items, bytes)
         select table_id, index_id, ${Math.floor(Math.random() * SLOTS)}::smallint, sum(items), sum(bytes)

@@ -3,7 +3,7 @@ import type { Database, Queryable } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
 import { expiryIndex, type Table } from '../core/table.ts';
 import { attribute, itemBytes } from '../core/value.ts';
-import { placeOf, rangeOf } from './keys.ts';
+import { addressOf, rangeOf } from './keys.ts';
 import { type Found, readRange } from './read.ts';
 import { type MaybeItem, type Write, writeAll } from './write.ts';
 
@@ -11,13 +11,13 @@ import { type MaybeItem, type Write, writeAll } from './write.ts';
 const AGE_S_MAX = 5 * 365 * 86_400;
 
 /** Up to `limit` expired items, oldest first. */
-export async function findExpired(db: Queryable, table: Table, nowMs: number, most: number): Promise<Found[]> {
+export async function findExpired(db: Queryable, table: Table, nowMs: number, limit: number): Promise<Found[]> {
   const index = expiryIndex(table);
   if (!index) return [];
   const nowS = Math.floor(nowMs / 1_000);
   const values = [nowS - AGE_S_MAX, nowS].map((seconds) => ({ N: String(seconds) }));
   const range = rangeOf({ partition: [], sort: [{ name: index.sort[0]!.name, operator: 'BETWEEN', values }] });
-  return (await readRange(db, { tableId: table.id, indexId: index.id, range, most })).found;
+  return (await readRange(db, { tableId: table.id, indexId: index.id, range, limit })).found;
 }
 
 /** @returns what was removed, or undefined if nothing was due */
@@ -25,14 +25,14 @@ export async function expire(
   db: Database,
   table: Table,
   nowMs: number,
-  most: number,
+  limit: number,
 ): Promise<{ items: number; bytes: number } | undefined> {
-  const found = await findExpired(db, table, nowMs, most);
+  const found = await findExpired(db, table, nowMs, limit);
   if (found.length === 0) return undefined;
   const index = expiryIndex(table)!;
   const timeOf = (item: MaybeItem): string | undefined => attribute(item, index.sort[0]!.name)?.N;
   const write: Write = {
-    places: found.map(({ item }) => placeOf(table, item)),
+    addresses: found.map(({ item }) => addressOf(table, item)),
     // Since the items were found, an item's expiry time or the table's TTL setting may have changed.
     decide: (before, [now]) =>
       before.map((item, i) => (expiryIndex(now!)?.id === index.id && timeOf(item) === timeOf(found[i]!.item) ? undefined : item)),

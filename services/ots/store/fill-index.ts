@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../../base/database.ts';
-import { holdTables } from './catalogue.ts';
+import { lockTablesShared } from './catalogue.ts';
 import { keyOf } from './columns.ts';
 import { addEntries, addUsage, entryOf } from './entries.ts';
 
@@ -12,15 +12,15 @@ export interface Filled {
 }
 
 /** Backfills a new index with the next items after the key `after`. Their writers wait meanwhile, so no entry is stale. */
-export function fillIndex(db: Database, tableId: number, indexId: number, after: string, most: number): Promise<Filled> {
+export function fillIndex(db: Database, tableId: number, indexId: number, after: string, limit: number): Promise<Filled> {
   return inTransaction(db, async (tx) => {
-    const table = (await holdTables(tx, [tableId])).get(tableId);
+    const table = (await lockTablesShared(tx, [tableId])).get(tableId);
     const index = table?.indexes.find(({ id }) => id === indexId);
     if (!table || !index) return { items: 0, bytes: 0 };
     const found = await rows<{ hex: string; item: string; bytes: number }>(
       tx,
       sql`select encode(key, 'hex') as hex, item, bytes from ots.items
-          where table_id = ${tableId} and key > ${keyOf(after)} order by key limit ${most} for share`,
+          where table_id = ${tableId} and key > ${keyOf(after)} order by key limit ${limit} for share`,
     );
     const entries = found.flatMap(({ hex, item }) => entryOf(table, index, hex, JSON.parse(item)) ?? []);
     await addUsage(tx, await addEntries(tx, entries));

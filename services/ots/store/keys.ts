@@ -14,7 +14,7 @@ import type { KeyCondition } from '../core/requests/key-condition.ts';
 import type { Index, KeySchema, Table } from '../core/table.ts';
 import { bytesOf } from '../core/value.ts';
 
-export interface Place {
+export interface ItemAddress {
   readonly tableId: number;
   readonly key: string;
 }
@@ -27,17 +27,17 @@ export interface Range {
 
 /** Sorts after every hash. */
 const END = 'ff'.repeat(33);
-export const WHOLE: Range = { from: '', to: END };
+export const FULL_RANGE: Range = { from: '', to: END };
 
 export function itemKey({ partition, sort }: KeySchema, item: Item): string {
   return partitionOf(partition.map(({ name }) => item[name]!)) + sort.map(({ name }) => encode(item[name]!)).join('');
 }
 
-export const placeOf = (table: Table, item: Item): Place => ({ tableId: table.id, key: itemKey(table, item) });
+export const addressOf = (table: Table, item: Item): ItemAddress => ({ tableId: table.id, key: itemKey(table, item) });
 
-export const idOf = ({ tableId, key }: Place): string => `${tableId}/${key}`;
+export const idOf = ({ tableId, key }: ItemAddress): string => `${tableId}/${key}`;
 
-export const areDistinct = (places: readonly Place[]): boolean => new Set(places.map(idOf)).size === places.length;
+export const areDistinct = (addresses: readonly ItemAddress[]): boolean => new Set(addresses.map(idOf)).size === addresses.length;
 
 export const entryKey = (index: Index, item: Item, keyOfItem: string): string => itemKey(index, item) + hash('sha256', keyOfItem);
 

@@ -1,9 +1,9 @@
-import { acceptedSettings, type Database, isDatabaseAway, type OpenDatabase, openDatabase } from '../../base/database.ts';
+import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../base/database.ts';
 import { Gather } from '../../base/gather.ts';
 import type { Item, OtsError } from '../contract.ts';
 import type { Table } from '../core/table.ts';
 import { findTables } from './catalogue.ts';
-import type { Place } from './keys.ts';
+import type { ItemAddress } from './keys.ts';
 import { readItems } from './read.ts';
 import { UnknownOutcome, type Write, type Written, writeAll } from './write.ts';
 
@@ -11,7 +11,7 @@ import { UnknownOutcome, type Write, type Written, writeAll } from './write.ts';
 export interface Store {
   readonly db: Database;
   findTable(name: string): Promise<Table | undefined>;
-  readItem(place: Place): Promise<Item | undefined>;
+  readItem(address: ItemAddress): Promise<Item | undefined>;
   /** Resolves when the change is durable. Errors: ResourceNotFoundException, and those of `decide`. */
   write(write: Write): Promise<Written>;
 }
@@ -35,25 +35,30 @@ export async function openItemsDatabase(url: string): Promise<OpenDatabase> {
 
 export function openStore(db: Database): Store {
   const fail = (_each: unknown, error: unknown): Promise<never> => Promise.reject(error);
-  const tables = new Gather({ work: (names: string[]) => findTables(db, names), alone: fail, atOnce: 2, most: 1_000 });
-  const reads = new Gather({ work: (places: Place[]) => readItems(db, places), alone: fail, atOnce: 2, most: 100 });
+  const tables = new Gather({ work: (names: string[]) => findTables(db, names), onItemFailed: fail, concurrency: 2, batchSizeMax: 1_000 });
+  const reads = new Gather({
+    work: (addresses: ItemAddress[]) => readItems(db, addresses),
+    onItemFailed: fail,
+    concurrency: 2,
+    batchSizeMax: 100,
+  });
   const writers = (most: number): Gather<Write, Written | OtsError> =>
     new Gather({
       work: (writes) => writeAll(db, writes),
       // A write that may have been committed must not run again.
-      alone: async (write, error) =>
-        error instanceof UnknownOutcome || isDatabaseAway(error) ? Promise.reject(error) : (await writeAll(db, [write]))[0]!,
-      atOnce: 2,
-      most,
+      onItemFailed: async (write, error) =>
+        error instanceof UnknownOutcome || isDatabaseUnavailable(error) ? Promise.reject(error) : (await writeAll(db, [write]))[0]!,
+      concurrency: 2,
+      batchSizeMax: most,
     });
   // An item can have 400 KB and a transaction 100 items, so these batch sizes bound the memory.
   const [small, large] = [writers(100), writers(8)];
   return {
     db,
-    findTable: (name) => tables.ask(name),
-    readItem: (place) => reads.ask(place),
+    findTable: (name) => tables.add(name),
+    readItem: (address) => reads.add(address),
     async write(write) {
-      const result = await (write.places.length <= 4 ? small : large).ask(write);
+      const result = await (write.addresses.length <= 4 ? small : large).add(write);
       if (result instanceof Error) throw result;
       return result;
     },

@@ -3,13 +3,13 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
 import { integers, keyOf, texts } from './columns.ts';
-import { type Place, type Range, rangeAfter } from './keys.ts';
+import { type ItemAddress, type Range, rangeAfter } from './keys.ts';
 
-export async function readItems(db: Queryable, places: readonly Place[]): Promise<(Item | undefined)[]> {
+export async function readItems(db: Queryable, addresses: readonly ItemAddress[]): Promise<(Item | undefined)[]> {
   const found = await rows<{ item: string | null }>(
     db,
     sql`select (select item from ots.items i where i.table_id = u.table_id and i.key = decode(u.key, 'hex')) as item
-        from unnest(${integers(places.map(({ tableId }) => tableId))}, ${texts(places.map(({ key }) => key))}) as u(table_id, key)`,
+        from unnest(${integers(addresses.map(({ tableId }) => tableId))}, ${texts(addresses.map(({ key }) => key))}) as u(table_id, key)`,
   );
   return found.map(({ item }) => (item === null ? undefined : JSON.parse(item)));
 }
@@ -22,7 +22,7 @@ export interface RangeRequest {
   /** @default true */
   readonly isForward?: boolean;
   /** @default as many as one statement reads */
-  readonly most?: number;
+  readonly limit?: number;
 }
 
 export interface Found {
@@ -38,9 +38,9 @@ const [ROWS_MAX, BYTES_MAX] = [1_000, 2 ** 20];
 /** The first items of a range, with all attributes. @returns also the `rest` of the range, if it may have more items */
 export async function readRange(db: Queryable, request: RangeRequest): Promise<{ found: Found[]; rest?: Range }> {
   const { tableId, indexId, range, isForward = true } = request;
-  const most = Math.min(request.most ?? ROWS_MAX, ROWS_MAX);
+  const limit = Math.min(request.limit ?? ROWS_MAX, ROWS_MAX);
   const order = sql.raw(isForward ? 'key' : 'key desc');
-  const first = sql`key >= ${keyOf(range.from)} and key < ${keyOf(range.to)} order by ${order} limit ${most}`;
+  const first = sql`key >= ${keyOf(range.from)} and key < ${keyOf(range.to)} order by ${order} limit ${limit}`;
   const source =
     indexId === undefined
       ? sql`select key, item, bytes from ots.items where table_id = ${tableId} and ${first}`
@@ -54,7 +54,7 @@ export async function readRange(db: Queryable, request: RangeRequest): Promise<{
         from (${source}) page order by ${order}`,
   );
   const found = all.flatMap(({ hex, item, bytes }) => (item === null ? [] : [{ key: hex, bytes, item: JSON.parse(item) as Item }]));
-  const isEnd = all.length < most && found.length === all.length;
+  const isEnd = all.length < limit && found.length === all.length;
   return isEnd ? { found } : { found, rest: rangeAfter(range, found.at(-1)!.key, isForward) };
 }
 

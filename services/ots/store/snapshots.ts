@@ -10,10 +10,10 @@ import type { Snapshot } from '../core/copies/export.ts';
 
 /** Each snapshot holds one of the frontend's 16 connections. */
 export const SNAPSHOTS_MAX = 4;
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** SQLSTATEs for importing a snapshot that no transaction holds. They vary by Postgres version. */
 const LOST = ['22023', '42704', '55000'];
-const ONE_MOMENT = sql`set transaction isolation level repeatable read, read only`;
+const REPEATABLE_READ = sql`set transaction isolation level repeatable read, read only`;
 
 const heldBy = new WeakMap<Database, number>();
 
@@ -38,7 +38,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holde
   return new Promise((resolve, reject) => {
     let onError = reject;
     db.transaction(async (tx) => {
-      await tx.execute(ONE_MOMENT);
+      await tx.execute(REPEATABLE_READ);
       // This transaction locks no item, so it can have a longer timeout than others, in case the frontend is only slow.
       await tx.execute(sql`set local idle_in_transaction_session_timeout = '60s'`);
       const [found] = await rows<Snapshot>(
@@ -50,7 +50,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holde
       resolve(await begin(snapshot, tx));
       onError = onLost;
       do {
-        await delay(LOOK_MS, undefined, { ref: false });
+        await delay(POLL_MS, undefined, { ref: false });
         await tx.execute(sql`select 1`);
       } while (await isNeeded(snapshot));
     })
@@ -63,7 +63,7 @@ export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holde
 export function inSnapshot<T>(db: Database, { id, sees }: Snapshot, read: (tx: Queryable) => Promise<T>): Promise<T> {
   assertInvariant(/^[\w-]+$/.test(id), 'the id of a snapshot needs no escapes');
   return db.transaction(async (tx) => {
-    await tx.execute(ONE_MOMENT);
+    await tx.execute(REPEATABLE_READ);
     // This statement cannot have parameters.
     await tx.execute(sql.raw(`set transaction snapshot '${id}'`)).catch((cause) => {
       throw LOST.includes(sqlState(cause) ?? '') ? new SnapshotLost('nobody holds it', { cause }) : cause;

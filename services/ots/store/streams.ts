@@ -9,7 +9,7 @@ import { texts } from './columns.ts';
 export type Stream = typeof streams.$inferSelect;
 
 /** Ends or starts a table's stream to match its changed definition. */
-export async function followDefinition(tx: Queryable, before: Table | undefined, after: Table | undefined): Promise<void> {
+export async function syncStream(tx: Queryable, before: Table | undefined, after: Table | undefined): Promise<void> {
   if (before?.stream?.label === after?.stream?.label) return;
   if (before?.stream)
     await tx
@@ -66,12 +66,12 @@ export interface StoredRecord {
 /** As in DynamoDB. */
 const BYTES_MAX = 2 ** 20;
 
-export async function readRecords(db: Queryable, streamId: number, after: number, most: number): Promise<StoredRecord[]> {
+export async function readRecords(db: Queryable, streamId: number, after: number, limit: number): Promise<StoredRecord[]> {
   const found = await rows<{ sequence: number; atMs: number; record: string }>(
     db,
     sql`select sequence, (extract(epoch from created_at) * 1000)::bigint as "atMs", record
         from (select *, sum(octet_length(record)) over (order by sequence) - octet_length(record) as before
-              from ots.records where stream_id = ${streamId} and sequence > ${after} order by sequence limit ${most}) page
+              from ots.records where stream_id = ${streamId} and sequence > ${after} order by sequence limit ${limit}) page
         where before < ${BYTES_MAX} order by sequence`,
   );
   return found.map((row) => ({ ...row, record: JSON.parse(row.record) }));

@@ -13,17 +13,18 @@ const ROWS_MAX = 2_000;
 const TASKS_KEPT_MS = 90 * 86_400_000;
 
 export async function sweep(db: Database, nowMs: number, signal?: AbortSignal): Promise<void> {
-  const goesOn = (): boolean => !signal?.aborted;
-  while (goesOn() && (await expire(db, TOKENS, nowMs, ROWS_MAX)));
+  const isRunning = (): boolean => !signal?.aborted;
+  while (isRunning() && (await expire(db, TOKENS, nowMs, ROWS_MAX)));
   await db.delete(tasks).where(lt(tasks.endedAt, new Date(nowMs - TASKS_KEPT_MS)));
   const oldest = sql`to_timestamp(${(nowMs - RECORDS_KEPT_MS) / 1_000})`;
   const hasWork = or(gt(streams.last, streams.trimmed), isNotNull(streams.endedAt));
   for (const { id } of await db.select({ id: streams.id }).from(streams).where(hasWork)) {
-    while (goesOn() && (await trim(db, id, oldest)));
+    while (isRunning() && (await trim(db, id, oldest)));
     await db.delete(streams).where(and(eq(streams.id, id), eq(streams.last, streams.trimmed), sql`${streams.endedAt} < ${oldest}`));
   }
   for (const { tableId, indexId } of await db.select().from(leftovers)) {
-    for (let after: string | undefined = ''; after !== undefined; after = await purge(db, tableId, indexId, after)) if (!goesOn()) return;
+    for (let after: string | undefined = ''; after !== undefined; after = await purge(db, tableId, indexId, after))
+      if (!isRunning()) return;
     for (const table of [usage, leftovers]) await db.delete(table).where(and(eq(table.tableId, tableId), eq(table.indexId, indexId)));
   }
 }

@@ -12,10 +12,10 @@ import { notFound } from '../core/errors.ts';
 import { recordOf, type StreamRecord } from '../core/stream-record.ts';
 import type { Table } from '../core/table.ts';
 import { isSameItem, itemBytes } from '../core/value.ts';
-import { holdTables } from './catalogue.ts';
+import { lockTablesShared } from './catalogue.ts';
 import { integers, texts } from './columns.ts';
 import { addEntries, addUsage, type Entry, entryOf, removeEntries } from './entries.ts';
-import { idOf, type Place } from './keys.ts';
+import { type ItemAddress, idOf } from './keys.ts';
 import { appendRecords } from './streams.ts';
 
 /** Undefined if the item does not exist. */
@@ -24,7 +24,7 @@ export type MaybeItem = Item | undefined;
 /** An atomic change of one or more items. */
 export interface Write {
   /** Must be distinct. */
-  readonly places: readonly Place[];
+  readonly addresses: readonly ItemAddress[];
   /** Maps the current item at each address to the new one. May run more than once. Throw an OtsError to reject the write. */
   decide(before: readonly MaybeItem[], tables: readonly Table[]): readonly MaybeItem[];
   /** See `StreamRecord`. */
@@ -37,14 +37,14 @@ export interface Written {
 }
 
 /** A locked item: its stored value, and its value after the requests applied so far. */
-interface Held extends Place {
+interface LockedItem extends ItemAddress {
   readonly stored: MaybeItem;
   readonly storedBytes: number;
   present: MaybeItem;
 }
 
-const columnsOf = (places: readonly Place[]) =>
-  sql`${integers(places.map(({ tableId }) => tableId))}, ${texts(places.map(({ key }) => key))}`;
+const columnsOf = (addresses: readonly ItemAddress[]) =>
+  sql`${integers(addresses.map(({ tableId }) => tableId))}, ${texts(addresses.map(({ key }) => key))}`;
 
 /** The commit was sent, but no answer came. */
 export class UnknownOutcome extends Error {
@@ -72,22 +72,22 @@ export async function writeAll(db: Database, writes: readonly Write[]): Promise<
 
 /** Like `writeAll`, in the caller's transaction, which must not lock items or usage in any other way. */
 export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<(Written | OtsError)[]> {
-  const places = writes.flatMap((write) => write.places);
-  const tables = await holdTables(
+  const addresses = writes.flatMap((write) => write.addresses);
+  const tables = await lockTablesShared(
     tx,
-    places.map(({ tableId }) => tableId),
+    addresses.map(({ tableId }) => tableId),
   );
-  const held = await lockItems(tx, places);
+  const locked = await lockItems(tx, addresses);
   const records: { tableId: number; record: StreamRecord }[] = [];
-  const apply = ({ places, decide, isExpiry }: Write): Written => {
-    if (places.some(({ tableId }) => !tables.has(tableId))) throw notFound();
-    const mine = places.map((place) => held.get(idOf(place))!);
-    const before = mine.map(({ present }) => present);
+  const apply = ({ addresses, decide, isExpiry }: Write): Written => {
+    if (addresses.some(({ tableId }) => !tables.has(tableId))) throw notFound();
+    const targets = addresses.map((address) => locked.get(idOf(address))!);
+    const before = targets.map(({ present }) => present);
     const after = decide(
       before,
-      places.map(({ tableId }) => tables.get(tableId)!),
+      addresses.map(({ tableId }) => tables.get(tableId)!),
     );
-    for (const [i, each] of mine.entries()) {
+    for (const [i, each] of targets.entries()) {
       if (isSameItem(before[i], after[i])) continue;
       each.present = after[i];
       const table = tables.get(each.tableId)!;
@@ -103,7 +103,7 @@ export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<
       throw error;
     }
   });
-  await storeItems(tx, [...held.values()], tables);
+  await storeItems(tx, [...locked.values()], tables);
   await appendRecords(tx, records);
   return results;
 }
@@ -112,9 +112,11 @@ export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<
  * A missing item cannot be locked, so an empty placeholder row is inserted: the primary key then decides who creates it. For an existing row, the
  * no-op update locks it and returns its newest state. No placeholder is ever committed.
  */
-async function lockItems(tx: Queryable, places: readonly Place[]): Promise<Map<string, Held>> {
-  const sorted = [...new Map(places.map((place) => [idOf(place), place]))].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, place]) => place);
-  const found = await rows<Place & { item: string; bytes: number }>(
+async function lockItems(tx: Queryable, addresses: readonly ItemAddress[]): Promise<Map<string, LockedItem>> {
+  const sorted = [...new Map(addresses.map((address) => [idOf(address), address]))]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([, address]) => address);
+  const found = await rows<ItemAddress & { item: string; bytes: number }>(
     tx,
     sql`insert into ots.items as old (table_id, key, item, bytes)
         select table_id, decode(key, 'hex'), '', 0 from unnest(${columnsOf(sorted)}) as u(table_id, key)
@@ -129,9 +131,9 @@ async function lockItems(tx: Queryable, places: readonly Place[]): Promise<Map<s
   );
 }
 
-async function storeItems(tx: Queryable, held: readonly Held[], tables: ReadonlyMap<number, Table>): Promise<void> {
-  const changed = held.filter(({ stored, present }) => stored !== present).map((each) => ({ ...each, bytes: itemBytes(each.present) }));
-  const [kept, absent] = [changed.filter(({ present }) => present), held.filter(({ present }) => !present)];
+async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: ReadonlyMap<number, Table>): Promise<void> {
+  const changed = locked.filter(({ stored, present }) => stored !== present).map((each) => ({ ...each, bytes: itemBytes(each.present) }));
+  const [kept, absent] = [changed.filter(({ present }) => present), locked.filter(({ present }) => !present)];
   if (kept.length > 0)
     await tx.execute(
       sql`update ots.items i set item = u.item, bytes = u.bytes
@@ -154,11 +156,11 @@ async function storeItems(tx: Queryable, held: readonly Held[], tables: Readonly
       if (now) added.push(now);
     }
   }
-  const ofItems = changed.map(({ tableId, stored, storedBytes, present, bytes }) => ({
+  const itemDeltas = changed.map(({ tableId, stored, storedBytes, present, bytes }) => ({
     tableId,
     indexId: 0,
     items: Number(present !== undefined) - Number(stored !== undefined),
     bytes: bytes - storedBytes,
   }));
-  await addUsage(tx, [...ofItems, ...(await removeEntries(tx, removed)), ...(await addEntries(tx, added))]);
+  await addUsage(tx, [...itemDeltas, ...(await removeEntries(tx, removed)), ...(await addEntries(tx, added))]);
 }

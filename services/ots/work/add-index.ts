@@ -12,7 +12,7 @@ export const addIndex: Work = {
     let after = cursor?.startsWith(prefix) ? cursor.slice(prefix.length) : '';
     while (pace.hasTime) {
       const { items, bytes, last } = await fillIndex(store.db, table.id, index.id, after, pace.atOnce(ITEMS_AT_ONCE));
-      await pace.did(items, bytes);
+      await pace.record(items, bytes);
       if (last === undefined) {
         await changeTable(store.db, table, (now) => ({
           ...now,

@@ -2,35 +2,35 @@
 import { hasCode } from '../../base/errors.ts';
 import type { Pace } from '../../base/pace.ts';
 import type { CopyKind, CopyState } from '../core/copies/task.ts';
-import type { Front } from '../front.ts';
-import { Overtaken } from '../store/advance-task.ts';
+import type { Frontend } from '../frontend.ts';
+import { TaskConflict } from '../store/advance-task.ts';
 import { findTask, type Task } from '../store/tasks.ts';
 import { OtsWorkError } from '../work-contract.ts';
 import type { Work } from './work.ts';
 
 /** Transient errors of object storage and Pangu. Users see them while the task waits. */
-const OBSTACLES = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'Internal', 'ENOSPC', 'EDQUOT', 'EIO'];
-const FINAL = ['NoSuchBucket', 'ObjectExists', 'QuotaExceeded', 'TableNotFoundException'];
+const TRANSIENT_CODES = ['Unavailable', 'DeadlineExceeded', 'Overloaded', 'Internal', 'ENOSPC', 'EDQUOT', 'EIO'];
+const FATAL_CODES = ['NoSuchBucket', 'ObjectExists', 'QuotaExceeded', 'TableNotFoundException'];
 
 export const workFailed = (message: string, cause?: unknown): OtsWorkError => new OtsWorkError('WorkFailed', message, { cause });
 
 export interface Copying<State> {
   /** Does some work, and stores the progress in the task. @returns why the task has to wait, if it does */
-  advance(front: Front, task: Task<State>, pace: Pace): Promise<string | undefined>;
+  advance(frontend: Frontend, task: Task<State>, pace: Pace): Promise<string | undefined>;
   /** Called after the task has ended. @returns the final message for the user */
-  conclude(front: Front, task: Task<State>): Promise<string>;
+  conclude(frontend: Frontend, task: Task<State>): Promise<string>;
 }
 
 export const copyStep =
   <State extends CopyState>(kind: CopyKind, { advance, conclude }: Copying<State>): Work['step'] =>
-  async (front, work, cursor, pace) => {
+  async (frontend, work, cursor, pace) => {
     const read = async (): Promise<Task<State>> => {
-      const task = await findTask<State>(front.store.db, kind, work.task!);
+      const task = await findTask<State>(frontend.store.db, kind, work.task!);
       if (!task) throw workFailed(`there is no ${kind} ${work.task}`);
       return task;
     };
     const before = await read();
-    const obstacle = before.endedAt ? undefined : await advance(front, before, pace).catch(toObstacle);
+    const obstacle = before.endedAt ? undefined : await advance(frontend, before, pace).catch(toObstacle);
     const task = await read();
     const { items, bytes } = task.state;
     const [countedItems = 0, countedBytes = 0] = cursor?.split(' ').map(Number) ?? [];
@@ -39,13 +39,13 @@ export const copyStep =
     const step = { done: false, cursor: `${items} ${bytes}`, obstacle };
     // A failing step cannot report its counts, so report them first and fail in the next step.
     if (!task.endedAt || (task.failure !== null && pace.objects !== 0)) return step;
-    const message = await conclude(front, task);
+    const message = await conclude(frontend, task);
     if (task.failure !== null) throw workFailed(task.failure);
     return { ...step, done: true, message };
   };
 
 function toObstacle(error: unknown): string | undefined {
-  if (error instanceof Overtaken) return undefined;
-  if (hasCode(error, ...OBSTACLES)) return `waiting for object storage: ${error.message}`;
-  throw hasCode(error, ...FINAL) ? workFailed(error.reason, error) : error;
+  if (error instanceof TaskConflict) return undefined;
+  if (hasCode(error, ...TRANSIENT_CODES)) return `waiting for object storage: ${error.message}`;
+  throw hasCode(error, ...FATAL_CODES) ? workFailed(error.reason, error) : error;
 }

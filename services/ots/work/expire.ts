@@ -9,7 +9,7 @@ export const expireItems: Work = {
     while (pace.hasTime) {
       const removed = await expire(store.db, table, nowMs(), pace.atOnce(ITEMS_AT_ONCE));
       if (!removed) return { done: true };
-      await pace.did(removed.items, removed.bytes);
+      await pace.record(removed.items, removed.bytes);
     }
     return { done: false };
   },

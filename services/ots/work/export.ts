@@ -10,15 +10,15 @@ import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Pace } from '../../base/pace.ts';
 import { type DataFile, directoryOf, type ExportState, exportMessage, manifestsOf, type Staged } from '../core/copies/export.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { objectsOf } from '../objects.ts';
-import { advanceTask, Overtaken } from '../store/advance-task.ts';
-import { type Range, rangeAfter, WHOLE } from '../store/keys.ts';
+import { advanceTask, TaskConflict } from '../store/advance-task.ts';
+import { FULL_RANGE, type Range, rangeAfter } from '../store/keys.ts';
 import { readRange } from '../store/read.ts';
 import { inSnapshot, SnapshotLost } from '../store/snapshots.ts';
 import { findTask, type Task, updateTask } from '../store/tasks.ts';
 import { copyStep } from './copy-step.ts';
-import { holdMoment } from './hold-moment.ts';
+import { holdExportSnapshot } from './export-snapshot.ts';
 import type { Work } from './work.ts';
 
 type Export = Task<ExportState>;
@@ -29,45 +29,49 @@ const PUBLISH_MS = 600_000;
 
 export const stagingOf = (id: string): string => `/.ots/exports/${id}`;
 
-const remove = async (front: Front, path: string): Promise<void> =>
-  (await front.pangu()).rm(path, { recursive: true, force: true, skipTrash: true });
+const remove = async (frontend: Frontend, path: string): Promise<void> =>
+  (await frontend.pangu()).rm(path, { recursive: true, force: true, skipTrash: true });
 
 export const exportTable: Work = {
   step: copyStep<ExportState>('export', {
-    async advance(front, task, pace) {
-      if (task.state.manifests) return publish(front, task);
-      if (!task.state.snapshot) return beginAgain(front, task);
-      return addFile(front, task, pace).catch((error) => {
-        if (error instanceof SnapshotLost || hasCode(error, 'ENOENT')) return beginAgain(front, task);
+    async advance(frontend, task, pace) {
+      if (task.state.manifests) return publish(frontend, task);
+      if (!task.state.snapshot) return restartExport(frontend, task);
+      return addFile(frontend, task, pace).catch((error) => {
+        if (error instanceof SnapshotLost || hasCode(error, 'ENOENT')) return restartExport(frontend, task);
         throw error;
       });
     },
-    async conclude(front, task) {
-      await remove(front, stagingOf(task.id));
+    async conclude(frontend, task) {
+      await remove(frontend, stagingOf(task.id));
       return task.failure ?? exportMessage(task);
     },
   }),
-  async abandon(front, { task: id, reason, isCancelled }) {
-    const task = await findTask<ExportState>(front.store.db, 'export', id);
+  async abandon(frontend, { task: id, reason, isCancelled }) {
+    const task = await findTask<ExportState>(frontend.store.db, 'export', id);
     if (!task) return;
     const failure = isCancelled ? 'the export was cancelled' : reason;
-    await updateTask(front.store.db, id, { state: { ...task.state, files: [], isCancelled }, failure });
-    await remove(front, stagingOf(id));
+    await updateTask(frontend.store.db, id, { state: { ...task.state, files: [], isCancelled }, failure });
+    await remove(frontend, stagingOf(id));
   },
 };
 
-async function beginAgain(front: Front, task: Export): Promise<string | undefined> {
+async function restartExport(frontend: Frontend, task: Export): Promise<string | undefined> {
   const empty = { ...task.state, files: [], after: undefined, items: 0, bytes: 0, isLate: true };
-  if (!(await holdMoment(front, task.id, task.state.table, (snapshot) => advanceTask(front.store.db, task, { ...empty, snapshot }))))
+  if (
+    !(await holdExportSnapshot(frontend, task.id, task.state.table, (snapshot) =>
+      advanceTask(frontend.store.db, task, { ...empty, snapshot }),
+    ))
+  )
     return 'waiting for other exports to end';
-  for (const { from } of task.state.files) await remove(front, from);
+  for (const { from } of task.state.files) await remove(frontend, from);
   return undefined;
 }
 
-async function addFile(front: Front, task: Export, pace: Pace): Promise<undefined> {
-  const pangu = await front.pangu();
+async function addFile(frontend: Frontend, task: Export, pace: Pace): Promise<undefined> {
+  const pangu = await frontend.pangu();
   const { state } = task;
-  const { parts, items, bytes, after, isLast } = await inSnapshot(front.store.db, state.snapshot!, (tx) => readSome(tx, state, pace));
+  const { parts, items, bytes, after, isLast } = await inSnapshot(frontend.store.db, state.snapshot!, (tx) => readSome(tx, state, pace));
   const written: string[] = [];
   const stage = async (name: string, content: Buffer | string): Promise<Staged> => {
     const from = `${stagingOf(task.id)}/${newId()}`;
@@ -77,38 +81,38 @@ async function addFile(front: Front, task: Export, pace: Pace): Promise<undefine
   };
   const small = state.files.slice(-1).find(({ textBytes }) => textBytes < FILE_BYTES_MIN);
   const text = Buffer.concat(small ? [await promisify(gunzip)(await pangu.readFile(small.from)), ...parts] : parts);
-  const packed = await promisify(gzip)(text);
+  const compressed = await promisify(gzip)(text);
   const kept = state.files.filter((each) => each !== small);
   const file: DataFile = {
-    ...(await stage(`data/${String(kept.length).padStart(6, '0')}.json.gz`, packed)),
+    ...(await stage(`data/${String(kept.length).padStart(6, '0')}.json.gz`, compressed)),
     items: items + (small?.items ?? 0),
     textBytes: text.length,
-    md5: hash('md5', packed, 'base64'),
+    md5: hash('md5', compressed, 'base64'),
   };
   let next: ExportState = { ...state, files: [...kept, file], after, items: state.items + items, bytes: state.bytes + bytes };
   if (isLast) {
-    const texts = Object.entries(manifestsOf({ ...task, state: next }, front.nowMs()));
+    const texts = Object.entries(manifestsOf({ ...task, state: next }, frontend.nowMs()));
     next = { ...next, manifests: await Promise.all(texts.map(([name, content]) => stage(name, content))) };
   }
-  await advanceTask(front.store.db, task, next).catch(async (error) => {
+  await advanceTask(frontend.store.db, task, next).catch(async (error) => {
     // After any other error, the update may have been committed, so the files must stay.
-    if (error instanceof Overtaken) for (const path of written) await remove(front, path);
+    if (error instanceof TaskConflict) for (const path of written) await remove(frontend, path);
     throw error;
   });
-  if (small) await remove(front, small.from);
+  if (small) await remove(frontend, small.from);
 }
 
 async function readSome(tx: Queryable, { table, after: start }: ExportState, pace: Pace) {
   const parts: Buffer[] = [];
   let [after, textBytes] = [start, 0];
-  let range: Range | undefined = after === undefined ? WHOLE : rangeAfter(WHOLE, after);
+  let range: Range | undefined = after === undefined ? FULL_RANGE : rangeAfter(FULL_RANGE, after);
   do {
-    const { found, rest } = await readRange(tx, { tableId: table.id, range, most: pace.atOnce(1_000) });
+    const { found, rest } = await readRange(tx, { tableId: table.id, range, limit: pace.atOnce(1_000) });
     parts.push(Buffer.from(found.map(({ item }) => `${JSON.stringify({ Item: item })}\n`).join('')));
     textBytes += parts.at(-1)!.length;
     after = found.at(-1)?.key ?? after;
     range = rest;
-    await pace.did(
+    await pace.record(
       found.length,
       found.reduce((sum, each) => sum + each.bytes, 0),
     );
@@ -116,10 +120,10 @@ async function readSome(tx: Queryable, { table, after: start }: ExportState, pac
   return { parts, items: pace.objects, bytes: pace.bytes, after, isLast: range === undefined };
 }
 
-async function publish(front: Front, task: Export): Promise<undefined> {
+async function publish(frontend: Frontend, task: Export): Promise<undefined> {
   const { bucket, files, manifests } = task.state;
   const all = [...files, ...manifests!].map(({ from, name }) => ({ from, name }));
   const publication = { id: `ots-export-${task.id}`, bucket, prefix: directoryOf(task), overwrite: false, files: all };
-  await objectsOf(front).publish(publication, { timeoutMs: PUBLISH_MS });
-  await advanceTask(front.store.db, task, { ...task.state, files: [] }, {});
+  await objectsOf(frontend).publish(publication, { timeoutMs: PUBLISH_MS });
+  await advanceTask(frontend.store.db, task, { ...task.state, files: [] }, {});
 }

@@ -1,7 +1,7 @@
 import { DrizzleQueryError } from 'drizzle-orm';
 import { Pace } from '../../base/pace.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import type { OtsWorkKind, otsWorkService } from '../work-contract.ts';
 import { addIndex } from './add-index.ts';
 import { expireItems } from './expire.ts';
@@ -24,15 +24,15 @@ function withoutItems(error: unknown): never {
 }
 
 /** RPC handlers through which workflows run the steps of long-running work on tables. */
-export function workHandlers(front: Front): ServiceHandlers<typeof otsWorkService> {
+export function workHandlers(frontend: Frontend): ServiceHandlers<typeof otsWorkService> {
   return {
     async step({ kind, work, cursor, ...pacing }) {
       const pace = new Pace(pacing);
-      const { message = '', ...result } = await WORKS[kind].step(front, work, cursor, pace).catch(withoutItems);
+      const { message = '', ...result } = await WORKS[kind].step(frontend, work, cursor, pace).catch(withoutItems);
       return { objects: pace.objects, bytes: pace.bytes, message, ...result };
     },
     async abandon({ kind, ...request }) {
-      await WORKS[kind].abandon?.(front, request);
+      await WORKS[kind].abandon?.(frontend, request);
       return {};
     },
   };

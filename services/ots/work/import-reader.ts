@@ -4,10 +4,10 @@
  */
 import { hasCode } from '../../base/errors.ts';
 import { type ImportState, type SourceFile, shortened } from '../core/copies/import.ts';
-import { showPlace } from '../core/copies/requests.ts';
-import { hasItems, isMeant } from '../core/copies/source-files.ts';
+import { formatObjectLocation } from '../core/copies/requests.ts';
+import { hasItems, matchesPrefix } from '../core/copies/source-files.ts';
 import type { Definition } from '../core/table.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { listObjects, type Objects, objectsOf, readObject } from '../objects.ts';
 import { workFailed } from './copy-step.ts';
 import { csvRecords, type FileRecord, jsonRecords } from './read-records.ts';
@@ -16,7 +16,7 @@ import { readText, UnreadableFile } from './read-text.ts';
 /** Maximum input text per transaction. */
 const BYTES_AT_ONCE = 4 * 2 ** 20;
 /** How long an unused reader is cached: longer than the steps of all other frontends together. */
-const KEPT_MS = 60_000;
+const CACHE_MS = 60_000;
 
 export class ImportReader {
   readonly #objects: Objects;
@@ -35,12 +35,12 @@ export class ImportReader {
       const { done, value } = await this.#listing.files.next();
       if (done) return undefined;
       this.#listing.after = value.key;
-      if (isMeant(source, value.key) && hasItems(value) && value.modifiedAtMs <= found.newestMs) return value;
+      if (matchesPrefix(source, value.key) && hasItems(value) && value.modifiedAtMs <= found.newestMs) return value;
     }
   }
 
   /** The next records of the current file. Errors: WorkFailed. */
-  async read(table: Definition, state: ImportState, most: number): Promise<{ records: FileRecord[]; isEnd: boolean }> {
+  async read(table: Definition, state: ImportState, limit: number): Promise<{ records: FileRecord[]; isEnd: boolean }> {
     const { source } = state;
     const [file, start] = [state.file!, state.records!];
     if (this.#open?.key !== file.key || this.#open.read > start) {
@@ -49,7 +49,7 @@ export class ImportReader {
     }
     const [open, records] = [this.#open, [] as FileRecord[]];
     try {
-      for (let bytes = 0; records.length < most && bytes < BYTES_AT_ONCE; ) {
+      for (let bytes = 0; records.length < limit && bytes < BYTES_AT_ONCE; ) {
         const { done, value } = await open.records.next();
         if (done) return { records, isEnd: true };
         if (open.read++ < start) continue;
@@ -58,27 +58,27 @@ export class ImportReader {
       }
       return { records, isEnd: false };
     } catch (error) {
-      const path = showPlace({ bucket: source.bucket, prefix: file.key });
+      const path = formatObjectLocation({ bucket: source.bucket, prefix: file.key });
       if (hasCode(error, 'NoSuchObject')) throw workFailed(`${path} was replaced or removed during the import`, error);
       throw error instanceof UnreadableFile ? workFailed(shortened(`${path} cannot be imported: ${error.message}`)) : error;
     }
   }
 }
 
-const kept = new WeakMap<Front['store'], Map<string, { reader: ImportReader; timer: NodeJS.Timeout }>>();
+const cachedReaders = new WeakMap<Frontend['store'], Map<string, { reader: ImportReader; timer: NodeJS.Timeout }>>();
 
 /** Lends out the task's cached reader exclusively. After an error it is dropped, because its generators have ended; it holds only memory. */
-export async function withReader(front: Front, task: string, use: (reader: ImportReader) => Promise<void>): Promise<void> {
-  if (!kept.has(front.store)) kept.set(front.store, new Map());
-  const readers = kept.get(front.store)!;
+export async function withReader(frontend: Frontend, task: string, use: (reader: ImportReader) => Promise<void>): Promise<void> {
+  if (!cachedReaders.has(frontend.store)) cachedReaders.set(frontend.store, new Map());
+  const readers = cachedReaders.get(frontend.store)!;
   const take = (): ImportReader | undefined => {
     const { reader, timer } = readers.get(task) ?? {};
     clearTimeout(timer);
     readers.delete(task);
     return reader;
   };
-  const reader = take() ?? new ImportReader(objectsOf(front));
+  const reader = take() ?? new ImportReader(objectsOf(frontend));
   await use(reader);
   take();
-  readers.set(task, { reader, timer: setTimeout(take, KEPT_MS).unref() });
+  readers.set(task, { reader, timer: setTimeout(take, CACHE_MS).unref() });
 }

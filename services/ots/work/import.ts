@@ -8,14 +8,14 @@ import type { Pace } from '../../base/pace.ts';
 import { quantity } from '../../base/units.ts';
 import { type Item, OtsError } from '../contract.ts';
 import { checkItem } from '../core/check-keys.ts';
-import { type ImportState, importMessage, keepsTable, tallied } from '../core/copies/import.ts';
-import { showPlace } from '../core/copies/requests.ts';
+import { addToTally, type ImportState, importMessage, keepsTable } from '../core/copies/import.ts';
+import { formatObjectLocation } from '../core/copies/requests.ts';
 import { keyNames, type Table } from '../core/table.ts';
 import { pick } from '../core/value.ts';
-import type { Front } from '../front.ts';
-import { advanceTask, Overtaken } from '../store/advance-task.ts';
+import type { Frontend } from '../frontend.ts';
+import { advanceTask, TaskConflict } from '../store/advance-task.ts';
 import { changeTable } from '../store/catalogue.ts';
-import { placeOf } from '../store/keys.ts';
+import { addressOf } from '../store/keys.ts';
 import { findTask, type Task, updateTask } from '../store/tasks.ts';
 import { writeIn } from '../store/write.ts';
 import { copyStep, workFailed } from './copy-step.ts';
@@ -30,17 +30,17 @@ const ITEMS_AT_ONCE = 1_000;
 
 export const importTable: Work = {
   step: copyStep<ImportState>('import', {
-    async advance(front, task, pace) {
-      const table = await front.store.findTable(task.state.table.name);
+    async advance(frontend, task, pace) {
+      const table = await frontend.store.findTable(task.state.table.name);
       if (table?.id !== task.state.table.id) throw workFailed(`the table ${task.state.table.name} was removed`);
-      await withReader(front, task.id, async (reader) => {
+      await withReader(frontend, task.id, async (reader) => {
         let now = task;
-        do now = await importSome(front, table, now, reader, pace);
+        do now = await importSome(frontend, table, now, reader, pace);
         while (!now.endedAt && pace.hasTime);
       });
       return undefined;
     },
-    conclude: async (_front, { state }) => importMessage(state),
+    conclude: async (_frontend, { state }) => importMessage(state),
   }),
   async abandon({ store: { db } }, { task: id, reason, isCancelled }) {
     const task = await findTask<ImportState>(db, 'import', id);
@@ -55,25 +55,29 @@ export const importTable: Work = {
   },
 };
 
-async function importSome(front: Front, table: Table, task: Import, reader: ImportReader, pace: Pace): Promise<Import> {
+async function importSome(frontend: Frontend, table: Table, task: Import, reader: ImportReader, pace: Pace): Promise<Import> {
   let { state } = task;
   if (state.records === undefined) {
     const file = await reader.nextFile(state);
-    if (!file) return finish(front, task);
+    if (!file) return finish(frontend, task);
     state = { ...state, file, files: state.files + 1, records: 0 };
   }
   const { records, isEnd } = await reader.read(table, state, pace.atOnce(ITEMS_AT_ONCE));
   // An exported item may predate an index and not match its key type. It is imported anyway, without an entry in that index.
   const checked = state.found.isExport ? { ...table, indexes: [] } : table;
-  const { items, errors, notes, bytes } = sortOut(checked, showPlace({ bucket: state.source.bucket, prefix: state.file!.key }), records);
-  const next = await inTransaction(front.store.db, async (tx) => {
+  const { items, errors, notes, bytes } = classifyRecords(
+    checked,
+    formatObjectLocation({ bucket: state.source.bucket, prefix: state.file!.key }),
+    records,
+  );
+  const next = await inTransaction(frontend.store.db, async (tx) => {
     const results = await writeIn(
       tx,
-      items.map(({ item }) => ({ places: [placeOf(table, item)], decide: () => [item] })),
+      items.map(({ item }) => ({ addresses: [addressOf(table, item)], decide: () => [item] })),
     );
     const duplicates = results.flatMap((result, i) => {
       // A write fails only if the table was removed, which means that the task has ended.
-      if (result instanceof OtsError) throw new Overtaken();
+      if (result instanceof OtsError) throw new TaskConflict();
       return result.before[0] ? [`${items[i]!.where}: ${JSON.stringify(pick(items[i]!.item, keyNames(table)))}`] : [];
     });
     return advanceTask(tx, task, {
@@ -81,16 +85,16 @@ async function importSome(front: Front, table: Table, task: Import, reader: Impo
       records: isEnd ? undefined : state.records! + records.length,
       items: state.items + items.length + errors.length,
       bytes: state.bytes + bytes,
-      errors: tallied(state.errors, errors),
-      duplicates: tallied(state.duplicates, duplicates),
-      notes: tallied(state.notes, notes),
+      errors: addToTally(state.errors, errors),
+      duplicates: addToTally(state.duplicates, duplicates),
+      notes: addToTally(state.notes, notes),
     });
   });
-  await pace.did(items.length + errors.length, bytes);
+  await pace.record(items.length + errors.length, bytes);
   return next;
 }
 
-function sortOut(table: Table, path: string, records: readonly FileRecord[]) {
+function classifyRecords(table: Table, path: string, records: readonly FileRecord[]) {
   const sorted = { items: [] as { item: Item; where: string }[], errors: [] as string[], notes: [] as string[], bytes: 0 };
   for (const record of records) {
     if ('note' in record) {
@@ -112,10 +116,10 @@ function sortOut(table: Table, path: string, records: readonly FileRecord[]) {
 }
 
 /** As in DynamoDB, an import with errors has failed, but the table has the other items. */
-async function finish({ store: { db } }: Front, task: Import): Promise<Import> {
+async function finish({ store: { db } }: Frontend, task: Import): Promise<Import> {
   const state = { ...task.state, isRead: true };
   const { source, found, files, items, errors, duplicates } = state;
-  if (files !== found.files) throw workFailed(`objects at ${showPlace(source)} were replaced or removed during the import`);
+  if (files !== found.files) throw workFailed(`objects at ${formatObjectLocation(source)} were replaced or removed during the import`);
   if (found.items !== undefined && found.items !== items)
     throw workFailed(
       `the manifest of the export counts ${quantity(found.items, 'item')}, but its files have ${items}. To import them anyway, name the directory data/ of the export`,

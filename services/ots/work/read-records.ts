@@ -32,11 +32,11 @@ export async function* jsonRecords(text: Blocks): AsyncGenerator<FileRecord> {
     else parts.push(part);
   };
   const endLine = (): FileRecord[] => {
-    const [whole, place] = [Buffer.concat(parts), { where: `line ${++line}`, bytes }];
+    const [whole, position] = [Buffer.concat(parts), { where: `line ${++line}`, bytes }];
     [parts, bytes] = [[], 0];
-    if (place.bytes > LINE_BYTES_MAX) return [{ ...place, toItem: refused(`it is longer than ${LINE_BYTES_MAX / MIB} MiB`) }];
+    if (position.bytes > LINE_BYTES_MAX) return [{ ...position, toItem: refused(`it is longer than ${LINE_BYTES_MAX / MIB} MiB`) }];
     if (whole.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d)) return [];
-    return [{ ...place, toItem: isUtf8(whole) ? () => itemOfLine(whole.toString()) : refused(NOT_UTF_8) }];
+    return [{ ...position, toItem: isUtf8(whole) ? () => itemOfLine(whole.toString()) : refused(NOT_UTF_8) }];
   };
   for await (const block of text) {
     let at = 0;
@@ -55,9 +55,9 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   const { CSV_START_BYTES, CsvRows, csvStart, rowProblem } = await import('../../datasets/client.ts');
   const { start, all } = await peek(text, MIB);
   const named = new Set(keyNames(table).map((name) => name.toLowerCase()));
-  const lookAt = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });
-  const short = lookAt(CSV_START_BYTES);
-  const { syntax, titles, skip } = short.rows.length > 1 ? short : lookAt(MIB);
+  const sniff = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });
+  const short = sniff(CSV_START_BYTES);
+  const { syntax, titles, skip } = short.rows.length > 1 ? short : sniff(MIB);
   // If the request gives the column names, every row is an item.
   let skipped = header && titles > 0 ? 0 : skip;
   if (titles > 0 && !header) yield { note: `${quantity(titles, 'line')} above the names of the columns left out` };

@@ -9,7 +9,7 @@ export class UnreadableFile extends Error {
 }
 
 /** Zstd can expand one byte to 32,000, and returns all the output of a slice at once. */
-const PACKED_SLICE_BYTES = { gzip: 64 * 1024, bzip2: 64 * 1024, zstd: 1_024 } as const;
+const COMPRESSED_SLICE_BYTES = { gzip: 64 * 1024, bzip2: 64 * 1024, zstd: 1_024 } as const;
 const UTF_16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 
 /** @returns `start`, with at least `bytes` unless the input is shorter, and `all`, the whole stream from its beginning */
@@ -45,7 +45,7 @@ export async function* readText(name: string, stored: Blocks): Blocks {
     }
   }
   try {
-    const { start, all } = await peek(await unpacked(name, watched()), 3);
+    const { start, all } = await peek(await decompressed(name, watched()), 3);
     const encoding = UTF_16[start.toString('hex', 0, 2)];
     if (encoding) return yield* decoded(all, encoding);
     let skipped = start.toString('hex', 0, 3) === 'efbbbf' ? 3 : 0;
@@ -60,13 +60,13 @@ export async function* readText(name: string, stored: Blocks): Blocks {
   }
 }
 
-async function unpacked(name: string, stored: Blocks): Promise<Blocks> {
+async function decompressed(name: string, stored: Blocks): Promise<Blocks> {
   // Imported lazily, because most frontends never import a table.
   const { decompress, PACKING_BYTES, packingOf } = await import('../../datasets/client.ts');
   const { start, all } = await peek(stored, PACKING_BYTES);
   const packing = packingOf(name, start);
   if (packing?.kind === 'other') throw new UnreadableFile(`it is ${packing.what}. An import reads text, also packed with gzip or zstd`);
-  return packing ? decompress(sliced(all, PACKED_SLICE_BYTES[packing.kind]), packing.kind) : all;
+  return packing ? decompress(sliced(all, COMPRESSED_SLICE_BYTES[packing.kind]), packing.kind) : all;
 }
 
 async function* decoded(blocks: Blocks, encoding: string): Blocks {

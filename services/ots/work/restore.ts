@@ -4,7 +4,7 @@ import { ArchiveError } from '../../archive/contract.ts';
 import { BackupError } from '../../backup/client.ts';
 import { hasCode } from '../../base/errors.ts';
 import type { Pace } from '../../base/pace.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import { copyTable } from '../restore/copy-table.ts';
 import { doneWith, failed, type RestoreState } from '../restore/task.ts';
 import { changeTable } from '../store/catalogue.ts';
@@ -12,23 +12,23 @@ import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';
 
 /** Lease duration: if a frontend dies, another one takes over after this time. */
-const HOLD_MS = 10_000;
+const LEASE_MS = 10_000;
 const WAIT_MS = 100;
 
 export const restoreTable: Work = {
-  async step(front, work, cursor, pace) {
-    const [{ store, replays, nowMs }, id] = [front, work.task!];
+  async step(frontend, work, cursor, pace) {
+    const [{ store, replays, nowMs }, id] = [frontend, work.task!];
     const task = await findTask<RestoreState>(store.db, 'restore', id);
     if (!task || !replays) throw failed(`there is no restore ${id}`);
     if (task.failure !== null) throw failed(task.failure);
     const { state } = task;
     if (task.endedAt) return doneWith(state);
     const { holder } = state;
-    if (holder && holder.front !== replays.front && holder.untilMs > nowMs()) return delay(WAIT_MS, { done: false, cursor });
-    await updateTask(store.db, id, { state: { ...state, holder: { front: replays.front, untilMs: nowMs() + HOLD_MS } } });
+    if (holder && holder.front !== replays.frontendId && holder.untilMs > nowMs()) return delay(WAIT_MS, { done: false, cursor });
+    await updateTask(store.db, id, { state: { ...state, holder: { front: replays.frontendId, untilMs: nowMs() + LEASE_MS } } });
     try {
-      const past = await whileTime(pace, replays.of(id, replayOf(front, id, state)));
-      const step = past ? await copyTable(front, { id, state, past }, cursor, pace) : { done: false, cursor };
+      const past = await waitWithinStep(pace, replays.of(id, replayOf(frontend, id, state)));
+      const step = past ? await copyTable(frontend, { id, state, past }, cursor, pace) : { done: false, cursor };
       if (step.done) await replays.drop(id);
       return step;
     } catch (error) {
@@ -50,14 +50,14 @@ export const restoreTable: Work = {
   },
 };
 
-const replayOf = (front: Front, id: string, { moment }: RestoreState) => ({
+const replayOf = (frontend: Frontend, id: string, { moment }: RestoreState) => ({
   moment,
-  archive: async () => (await front.archive?.()) ?? Promise.reject(failed('the database of the tables is no longer archived')),
-  isOver: async () => (await findTask(front.store.db, 'restore', id))?.endedAt !== null,
+  archive: async () => (await frontend.archive?.()) ?? Promise.reject(failed('the database of the tables is no longer archived')),
+  isOver: async () => (await findTask(frontend.store.db, 'restore', id))?.endedAt !== null,
 });
 
 /** Waits for `work`. @returns undefined if the step's time is up first */
-async function whileTime<T>(pace: Pace, work: Promise<T>): Promise<T | undefined> {
+async function waitWithinStep<T>(pace: Pace, work: Promise<T>): Promise<T | undefined> {
   let result: T | undefined;
   do result = await Promise.race([work, delay(WAIT_MS, undefined)]);
   while (result === undefined && pace.hasTime);

@@ -1,6 +1,6 @@
 import type { Pace } from '../../base/pace.ts';
 import type { WorkStep } from '../../base/stepped-state.ts';
-import type { Front } from '../front.ts';
+import type { Frontend } from '../frontend.ts';
 import type { OtsWork } from '../work-contract.ts';
 
 /** One kind of long-running work on a table, done in steps. */
@@ -10,13 +10,13 @@ export interface Work {
    * WorkFailed; any other error is retried.
    */
   step(
-    front: Front,
+    frontend: Frontend,
     work: OtsWork,
     cursor: string | undefined,
     pace: Pace,
   ): Promise<Pick<WorkStep, 'done' | 'cursor' | 'obstacle'> & { message?: string }>;
   /** Ends a task whose workflow has failed or was cancelled, and removes its partial results. */
-  abandon?(front: Front, request: { task: string; reason: string; isCancelled: boolean }): Promise<void>;
+  abandon?(frontend: Frontend, request: { task: string; reason: string; isCancelled: boolean }): Promise<void>;
 }
 
 /** Items per transaction. Their writers wait for that transaction. */

@@ -40,11 +40,11 @@ export class ChunkFile {
   #length = 0;
   #accepted = 0;
   #sealed = false;
-  #memory: 'all' | 'synced' | 'cut' = 'all';
+  #completeness: 'all' | 'synced' | 'cut' = 'all';
   /** The newest record of a chunk that was truncated when it was opened. */
   #unverified: ChunkRecord | undefined;
   /** A seal is queued, and no more appends are accepted. */
-  #ending = false;
+  #sealing = false;
   readonly #table: Uint32Array;
   #tailCrc = 0;
   readonly #flushAhead: FlushAhead;
@@ -62,7 +62,7 @@ export class ChunkFile {
     this.log = new LogRegion(disk, fd, this.#dataOffset + capacityBytes);
     this.#table = new Uint32Array(capacityBytes / BLOCK_BYTES);
     this.#records = new ChunkRecords(disk, fd, { chunk, capacityBytes }, this.#table, syncDirectory);
-    this.#flushAhead = new FlushAhead(disk, fd, (error) => this.lose(error));
+    this.#flushAhead = new FlushAhead(disk, fd, (error) => this.markLost(error));
   }
 
   get length(): number {
@@ -78,8 +78,8 @@ export class ChunkFile {
    * disk, and has at least everything that was synced. `cut`: fewer bytes were valid than its record says; either they were never synced, or the
    * disk has damaged them.
    */
-  get memory(): 'all' | 'synced' | 'cut' {
-    return this.#memory;
+  get completeness(): 'all' | 'synced' | 'cut' {
+    return this.#completeness;
   }
 
   /** The Pangu file that the chunk belongs to, if it has been set since the chunk was opened. */
@@ -114,7 +114,7 @@ export class ChunkFile {
         throw new ChunkError('BadChecksum', `the file of chunk ${chunk} has no valid header`, { details: { offset: 0 } });
       const file = new ChunkFile(disk, fd, chunk, ident.capacityBytes, syncDirectory);
       await file.#recover(readableRecords(page, ident.capacityBytes, crc));
-      if (!file.#sealed && (await file.log.isThere())) await file.#recoverLog();
+      if (!file.#sealed && (await file.log.exists())) await file.#recoverLog();
       return file;
     } catch (error) {
       disk.closeFile(fd);
@@ -143,11 +143,11 @@ export class ChunkFile {
     if (end <= this.#accepted && offset < this.#accepted) return this.#appendAgain(offset, bytes, crcs, finish, durable);
     if (this.#sealed && bytes.length === 0 && finish === 'seal' && end === this.#length) return;
     if (offset !== this.#accepted) throw this.#badRange(`append at ${offset}, but the chunk has ${this.#accepted} bytes`);
-    if (this.#sealed || this.#ending)
+    if (this.#sealed || this.#sealing)
       throw new ChunkError('Sealed', `chunk ${this.chunk} is sealed at ${this.#accepted}`, { details: { length: this.#accepted } });
     this.#throwIfFailed();
     this.#accepted = end;
-    if (finish === 'seal') this.#ending = true;
+    if (finish === 'seal') this.#sealing = true;
     const done = this.#enqueue(async () => {
       this.#throwIfFailed();
       if (bytes.length > 0) await this.#write(offset, bytes, crcs, finish);
@@ -158,11 +158,11 @@ export class ChunkFile {
   }
 
   /** Seals the chunk at the given length, or at its current one. Errors: BadRange (the chunk is shorter), DiskFailed. */
-  async seal(asked: number | undefined, durable: boolean): Promise<void> {
-    this.#ending = true;
+  async seal(requestedLength: number | undefined, durable: boolean): Promise<void> {
+    this.#sealing = true;
     this.#early.wake(this.#accepted, new ChunkError('Sealed', `chunk ${this.chunk} is being sealed`));
     await this.#enqueue(async () => {
-      const length = asked ?? this.#length;
+      const length = requestedLength ?? this.#length;
       if (length > this.#length) throw this.#badRange(`seal at ${length}, but the chunk has ${this.#length} bytes`);
       if (this.#sealed && length === this.#length) return;
       // Checksums cover whole blocks. If a block is cut, compute the checksum of the remaining part from verified bytes.
@@ -173,12 +173,12 @@ export class ChunkFile {
       this.#accepted = length;
       this.#unverified = undefined;
       await this.#writeRecord(true, durable);
-      if (!(await this.log.isThere())) await this.#disk.ftruncate(this.#fd, this.#dataOffset + length);
+      if (!(await this.log.exists())) await this.#disk.ftruncate(this.#fd, this.#dataOffset + length);
     });
   }
 
   /** Marks the chunk as lost: the disk may not have stored what was written, so it is not used any more. */
-  lose(error: ChunkError): void {
+  markLost(error: ChunkError): void {
     this.#lost ??= error;
   }
 
@@ -194,11 +194,12 @@ export class ChunkFile {
    * because the receiver checks whole blocks against the checksums that are sent along. `blocks` is the underlying buffer, which the caller may
    * return for reuse (`recycleAttachment`). Errors: BadRange, BadChecksum, DiskFailed.
    */
-  async read(offset: number, length: number, toBeChecked = false): Promise<{ bytes: Buffer; crcs: number[]; blocks: Buffer }> {
+  async read(offset: number, length: number, receiverVerifies = false): Promise<{ bytes: Buffer; crcs: number[]; blocks: Buffer }> {
     if (this.#lost) throw this.#lost;
     // A caller that knows this length learned from a master that the chunk was sealed with it. So all of it was on disk once, and damage is found
     // block by block.
-    if (this.#unverified && offset + length > this.#length && offset + length <= this.#unverified.length) this.#take(this.#unverified);
+    if (this.#unverified && offset + length > this.#length && offset + length <= this.#unverified.length)
+      this.#applyRecord(this.#unverified);
     const known = this.#length;
     const [tailBlock, tailCrc] = [fullBlocks(known), this.#tailCrc];
     const checksumOf = (block: number): number => (block === tailBlock ? tailCrc : this.#table[block]!);
@@ -210,7 +211,7 @@ export class ChunkFile {
     const read = await this.#disk.pread(this.#fd, blocks, this.#dataOffset + from);
     const isWhole = (block: number): boolean =>
       block * BLOCK_BYTES >= offset && Math.min((block + 1) * BLOCK_BYTES, known) <= offset + length;
-    const badAt = findBadBlock(blocks, read, from, (block) => (toBeChecked && isWhole(block) ? 'unchecked' : checksumOf(block)), crc);
+    const badAt = findBadBlock(blocks, read, from, (block) => (receiverVerifies && isWhole(block) ? 'unchecked' : checksumOf(block)), crc);
     if (badAt !== undefined)
       throw new ChunkError('BadChecksum', `chunk ${this.chunk} is damaged on disk at ${badAt}`, { details: { offset: badAt } });
     const bytes = length === blocks.length ? blocks : blocks.subarray(offset - from, offset - from + length);
@@ -227,7 +228,7 @@ export class ChunkFile {
   }
 
   /** Replaces a damaged block of a sealed chunk. Errors: BadRange (the given bytes do not match the block's checksum either), DiskFailed. */
-  async mend(block: number, bytes: Uint8Array): Promise<void> {
+  async repairBlock(block: number, bytes: Uint8Array): Promise<void> {
     const written = block === fullBlocks(this.#length) ? this.#tailCrc : this.#table[block];
     if (!this.#sealed || crc(bytes) !== written) throw this.#badRange(`block ${block} does not match its checksum`);
     await this.#disk.pwrite(this.#fd, [bytes], this.#dataOffset + block * BLOCK_BYTES);
@@ -268,8 +269,8 @@ export class ChunkFile {
   async #appendAgain(offset: number, bytes: Uint8Array, crcs: readonly number[], finish: Finish, durable: boolean): Promise<void> {
     await this.#enqueue(async () => {
       this.#throwIfFailed();
-      const there = await this.read(offset, bytes.length);
-      if (there.crcs.some((sum, i) => sum !== crcs[i])) throw this.#badRange(`the existing bytes at ${offset} are different`);
+      const existing = await this.read(offset, bytes.length);
+      if (existing.crcs.some((sum, i) => sum !== crcs[i])) throw this.#badRange(`the existing bytes at ${offset} are different`);
       if (finish === 'seal' && this.#length !== offset + bytes.length)
         throw this.#badRange(`seal at ${offset + bytes.length}, but the chunk has ${this.#length} bytes`);
       await this.#finish(finish, durable);
@@ -307,47 +308,48 @@ export class ChunkFile {
     // A sealed chunk is verified block by block when it is read. But if an older, unsealed record still exists, the seal may not be completely on
     // disk. Then the newest record whose bytes are valid counts.
     const trusted = newest?.sealed && records.every((record) => record.sealed);
-    let holds: ChunkRecord | undefined;
+    let valid: ChunkRecord | undefined;
     for (const record of records) {
-      this.#take(record);
+      this.#applyRecord(record);
       if (trusted || (await this.verify(this.#length).then(() => true, isBadChecksum))) {
-        holds = record;
+        valid = record;
         break;
       }
     }
-    this.#records.found(holds, newest?.sequence ?? 0);
-    this.#memory = holds === newest ? 'synced' : 'cut';
-    if (!holds && newest) this.#take({ ...newest, sealed: false, length: (await this.#verifiedBlocks(newest)) * BLOCK_BYTES, tailCrc: 0 });
-    if (holds !== newest && newest?.sealed) this.#unverified = newest;
+    this.#records.initialize(valid, newest?.sequence ?? 0);
+    this.#completeness = valid === newest ? 'synced' : 'cut';
+    if (!valid && newest)
+      this.#applyRecord({ ...newest, sealed: false, length: (await this.#verifiedBlocks(newest)) * BLOCK_BYTES, tailCrc: 0 });
+    if (valid !== newest && newest?.sealed) this.#unverified = newest;
     if (trusted) return;
     // The bytes that were read may still be only in the kernel's memory, and the next record overwrites one of the two existing ones.
     await this.#sync();
     if (!this.#sealed) return;
     // Write the record to both slots, so that the next open need not verify the whole chunk.
-    this.#records.forget();
+    this.#records.invalidate();
     await this.#writeRecord(true, false);
   }
 
   /** Truncates the log after the last frame that is valid and has valid data. */
   async #recoverLog(): Promise<void> {
     const { length, tailCrc, wasCut } = await this.log.verify(this.#dataOffset, this.#table);
-    this.#memory = wasCut ? 'cut' : 'synced';
-    this.#take({ sequence: 0, length, tailCrc, sealed: false });
-    this.#records.forget();
+    this.#completeness = wasCut ? 'cut' : 'synced';
+    this.#applyRecord({ sequence: 0, length, tailCrc, sealed: false });
+    this.#records.invalidate();
     await this.#sync();
   }
 
-  #take(record: ChunkRecord): void {
+  #applyRecord(record: ChunkRecord): void {
     this.#length = record.length;
     this.#accepted = record.length;
     this.#tailCrc = record.tailCrc;
     this.#sealed = record.sealed;
-    this.#ending = record.sealed;
+    this.#sealing = record.sealed;
   }
 
   async #verifiedBlocks(record: ChunkRecord): Promise<number> {
     for (let block = 0; block < fullBlocks(record.length); block++) {
-      this.#take({ ...record, sealed: false, length: (block + 1) * BLOCK_BYTES, tailCrc: 0 });
+      this.#applyRecord({ ...record, sealed: false, length: (block + 1) * BLOCK_BYTES, tailCrc: 0 });
       const right = await this.read(block * BLOCK_BYTES, BLOCK_BYTES).then(() => true, isBadChecksum);
       if (!right) return block;
     }
@@ -358,7 +360,7 @@ export class ChunkFile {
     this.#throwIfFailed();
     const gap = (): ChunkError => this.#badRange(`append at ${offset}, but the chunk has ${this.#accepted} bytes`);
     if (signal?.aborted) return Promise.reject(gap());
-    if (this.#ending) return Promise.reject(new ChunkError('Sealed', `chunk ${this.chunk} is sealed at ${this.#accepted}`));
+    if (this.#sealing) return Promise.reject(new ChunkError('Sealed', `chunk ${this.chunk} is sealed at ${this.#accepted}`));
     return this.#early.wait(offset, gap, signal);
   }
 

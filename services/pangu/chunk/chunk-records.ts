@@ -46,14 +46,14 @@ export class ChunkRecords {
   }
 
   /** Initialises from an existing file. `newest`: undefined if no record is valid. `sequence`: the highest sequence number written. */
-  found(newest: ChunkRecord | undefined, sequence: number): void {
+  initialize(newest: ChunkRecord | undefined, sequence: number): void {
     this.#headerWritten = true;
     this.#newest = newest;
     this.#sequence = sequence;
   }
 
   /** Forces the next record to be written even if nothing has changed. */
-  forget(): void {
+  invalidate(): void {
     this.#newest = undefined;
   }
 
@@ -61,7 +61,7 @@ export class ChunkRecords {
   async begin(record: Omit<ChunkRecord, 'sequence'> | undefined, bytes: Uint8Array): Promise<void> {
     const first = record && { ...record, sequence: 1 };
     await this.#disk.pwrite(this.#fd, [encodeHeader(this.#ident, first, this.#table, crc, this.origin), bytes], 0);
-    this.found(first, first?.sequence ?? 0);
+    this.initialize(first, first?.sequence ?? 0);
   }
 
   /** Writes a record, unless the newest one has the same content. */

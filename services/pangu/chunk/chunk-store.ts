@@ -7,7 +7,7 @@ import type { ChunkDisk } from './disks/chunk-disk.ts';
 import { DiskSet, type DiskSetOptions } from './disks/disk-set.ts';
 import { keepBest } from './disks/keep-best.ts';
 import { inspectFile, inspectOpenFile } from './inspect-file.ts';
-import { lookAgain } from './look-again.ts';
+import { recheckFile } from './recheck-file.ts';
 
 /**
  * Maximum number of open chunks. Opening one again takes about 0.2 ms. Each needs a file descriptor (systems allow at least 4,096) and 4 KiB of
@@ -27,7 +27,7 @@ interface Entry {
   /** Running operations. A descriptor is never closed while it is in use, because its number could then belong to another file. */
   users: number;
   /** Deleted, moved or evicted: the last user closes it. */
-  leaving: boolean;
+  evicted: boolean;
 }
 
 /**
@@ -47,7 +47,7 @@ export class ChunkStore {
 
   private constructor(disks: DiskSet) {
     this.disks = disks;
-    disks.onFailed((disk) => void this.#letGoOf(disk));
+    disks.onFailed((disk) => void this.#evictDisk(disk));
   }
 
   static async open(options: DiskSetOptions): Promise<ChunkStore> {
@@ -60,12 +60,12 @@ export class ChunkStore {
   }
 
   /** Works like `use`, but first reopens the file by name and checks its header, for callers that must be sure that the replica is on disk. */
-  useAnew<T>(chunk: string, work: (file: ChunkFile) => Promise<T>): Promise<T> {
+  useRechecked<T>(chunk: string, work: (file: ChunkFile) => Promise<T>): Promise<T> {
     return this.use(chunk, async (file) => {
       const entry = this.#entries.get(chunk);
       if (entry) {
         const { disk } = await entry.open;
-        await lookAgain(disk.pathOf(chunk), file, disk.calls);
+        await recheckFile(disk.pathOf(chunk), file, disk.calls);
       }
       return work(file);
     });
@@ -84,13 +84,13 @@ export class ChunkStore {
     }
     const disks = await this.disks.find(chunk);
     if (disks.length === 0) throw new ChunkError('NoChunk', `chunk ${chunk} does not exist on this server`);
-    const looks = await Promise.allSettled(disks.map((disk) => inspectFile(disk, chunk, length)));
-    if (looks.some(({ status }) => status === 'fulfilled')) return; // one valid file is enough
-    const [error] = looks.flatMap((look) => (look.status === 'rejected' ? [look.reason] : []));
+    const results = await Promise.allSettled(disks.map((disk) => inspectFile(disk, chunk, length)));
+    if (results.some(({ status }) => status === 'fulfilled')) return; // one valid file is enough
+    const [error] = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
     if (!hasCode(error, 'NoChunk')) throw error;
     this.disks.forget(chunk); // it may have moved to another disk
-    const isBack = await Promise.all(disks.map((disk) => disk.bringBack(chunk)));
-    if (!isBack.includes(true)) throw error;
+    const restored = await Promise.all(disks.map((disk) => disk.restore(chunk)));
+    if (!restored.includes(true)) throw error;
     return this.inspect(chunk, length);
   }
 
@@ -116,9 +116,9 @@ export class ChunkStore {
   /** Works like `useOrCreate`, for a copy: it is allowed after the chunk was deleted here, and replaces an existing chunk that cannot be read. */
   async useForCopy<T>(chunk: string, capacityBytes: number, work: (file: ChunkFile) => Promise<T>): Promise<T> {
     const open = this.#entries.get(chunk);
-    await this.useAnew(chunk, async () => {}).catch(async (error) => {
+    await this.useRechecked(chunk, async () => {}).catch(async (error) => {
       if (hasCode(error, 'BadChecksum')) await this.delete(chunk);
-      if (open && hasCode(error, 'NoChunk')) this.#letGo(chunk, open); // the open file has been deleted
+      if (open && hasCode(error, 'NoChunk')) this.#evict(chunk, open); // the open file has been deleted
       if (hasCode(error, 'DiskFailed')) this.disks.forget(chunk); // it can be created again on a working disk
     });
     this.#deleted.delete(chunk);
@@ -126,20 +126,20 @@ export class ChunkStore {
   }
 
   async delete(chunk: string): Promise<void> {
-    this.#letGo(chunk);
+    this.#evict(chunk);
     this.#deleted.add(chunk);
     if (this.#deleted.size > DELETED_MAX) this.#deleted.delete(this.#deleted.values().next().value!);
     // Delete it from all disks, so that none can restore it.
-    await Promise.all(this.disks.usable.map((disk) => disk.remove(chunk).catch(unlessOut(disk))));
+    await Promise.all(this.disks.usable.map((disk) => disk.remove(chunk).catch(ignoreIfFailed(disk))));
     this.disks.forget(chunk);
   }
 
   /** Moves a chunk that has no row in the database to the quarantine of its disk. The next request for it restores it. Errors: DiskFailed. */
-  async setAside(chunk: string): Promise<boolean> {
-    this.#letGo(chunk);
-    const aside = await Promise.all(this.disks.usable.map((disk) => disk.setAside(chunk)));
+  async moveToQuarantine(chunk: string): Promise<boolean> {
+    this.#evict(chunk);
+    const quarantined = await Promise.all(this.disks.usable.map((disk) => disk.moveToQuarantine(chunk)));
     this.disks.forget(chunk);
-    return aside.includes(true);
+    return quarantined.includes(true);
   }
 
   /** Whether no working disk has a file of this chunk. */
@@ -160,25 +160,25 @@ export class ChunkStore {
    */
   async useToMove<T>(
     chunk: string,
-    work: (from: ChunkDisk, length: number, become: (to: ChunkDisk) => boolean) => Promise<T>,
+    work: (from: ChunkDisk, length: number, switchTo: (to: ChunkDisk) => boolean) => Promise<T>,
   ): Promise<T | undefined> {
     return this.use(chunk, async ({ sealed, length, log }) => {
       const entry = this.#entries.get(chunk);
       // Do not move a chunk with a log region: log records that no master has stored yet would be lost.
-      if (!sealed || !entry || (await log.isThere())) return undefined;
+      if (!sealed || !entry || (await log.exists())) return undefined;
       const { file, disk } = await entry.open;
-      const become = (to: ChunkDisk): boolean => {
+      const switchTo = (to: ChunkDisk): boolean => {
         if (this.#entries.get(chunk) !== entry || entry.users > 1 || file.length !== length) return false;
-        this.#letGo(chunk);
+        this.#evict(chunk);
         this.disks.remember(chunk, to);
         return true;
       };
-      return work(disk, length, become);
+      return work(disk, length, switchTo);
     });
   }
 
   /** The path of a sealed chunk's file and the offset of its data; undefined if the chunk is being written. Errors: NoChunk, BadChecksum, DiskFailed. */
-  async placeOfSealed(chunk: string): Promise<{ path: string; dataOffset: number } | undefined> {
+  async locateSealed(chunk: string): Promise<{ path: string; dataOffset: number } | undefined> {
     return this.use(chunk, async ({ sealed, capacityBytes }) => {
       const entry = this.#entries.get(chunk);
       if (!sealed || !entry) return undefined;
@@ -203,9 +203,9 @@ export class ChunkStore {
       this.disks.remember(chunk, disk);
       return { file, disk };
     } catch (error) {
-      if (!hasCode(error, 'NoChunk')) throw disk.heard(error);
+      if (!hasCode(error, 'NoChunk')) throw disk.recordError(error);
       this.disks.forget(chunk);
-      if (await disk.bringBack(chunk)) return this.#find(chunk);
+      if (await disk.restore(chunk)) return this.#find(chunk);
       throw error;
     }
   }
@@ -221,9 +221,9 @@ export class ChunkStore {
         this.disks.remember(chunk, disk);
         return { file, disk };
       } catch (error) {
-        disk.heard(error);
+        disk.recordError(error);
         if (!hasCode(error, 'DiskFailed')) throw error;
-        await disk.look();
+        await disk.check();
         if (!disk.failed) throw error;
       }
     }
@@ -235,7 +235,7 @@ export class ChunkStore {
       this.#entries.delete(chunk);
     } else {
       const closing = this.#closing.get(chunk);
-      entry = { open: closing ? closing.then(open) : open(), users: 0, leaving: false };
+      entry = { open: closing ? closing.then(open) : open(), users: 0, evicted: false };
     }
     this.#entries.set(chunk, entry);
     entry.users++;
@@ -247,14 +247,14 @@ export class ChunkStore {
       if (disk.failed) throw disk.failure();
       return await work(opened.file);
     } catch (error) {
-      if (!disk) this.#letGo(chunk, entry);
-      disk?.heard(error);
+      if (!disk) this.#evict(chunk, entry);
+      disk?.recordError(error);
       throw error;
     } finally {
       if (disk) disk.busy--;
       entry.users--;
-      if (entry.users === 0 && entry.leaving) void closeQuietly(entry.open);
-      this.#putAwayOldest();
+      if (entry.users === 0 && entry.evicted) void closeQuietly(entry.open);
+      this.#evictOldest();
     }
   }
 
@@ -264,7 +264,7 @@ export class ChunkStore {
     return !has.includes(true);
   }
 
-  #putAwayOldest(): void {
+  #evictOldest(): void {
     if (this.#entries.size <= OPEN_MAX) return;
     for (const [chunk, entry] of this.#entries) {
       if (entry.users > 0) continue;
@@ -276,17 +276,17 @@ export class ChunkStore {
   }
 
   /** Evicts the open chunks of a failed disk. Running operations on them fail; later ones search the other disks. */
-  async #letGoOf(disk: ChunkDisk): Promise<void> {
+  async #evictDisk(disk: ChunkDisk): Promise<void> {
     for (const [chunk, entry] of this.#entries) {
       const opened = await entry.open.catch(() => undefined);
-      if (opened?.disk === disk) this.#letGo(chunk, entry);
+      if (opened?.disk === disk) this.#evict(chunk, entry);
     }
   }
 
-  #letGo(chunk: string, entry = this.#entries.get(chunk)): void {
+  #evict(chunk: string, entry = this.#entries.get(chunk)): void {
     if (!entry) return;
     if (this.#entries.get(chunk) === entry) this.#entries.delete(chunk);
-    entry.leaving = true;
+    entry.evicted = true;
     if (entry.users === 0) void closeQuietly(entry.open);
   }
 }
@@ -296,7 +296,7 @@ function* laterThan(after: string, lists: readonly string[][]): Iterable<string>
 }
 
 /** Ignores the error if the disk has failed: a failed disk restores nothing. */
-function unlessOut(disk: ChunkDisk): (error: unknown) => boolean {
+function ignoreIfFailed(disk: ChunkDisk): (error: unknown) => boolean {
   return (error) => {
     if (disk.failed) return false;
     throw error;

@@ -15,15 +15,15 @@ export function pwrite(fd: number, pieces: readonly Uint8Array[], position: numb
       if (rest.length === 0) return resolve();
       fs.writev(fd, rest, at, (error, written) => {
         if (error) reject(diskError(error, 'write'));
-        else from(without(rest, written), at + written);
+        else from(skipBytes(rest, written), at + written);
       });
     };
-    from(without(pieces, 0), position);
+    from(skipBytes(pieces, 0), position);
   });
 }
 
 /** Drops the first `bytes` bytes from the pieces, and any empty pieces. */
-function without(pieces: readonly Uint8Array[], bytes: number): Uint8Array[] {
+function skipBytes(pieces: readonly Uint8Array[], bytes: number): Uint8Array[] {
   const rest: Uint8Array[] = [];
   for (const piece of pieces) {
     const skipped = Math.min(bytes, piece.length);

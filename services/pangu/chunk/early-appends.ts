@@ -10,16 +10,16 @@ export class EarlyAppends {
   /** Resolves when everything up to `offset` has been accepted; rejects with `gap()` if this takes too long or the caller gives up. */
   wait(offset: number, gap: () => ChunkError, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {
-      const give = (error?: ChunkError): void => {
+      const finish = (error?: ChunkError): void => {
         clearTimeout(timer);
         signal?.removeEventListener('abort', refuse);
         this.#waiters = this.#waiters.filter((other) => other !== waiter);
         if (error) reject(error);
         else resolve();
       };
-      const refuse = (): void => give(gap());
+      const refuse = (): void => finish(gap());
       const timer = setTimeout(refuse, GAP_WAIT_MS);
-      const waiter = { offset, wake: give };
+      const waiter = { offset, wake: finish };
       this.#waiters.push(waiter);
       signal?.addEventListener('abort', refuse);
     });

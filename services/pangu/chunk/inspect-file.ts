@@ -14,7 +14,7 @@ import type { ChunkDisk } from './disks/chunk-disk.ts';
  */
 export async function inspectFile(disk: ChunkDisk, chunk: string, length: number): Promise<void> {
   const { calls } = disk;
-  await told(disk, async () => {
+  await attributeErrors(disk, async () => {
     const fd = await calls.openFile(disk.pathOf(chunk), constants.O_RDONLY);
     try {
       const page = Buffer.alloc(TABLE_OFFSET);
@@ -35,7 +35,9 @@ export async function inspectFile(disk: ChunkDisk, chunk: string, length: number
 export async function inspectOpenFile(disk: ChunkDisk, { chunk, capacityBytes, length: known }: ChunkFile, length: number): Promise<void> {
   if (disk.failed) throw disk.failure();
   assertLength(chunk, known, length);
-  await told(disk, async () => assertFileBytes(chunk, await fileBytesAt(disk.pathOf(chunk)), dataOffset(capacityBytes) + length));
+  await attributeErrors(disk, async () =>
+    assertFileBytes(chunk, await fileBytesAt(disk.pathOf(chunk)), dataOffset(capacityBytes) + length),
+  );
 }
 
 function assertLength(chunk: string, found: number, wanted: number): void {
@@ -47,10 +49,10 @@ function assertFileBytes(chunk: string, found: number, wanted: number): void {
 }
 
 /** Runs `check` and attributes its errors to the disk, except for a missing file. */
-async function told(disk: ChunkDisk, look: () => Promise<void>): Promise<void> {
+async function attributeErrors(disk: ChunkDisk, check: () => Promise<void>): Promise<void> {
   try {
-    await look();
+    await check();
   } catch (error) {
-    throw hasCode(error, 'NoChunk') ? error : disk.heard(error);
+    throw hasCode(error, 'NoChunk') ? error : disk.recordError(error);
   }
 }

@@ -10,7 +10,7 @@ const FETCH_PAUSE_MS = 1_000;
 
 /** Controls access to chunks on this server. Peers (masters and other chunk servers) may access all; other callers need a ticket for the chunk. */
 export class ChunkPermission {
-  readonly #peerOf: string;
+  readonly #peerResource: string;
   readonly #tickets: Tickets;
   readonly #fetchKeys: () => Promise<TicketKey[]>;
   readonly #clock: Clock;
@@ -19,7 +19,7 @@ export class ChunkPermission {
 
   /** `fetchKeys`: gets the keys from a master. */
   constructor(options: { cluster: string; tickets: Tickets; fetchKeys: () => Promise<TicketKey[]>; clock: Clock }) {
-    this.#peerOf = `pangu://${options.cluster}/`;
+    this.#peerResource = `pangu://${options.cluster}/`;
     this.#tickets = options.tickets;
     this.#fetchKeys = options.fetchKeys;
     this.#clock = options.clock;
@@ -30,15 +30,15 @@ export class ChunkPermission {
     if (this.isPeer(caller)) return undefined;
     const claim = { chunk, operation, token: caller.token };
     const keyId = ticket === undefined ? undefined : parseTicket(ticket)?.keyId;
-    if (keyId === undefined || this.#tickets.knows(keyId)) return this.#judge(ticket, claim);
-    return this.#fetch().then(() => this.#judge(ticket, claim));
+    if (keyId === undefined || this.#tickets.knows(keyId)) return this.#verify(ticket, claim);
+    return this.#fetch().then(() => this.#verify(ticket, claim));
   }
 
   isPeer(caller: Caller): boolean {
-    return caller.refusal('peer', this.#peerOf) === undefined;
+    return caller.refusal('peer', this.#peerResource) === undefined;
   }
 
-  #judge(ticket: string | undefined, claim: { chunk: string; operation: TicketOperation; token: string }): undefined {
+  #verify(ticket: string | undefined, claim: { chunk: string; operation: TicketOperation; token: string }): undefined {
     const problem = this.#tickets.problem(ticket, claim, this.#clock.nowMs());
     if (problem !== undefined) throw new ChunkError('NoTicket', `${claim.operation} of chunk ${claim.chunk}: ${problem}`);
   }

@@ -1,4 +1,4 @@
-import { createMetrics, type Metrics, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics, type Metrics } from '../../base/metrics.ts';
 import { DISK_STATES } from '../core/disk-space.ts';
 import { PANGU_CHUNK_METRICS } from '../metrics.ts';
 import { Outcomes } from '../outcomes.ts';
@@ -12,49 +12,51 @@ type ChunkMetrics = Metrics<typeof PANGU_CHUNK_METRICS>;
 export function reportChunkServer(store: ChunkStore, random: RandomStore): { outcomes: Outcomes; stop(): void } {
   const metrics = createMetrics(PANGU_CHUNK_METRICS);
   const outcomes = new Outcomes(metrics.operations);
-  const untell = [
+  const unregister = [
     outcomes.stop,
-    tellWhenAsked(metrics.readBytes, () => [{ value: store.traffic.readBytes }]),
-    tellWhenAsked(metrics.writtenBytes, () => [{ value: store.traffic.writtenBytes }]),
-    ...tellDisks(metrics, store.disks),
-    ...tellRandomStore(metrics, random),
+    collectOnScrape(metrics.readBytes, () => [{ value: store.traffic.readBytes }]),
+    collectOnScrape(metrics.writtenBytes, () => [{ value: store.traffic.writtenBytes }]),
+    ...reportDisks(metrics, store.disks),
+    ...reportRandomStore(metrics, random),
   ];
   return {
     outcomes,
     stop: () => {
-      for (const stopTelling of untell) stopTelling();
+      for (const stop of unregister) stop();
     },
   };
 }
 
-function tellDisks(metrics: ChunkMetrics, disks: DiskSet): (() => void)[] {
+function reportDisks(metrics: ChunkMetrics, disks: DiskSet): (() => void)[] {
   return [
-    tellWhenAsked(metrics.chunkFiles, () =>
+    collectOnScrape(metrics.chunkFiles, () =>
       disks.all.flatMap(({ path, files }) => (files === undefined ? [] : [{ labels: { disk: path }, value: files }])),
     ),
-    tellWhenAsked(metrics.diskBytes, async () => {
+    collectOnScrape(metrics.diskBytes, async () => {
       await disks.measure();
       return disks.measured.flatMap(({ path, freeBytes, totalBytes }) => [
         { labels: { disk: path, kind: 'free' }, value: freeBytes },
         { labels: { disk: path, kind: 'total' }, value: totalBytes },
       ]);
     }),
-    tellWhenAsked(metrics.disks, () =>
+    collectOnScrape(metrics.disks, () =>
       DISK_STATES.map((state) => ({ labels: { state }, value: disks.measured.filter((disk) => disk.state === state).length })),
     ),
-    tellWhenAsked(metrics.diskQueue, () => disks.all.map(({ path, busy }) => ({ labels: { disk: path }, value: busy }))),
-    tellWhenAsked(metrics.diskCheckSeconds, () =>
-      disks.all.filter(({ takes }) => takes).map(({ path, checkMs }) => ({ labels: { disk: path }, value: checkMs / 1_000 })),
+    collectOnScrape(metrics.diskQueue, () => disks.all.map(({ path, busy }) => ({ labels: { disk: path }, value: busy }))),
+    collectOnScrape(metrics.diskCheckSeconds, () =>
+      disks.all
+        .filter(({ acceptsChunks: takes }) => takes)
+        .map(({ path, checkMs }) => ({ labels: { disk: path }, value: checkMs / 1_000 })),
     ),
-    tellWhenAsked(metrics.diskErrors, () => disks.all.map(({ path, errors }) => ({ labels: { disk: path }, value: errors }))),
+    collectOnScrape(metrics.diskErrors, () => disks.all.map(({ path, errors }) => ({ labels: { disk: path }, value: errors }))),
   ];
 }
 
-function tellRandomStore(metrics: ChunkMetrics, random: RandomStore): (() => void)[] {
+function reportRandomStore(metrics: ChunkMetrics, random: RandomStore): (() => void)[] {
   return [
-    tellWhenAsked(metrics.randomChunks, async () => [{ value: (await random.list()).length }]),
-    tellWhenAsked(metrics.randomBytes, async () => {
-      const { chunkBytes, journalBytes } = await random.figures();
+    collectOnScrape(metrics.randomChunks, async () => [{ value: (await random.list()).length }]),
+    collectOnScrape(metrics.randomBytes, async () => {
+      const { chunkBytes, journalBytes } = await random.usage();
       return [
         { labels: { kind: 'chunks' }, value: chunkBytes },
         { labels: { kind: 'journal' }, value: journalBytes },

@@ -2,10 +2,10 @@ import { join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import type { CallContext, KuafuClient, ServiceClient } from '../../kuafu/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { CHUNK_SERVICE, chunkServerService } from '../chunk-contract.ts';
 import { chunkServersAt } from '../chunk-servers-at.ts';
 import type { TicketOperation } from '../core/ticket.ts';
@@ -13,7 +13,7 @@ import { MASTER_SERVICE, type MasterContract, masterService } from '../master-co
 import { type TicketKey, Tickets } from '../tickets.ts';
 import { type BalanceDisksOptions, startBalancingDisks } from './background/balance-disks.ts';
 import { startCheckingDisks } from './background/check-disks.ts';
-import { startMakingRoom } from './background/make-room.ts';
+import { startReclaimingSpace } from './background/reclaim-space.ts';
 import { type ReportChunksOptions, startReportingChunks } from './background/report-chunks.ts';
 import { spaceAttributes, startSpaceReports } from './background/report-space.ts';
 import { type ScrubOptions, startScrub } from './background/scrub.ts';
@@ -32,9 +32,9 @@ import { inspect } from './ops/inspect.ts';
 import { list } from './ops/list.ts';
 import { localPath } from './ops/local-path.ts';
 import { mark } from './ops/mark.ts';
-import { mend } from './ops/mend.ts';
 import { quarantine } from './ops/quarantine.ts';
 import { read } from './ops/read.ts';
+import { repairBlocks } from './ops/repair-blocks.ts';
 import { retireDisk } from './ops/retire-disk.ts';
 import { seal } from './ops/seal.ts';
 import { setDraining } from './ops/set-draining.ts';
@@ -91,13 +91,13 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
         attributes = { ...attributes, ...changed };
         await announceAll();
       },
-      ...(config.guard ? { permission: askTickets(cluster, kuafu) } : {}),
+      ...(config.guard ? { permission: createPermission(cluster, kuafu) } : {}),
       chunkServerAt,
       log,
     };
     const handle = handlerFor(context);
-    const telling = reportChunkServer(store, random);
-    closing(() => telling.stop());
+    const reporter = reportChunkServer(store, random);
+    closing(() => reporter.stop());
     return {
       implementations: [
         implement(chunkServerService, {
@@ -113,7 +113,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
           localPath: handle(localPath, 'read'),
           verify: handle(verify),
           inspect: handle(inspect),
-          mend: handle(mend),
+          mend: handle(repairBlocks),
           delete: handle(deleteChunks),
           mark: handle(mark),
           quarantine: handle(quarantine),
@@ -121,7 +121,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
           headers: handle(headers),
           ...randomHandlers(context),
         }),
-      ].map((implementation) => telling.outcomes.counted(implementation)),
+      ].map((implementation) => reporter.outcomes.counted(implementation)),
       registration: { attributes: registered },
       async begin({ address, registration }) {
         const { id, rack } = config.node!;
@@ -132,7 +132,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
         const loops = [
           startSpaceReports({ announced, announce: context.announce, store, random, clock, log, reportMs: options.reportMs }),
           startCheckingDisks({ store, clock, log }, options.checkMs),
-          startMakingRoom({ store, random, clock, log }),
+          startReclaimingSpace({ store, random, clock, log }),
           startBalancingDisks({ store, clock, log }, options.balance),
           startReportingChunks({ node, store, masters, clock, log }, options.report),
           startScrub({
@@ -170,7 +170,7 @@ function mastersOf(cluster: string, kuafu: KuafuClient): ServiceClient<MasterCon
   return kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`);
 }
 
-function askTickets(cluster: string, kuafu: KuafuClient): ChunkPermission {
+function createPermission(cluster: string, kuafu: KuafuClient): ChunkPermission {
   const fetchKeys = async (): Promise<TicketKey[]> => (await mastersOf(cluster, kuafu).ticketKeys({})).keys;
   return new ChunkPermission({ cluster, tickets: new Tickets(), fetchKeys, clock: systemClock });
 }

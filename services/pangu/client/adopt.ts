@@ -19,7 +19,7 @@ const SECURE_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
 const FILES_AT_ONCE = 8;
 /** Errors that end the whole run, because every other file would get them too. */
-const ENDING = ['EDQUOT', 'Unavailable', 'DeadlineExceeded', 'PermissionDenied', 'Unimplemented'];
+const FATAL_CODES = ['EDQUOT', 'Unavailable', 'DeadlineExceeded', 'PermissionDenied', 'Unimplemented'];
 
 export interface Skipped {
   node: string;
@@ -45,7 +45,7 @@ export async function* findLostFiles(kuafu: KuafuClient, cluster: string, option
     let group: StrayReplica[] = [];
     const assemble = async (): Promise<void> => {
       const file = assembleFile(group);
-      if (file && (options.isWanted?.(file) ?? true)) await files.add(orderOf(file), file);
+      if (file && (options.isWanted?.(file) ?? true)) await files.add(sortKeyOf(file), file);
     };
     let last: string | undefined;
     for await (const { key, value } of replicas.read()) {
@@ -85,7 +85,7 @@ async function collectReplicas(masters: Masters, into: SortedRuns<StrayReplica>,
 
 const TIME_MAX = 10 ** 15;
 
-function orderOf({ path, madeAtMs, chunks }: StrayFile): string {
+function sortKeyOf({ path, madeAtMs, chunks }: StrayFile): string {
   return path === undefined ? `1${chunks[0]!.chunk}` : `0${path}\0${String(TIME_MAX - madeAtMs).padStart(16, '0')}`;
 }
 
@@ -113,7 +113,7 @@ export async function adoptLostFiles(
   kuafu: KuafuClient,
   cluster: string,
   options: AdoptOptions & LostFilesOptions,
-  tell: (file: StrayFile, outcome: Adopted) => void | Promise<void>,
+  onResult: (file: StrayFile, outcome: Adopted) => void | Promise<void>,
 ): Promise<void> {
   /** Running restores, by path. Files with the same path run in order, so that the first one gets the path. */
   const running = new Map<string, Promise<void>>();
@@ -125,10 +125,10 @@ export async function adoptLostFiles(
     if (failure) break;
     const adopting = adoptLostFile(kuafu, cluster, file, options)
       .then(
-        (adopted) => tell(file, adopted),
+        (adopted) => onResult(file, adopted),
         (error) => {
-          if (hasCode(error, ...ENDING)) failure ??= { error };
-          else return tell(file, { missing: [], error });
+          if (hasCode(error, ...FATAL_CODES)) failure ??= { error };
+          else return onResult(file, { missing: [], error });
         },
       )
       .finally(() => running.delete(path));
@@ -146,8 +146,8 @@ export async function adoptLostFile(kuafu: KuafuClient, cluster: string, lost: S
   const chunks: { chunk: string; offset: number; length: number; nodes: string[] }[] = [];
   for (const { chunk, offset, length, isEnded, nodes } of lost.chunks) {
     if (missing.length > 0 && !partial) return { missing };
-    const asked = { chunk, nodes: [...nodes], ...(isEnded ? { length } : {}) };
-    const { damaged, ...secured } = await masters.secureChunk(asked, { timeoutMs: SECURE_TIMEOUT_MS });
+    const request = { chunk, nodes: [...nodes], ...(isEnded ? { length } : {}) };
+    const { damaged, ...secured } = await masters.secureChunk(request, { timeoutMs: SECURE_TIMEOUT_MS });
     if (damaged || secured.nodes.length === 0) missing.push({ offset, length });
     if (secured.nodes.length > 0) chunks.push({ chunk, offset, ...secured });
   }

@@ -10,6 +10,6 @@ export function takeBuffer(bytes: number): Buffer {
 }
 
 /** Returns the buffer that contains `bytes` for reuse. Only call it when the data is no longer being sent. */
-export function giveBuffer(bytes: Buffer): void {
+export function releaseBuffer(bytes: Buffer): void {
   if (bytes.buffer.byteLength === TRANSFER_BYTES_MAX && free.length < FREE_MAX) free.push(Buffer.from(bytes.buffer));
 }

@@ -21,9 +21,9 @@ const RESTART_TRIES = 15;
 const PAUSE_MS = 1_000;
 
 /** Errors from a server that still has its earlier bytes: its disk is full, or it is being drained and a master has sealed the chunk there. */
-const STILL_THERE = ['NoSpace', 'Sealed'];
+const DATA_KEPT_CODES = ['NoSpace', 'Sealed'];
 /** Errors from a server that does not have the bytes and will not get them. */
-const WITHOUT_THE_BYTES = ['NoChunk', 'BadRange', 'BadChecksum', 'DiskFailed'];
+const DATA_LOST_CODES = ['NoChunk', 'BadRange', 'BadChecksum', 'DiskFailed'];
 
 export interface WritePiece extends Piece {
   readonly bytes: Buffer;
@@ -41,7 +41,7 @@ export interface RunOwner {
   /** Bytes are acknowledged only when at least this many servers have them. */
   readonly minReplicas: number;
   /** Returns the existing allocation of a chunk, with a new ticket. */
-  again(index: number): Promise<Allocation>;
+  refreshAllocation(index: number): Promise<Allocation>;
   /** Allocates another chunk that starts at `offset` of the file, not on nodes that reported that they are `full`. */
   allocate(offset: number, full: readonly string[]): Promise<Allocation>;
   /** Called when the piece is stored. Its buffer can be reused if `reusable`. */
@@ -79,7 +79,7 @@ export class ChunkRun {
   readonly #full = new Set<string>();
   #attempt: Attempt | undefined;
   #attempts = 0;
-  #fruitless = 0;
+  #emptyAttempts = 0;
   #stopped = false;
 
   constructor(owner: RunOwner, start: number, allocation: Promise<Allocation>) {
@@ -146,7 +146,7 @@ export class ChunkRun {
     } catch (error) {
       if (!hasCode(error, 'NoTicket')) throw error;
       attempt.renewing ??= this.#owner
-        .again(attempt.index)
+        .refreshAllocation(attempt.index)
         .then(({ ticket }) => {
           attempt.ticket = ticket;
         })
@@ -209,15 +209,15 @@ export class ChunkRun {
 
   async #recover(attempt: Attempt, culprits: string[], error: unknown): Promise<void> {
     const length = this.#window.acknowledgedEnd - attempt.base;
-    this.#fruitless = length > 0 ? 0 : this.#fruitless + 1;
+    this.#emptyAttempts = length > 0 ? 0 : this.#emptyAttempts + 1;
     if (length > 0) {
       const survivors = await this.#sealSurvivors(attempt, length, culprits, error);
       if (this.#onlySealLeft(survivors)) return;
     }
-    if (this.#fruitless === ATTEMPTS_MAX)
+    if (this.#emptyAttempts === ATTEMPTS_MAX)
       throw this.#ioError(attempt, `${ATTEMPTS_MAX} chunks failed in a row; the last error: ${messageOf(error)}`, error);
     // All servers may be restarting.
-    if (this.#fruitless >= ATTEMPTS_MAX / 2 && this.#full.size === 0) await this.#owner.context.clock.sleep(PAUSE_MS);
+    if (this.#emptyAttempts >= ATTEMPTS_MAX / 2 && this.#full.size === 0) await this.#owner.context.clock.sleep(PAUSE_MS);
     if (this.#stopped) return;
     this.#window.rewind();
     this.#begin(this.#owner.allocate(this.#window.acknowledgedEnd, [...this.#full]));
@@ -241,18 +241,18 @@ export class ChunkRun {
   async #sealSurvivors(attempt: Attempt, length: number, culprits: string[], error: unknown): Promise<number> {
     // Skip a node that did not answer, unless there is no other.
     const hopeless = (node: string): boolean =>
-      culprits.includes(node) && !STILL_THERE.includes(causeOf(error) ?? '') && attempt.replicas.length > culprits.length;
-    const asked = attempt.replicas.filter(({ node }) => !hopeless(node));
-    let { sealed, mayCome } = await this.#seal(attempt, length, asked);
+      culprits.includes(node) && !DATA_KEPT_CODES.includes(causeOf(error) ?? '') && attempt.replicas.length > culprits.length;
+    const candidates = attempt.replicas.filter(({ node }) => !hopeless(node));
+    let { sealed, mayCome: mayRecover } = await this.#seal(attempt, length, candidates);
     for (let tries = 0; sealed.length === 0; tries++) {
       if (tries > 0) {
-        if (!mayCome || tries === RESTART_TRIES || this.#stopped)
+        if (!mayRecover || tries === RESTART_TRIES || this.#stopped)
           throw this.#ioError(attempt, `no replica of chunk ${attempt.chunk} is left: ${messageOf(error)}`, error);
         await this.#owner.context.clock.sleep(PAUSE_MS);
       }
       // Fails if the file has another writer by now; then report that error.
-      const { replicas } = await this.#owner.again(attempt.index);
-      ({ sealed, mayCome } = await this.#seal(attempt, length, replicas));
+      const { replicas } = await this.#owner.refreshAllocation(attempt.index);
+      ({ sealed, mayCome: mayRecover } = await this.#seal(attempt, length, replicas));
     }
     const lost = attempt.replicas.filter(({ node }) => !sealed.includes(node)).map(({ node }) => node);
     this.#owner.wrote({ chunk: attempt.chunk, offset: attempt.base, length, state: 'sealed', lost: [...attempt.absent, ...lost] }, true);
@@ -263,7 +263,7 @@ export class ChunkRun {
   async #seal(attempt: Attempt, length: number, replicas: readonly Replica[]): Promise<{ sealed: string[]; mayCome: boolean }> {
     const { context, durable } = this.#owner;
     const { chunk } = attempt;
-    let mayCome = false;
+    let mayRecover = false;
     const sealed = await Promise.all(
       replicas.map(async ({ node, address }) => {
         try {
@@ -274,14 +274,14 @@ export class ChunkRun {
           );
           return [node];
         } catch (failure) {
-          mayCome ||= !hasCode(failure, ...WITHOUT_THE_BYTES);
+          mayRecover ||= !hasCode(failure, ...DATA_LOST_CODES);
           context.failures.note(node, context.clock.monotonicMs());
           context.log.warn({ chunk, node, error: messageOf(failure) }, 'write.seal.failed');
           return [];
         }
       }),
     );
-    return { sealed: sealed.flat(), mayCome };
+    return { sealed: sealed.flat(), mayCome: mayRecover };
   }
 
   #ioError(attempt: Attempt, reason: string, cause: unknown): PanguError {

@@ -26,14 +26,14 @@ export interface SourceContext {
 
 type Call<T> = (
   server: ServiceClient<ChunkServerContract>,
-  named: { node: string; chunk: string; ticket: string | undefined; version: number; stampMin: number },
+  target: { node: string; chunk: string; ticket: string | undefined; version: number; stampMin: number },
   options: CallOptions,
 ) => Promise<T>;
 
 /** Backup reads yield to other requests. */
 const OPTIONS = { timeoutMs: 10_000, priority: 'low' } as const;
 /** How long to retry while servers are down: enough for a restart. */
-const PATIENCE_MS = 10_000;
+const RETRY_TIMEOUT_MS = 10_000;
 const PAUSE_MS = 500;
 
 /** Reads one chunk of any file from whichever of its servers answers. */
@@ -64,7 +64,7 @@ export class ChunkSource {
   /** Reads a range. The server verifies each block, and it is verified again here. Errors: EIO. */
   async read(offset: number, length: number): Promise<Uint8Array> {
     try {
-      return await this.ask(async (server, { node, chunk, ticket }, options) => {
+      return await this.callAnyReplica(async (server, { node, chunk, ticket }, options) => {
         const { body, attachment } = await server.read({ node, chunk, offset, length, ticket }, options);
         if (attachment.length !== length || findMismatch(attachment, offset, body.crcs, crc) >= 0)
           throw new ChunkError('BadChecksum', `bytes of chunk ${chunk} from ${node} do not match their checksums`, { details: { offset } });
@@ -80,34 +80,34 @@ export class ChunkSource {
   }
 
   /** Tries the call on each replica in turn and returns the first successful answer. Errors: EIO, with the last server's error as its cause. */
-  async ask<T>(call: Call<T>): Promise<T> {
+  async callAnyReplica<T>(call: Call<T>): Promise<T> {
     const { clock, signal, absent, failures } = this.#context;
-    const giveUpAtMs = clock.monotonicMs() + PATIENCE_MS;
+    const giveUpAtMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
     for (let round = 1; ; round++) {
       let cause: unknown = new Error('none of its servers is up');
-      const away = new Set<string>();
+      const unreachable = new Set<string>();
       for (const { node, address } of this.#ordered()) {
         if (address === undefined) {
-          away.add(node);
+          unreachable.add(node);
           continue;
         }
-        const named = { node, chunk: this.#chunk, ticket: this.#ticket, version: this.version, stampMin: this.#stamp };
+        const target = { node, chunk: this.#chunk, ticket: this.#ticket, version: this.version, stampMin: this.#stamp };
         try {
-          const answer = await call(this.#context.chunkServerAt(address), named, { ...OPTIONS, signal });
+          const answer = await call(this.#context.chunkServerAt(address), target, { ...OPTIONS, signal });
           absent.delete(node);
           return answer;
         } catch (error) {
           signal.throwIfAborted();
           cause = error;
           if (error instanceof ChunkError) continue;
-          away.add(node);
+          unreachable.add(node);
           failures.note(node, clock.monotonicMs());
         }
       }
       // Always try a second time with new locations from the masters. Try more often only while a server may come back.
-      const isHopeful = [...away].some((node) => !absent.has(node)) && clock.monotonicMs() < giveUpAtMs;
-      if (round > 1 && !isHopeful) {
-        for (const node of away) absent.add(node);
+      const mayRecover = [...unreachable].some((node) => !absent.has(node)) && clock.monotonicMs() < giveUpAtMs;
+      if (round > 1 && !mayRecover) {
+        for (const node of unreachable) absent.add(node);
         throw new PanguError('EIO', `chunk ${this.#chunk} cannot be read from any server: ${messageOf(cause)}`, {
           cause,
           details: { chunk: this.#chunk },
@@ -147,9 +147,9 @@ export class ChunkSource {
   async #stampAt({ node, address }: Replica): Promise<number> {
     if (address === undefined) return 0;
     const { chunkServerAt, signal } = this.#context;
-    const named = { node, chunk: this.#chunk, version: this.version, ticket: this.#ticket };
+    const target = { node, chunk: this.#chunk, version: this.version, ticket: this.#ticket };
     const answer = await chunkServerAt(address)
-      .randomSums(named, { ...OPTIONS, signal })
+      .randomSums(target, { ...OPTIONS, signal })
       .catch(() => undefined);
     return answer?.body.stamp ?? 0;
   }

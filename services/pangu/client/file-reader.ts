@@ -8,7 +8,7 @@ import { orderReplicas } from '../core/replica-order.ts';
 import { crc } from '../crc.ts';
 import type { LocatedChunk, Replica } from '../master-contract.ts';
 import type { ClientContext } from './context.ts';
-import type { Tried } from './hedge.ts';
+import type { ReadResult } from './hedge.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 import { visibleLength } from './visible-length.ts';
 
@@ -24,7 +24,7 @@ const CANCEL_BYTES_MIN = 64 * 1024;
 /** Errors that concern the replica and not its server: they are reported to a master. */
 const BAD_REPLICA_CODES = ['BadChecksum', 'NoChunk', 'BadRange', 'DiskFailed'];
 
-type Present = Replica & { address: string };
+type LiveReplica = Replica & { address: string };
 
 /** `ticket`: the ticket was refused; `bad`: the replica is damaged; `away`: its server is down and may come back. */
 interface Failure {
@@ -44,7 +44,7 @@ export class FileReader implements PanguFile {
   readonly #patienceMs: number;
   #chunks: LocatedChunk[];
   #relocating: Promise<void> | undefined;
-  #looking: Promise<void> | undefined;
+  #refreshing: Promise<void> | undefined;
   #closed = false;
 
   private constructor(
@@ -70,26 +70,26 @@ export class FileReader implements PanguFile {
   ): Promise<FileReader> {
     const { file, stat, chunks } = await opened;
     const reader = new FileReader(context, { path, ...stat }, file, chunks, options);
-    if (chunks.at(-1)?.open) await reader.#lookAtEnd();
+    if (chunks.at(-1)?.open) await reader.#refreshOpenChunk();
     return reader;
   }
 
   /** Refreshes the file's length. While the file is being written, this usually needs no call to a master. */
-  look(): Promise<void> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined;
+  refreshLength(): Promise<void> {
+    this.#refreshing ??= this.#refreshLength().finally(() => {
+      this.#refreshing = undefined;
     });
-    return this.#looking;
+    return this.#refreshing;
   }
 
-  async #look(): Promise<void> {
-    if (this.#chunks.at(-1)?.open && !(await this.#lookAtEnd())) return;
+  async #refreshLength(): Promise<void> {
+    if (this.#chunks.at(-1)?.open && !(await this.#refreshOpenChunk())) return;
     this.#chunks = (await this.#locate()).chunks;
-    if (this.#chunks.at(-1)?.open) await this.#lookAtEnd();
+    if (this.#chunks.at(-1)?.open) await this.#refreshOpenChunk();
   }
 
   /** Updates the length of the last, open chunk. @returns whether a master has newer data. Errors: EIO (no server that knows a log's length answers). */
-  async #lookAtEnd(): Promise<boolean> {
+  async #refreshOpenChunk(): Promise<boolean> {
     const { clock } = this.#context;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;
     for (;;) {
@@ -127,11 +127,11 @@ export class FileReader implements PanguFile {
     if (!Number.isSafeInteger(length) || length < 0) throw new PanguError('EINVAL', `length ${length}`);
     for (;;) {
       // The caller wants more than the known length, so check whether the file has grown.
-      if (position + length > this.length && this.#mayGrow) await this.look();
+      if (position + length > this.length && this.#mayGrow) await this.refreshLength();
       try {
         return await this.#read(position, length);
       } catch (error) {
-        if (!(error instanceof ChunkCut)) throw error;
+        if (!(error instanceof ChunkTruncated)) throw error;
       }
     }
   }
@@ -148,11 +148,11 @@ export class FileReader implements PanguFile {
     const worker = async (): Promise<void> => {
       while (next < ranges.length && !failed) {
         const { chunk, offset, length } = ranges[next++]!;
-        const place = at;
+        const targetOffset = at;
         at += length;
         try {
           const piece = await this.#readRange(chunk, offset, length);
-          whole.set(piece, place);
+          whole.set(piece, targetOffset);
           recycleAttachment(piece);
         } catch (error) {
           failed = true;
@@ -200,37 +200,37 @@ export class FileReader implements PanguFile {
   /** `part`: this range is a half of a larger one that was damaged on every replica, so the damage is already reported. */
   async #readRange(first: LocatedChunk, offset: number, length: number, part = false): Promise<Buffer> {
     const { clock, failures, slow, random, node: own, hedges, local } = this.#context;
-    const mine = await local.read(first, offset, length);
-    if (mine) return mine;
+    const localBytes = await local.read(first, offset, length);
+    if (localBytes) return localBytes;
     const giveUpAtMs = clock.monotonicMs() + this.#patienceMs;
     let chunk = first;
     for (let round = 1; ; round++) {
       let error: unknown = new Error('no server of this chunk is up');
       const nowMs = clock.monotonicMs();
       const failed = (node: string): boolean => failures.isRecent(node, nowMs) || slow.isRecent(node, nowMs);
-      const present = orderReplicas(chunk.replicas.filter(isPresent), { own, failed, random });
+      const live = orderReplicas(chunk.replicas.filter(isLive), { own, failed, random });
       // An open chunk may have been sealed at less than the length already seen. Its writer will soon report where the rest is.
-      let hopeful = present.length < chunk.replicas.length || chunk.open === true;
-      let damaged = present.length > 0;
+      let mayRecover = live.length < chunk.replicas.length || chunk.open === true;
+      let damaged = live.length > 0;
       const { chunk: id, ticket } = chunk;
-      while (present.length > 0) {
-        const tried = await hedges.read<Present, Buffer, Failure>({
-          replicas: present,
+      while (live.length > 0) {
+        const tried = await hedges.read<LiveReplica, Buffer, Failure>({
+          replicas: live,
           bytes: length,
           ask: (replica, signal) => this.#tryReplica({ chunk: id, ticket }, replica, offset, length, { signal, part }),
-          standsStill: ({ node }) => slow.note(node, clock.monotonicMs()),
+          onStall: ({ node }) => slow.note(node, clock.monotonicMs()),
         });
         if ('value' in tried) return tried.value;
         error = tried.failures.at(-1)!.error;
-        hopeful ||= tried.failures.some(({ kind }) => kind === 'away');
+        mayRecover ||= tried.failures.some(({ kind }) => kind === 'away');
         damaged &&= tried.failures.every(({ error }) => hasCode(error, 'BadChecksum'));
         // The ticket or its key has expired. The master returns a new one with the locations of the chunk.
         if (tried.failures.some(({ kind }) => kind === 'ticket')) break;
-        present.splice(0, tried.asked);
+        live.splice(0, tried.asked);
       }
       if (damaged && length > BLOCK_BYTES) return this.#readInHalves(chunk, offset, length);
       // Always try a second time with new locations from the master. Try more often only while a server may come back.
-      if (round > 1 && (!hopeful || clock.monotonicMs() >= giveUpAtMs)) {
+      if (round > 1 && (!mayRecover || clock.monotonicMs() >= giveUpAtMs)) {
         throw new PanguError('EIO', `${this.path}: no replica of chunk ${chunk.chunk} can be read: ${messageOf(error)}`, {
           cause: error,
           details: { chunk: chunk.chunk, file: this.#file },
@@ -243,7 +243,7 @@ export class FileReader implements PanguFile {
         throw new PanguError('EIO', `${this.path}: chunk ${first.chunk} no longer exists`, {
           details: { chunk: first.chunk, file: this.#file },
         });
-      if (again.length < offset + length) throw new ChunkCut();
+      if (again.length < offset + length) throw new ChunkTruncated();
       chunk = again;
     }
   }
@@ -258,11 +258,11 @@ export class FileReader implements PanguFile {
 
   async #tryReplica(
     chunk: Pick<LocatedChunk, 'chunk' | 'ticket'>,
-    replica: Present,
+    replica: LiveReplica,
     offset: number,
     length: number,
     { signal, part }: { signal: AbortSignal; part: boolean },
-  ): Promise<Tried<Buffer, Failure>> {
+  ): Promise<ReadResult<Buffer, Failure>> {
     try {
       return { value: await this.#readReplica(chunk, replica, offset, length, signal) };
     } catch (error) {
@@ -278,7 +278,7 @@ export class FileReader implements PanguFile {
 
   async #readReplica(
     { chunk, ticket }: Pick<LocatedChunk, 'chunk' | 'ticket'>,
-    { node, address }: Present,
+    { node, address }: LiveReplica,
     offset: number,
     length: number,
     signal: AbortSignal,
@@ -322,9 +322,9 @@ export class FileReader implements PanguFile {
 }
 
 /** Thrown when an open chunk was sealed at less than the length already seen, because a server failed. The rest is in the writer's next chunk. */
-class ChunkCut extends Error {}
+class ChunkTruncated extends Error {}
 
-function isPresent(replica: Replica): replica is Present {
+function isLive(replica: Replica): replica is LiveReplica {
   return replica.address !== undefined;
 }
 

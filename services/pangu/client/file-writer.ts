@@ -4,16 +4,16 @@ import { TRANSFER_BYTES_MAX } from '../chunk-contract.ts';
 import { type FileStat, PanguError, type PanguFile, type WriteOptions } from '../contract.ts';
 import type { Allocation, WrittenChunk } from '../master-contract.ts';
 import type { Opened } from '../write-contract.ts';
-import { giveBuffer, takeBuffer } from './buffers.ts';
+import { releaseBuffer, takeBuffer } from './buffers.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
 import { ChunkRun, type RunOwner, type WritePiece } from './chunk-run.ts';
 import type { ClientContext } from './context.ts';
-import { EarlyEnd } from './early-end.ts';
-import { patiently } from './patiently.ts';
+import { EarlySeal } from './early-seal.ts';
+import { retryWhileNoServer } from './retry-while-no-server.ts';
 
 /** Maximum number of unacknowledged bytes: enough to keep a chain of three servers busy, and to start the next chunk while one is being synced. */
 const WINDOW_BYTES = 8 * TRANSFER_BYTES_MAX;
-const LET_GO_TIMEOUT_MS = 10_000;
+const RELEASE_TIMEOUT_MS = 10_000;
 /** How long a failed node is avoided. By then a killed server has restarted, and one that hangs has lost its registration. */
 const AVOID_MS = 3_000;
 /** Attempts to open or create a file: between the two calls, another client may create and remove it. */
@@ -41,9 +41,9 @@ export class FileWriter implements PanguFile, RunOwner {
   /** The end of the current run's range. */
   #runEnd: number;
   /** The run whose chunk was last reported to a master. */
-  #toldRun: ChunkRun | undefined;
+  #reportedRun: ChunkRun | undefined;
   #synced = false;
-  readonly #earlyEnd: EarlyEnd;
+  readonly #earlySeal: EarlySeal;
   #triedOtherDisks = false;
   #nextIndex: number;
   #nextAllocation: Promise<Allocation> | undefined;
@@ -51,7 +51,7 @@ export class FileWriter implements PanguFile, RunOwner {
   #unacknowledgedPieces = 0;
   #failure: unknown;
   #waiters: (() => void)[] = [];
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   /** Chunks that were not reported to the master yet. */
   #unreported = new Map<string, WrittenChunk>();
   #stat: Promise<FileStat> | undefined;
@@ -79,18 +79,18 @@ export class FileWriter implements PanguFile, RunOwner {
     this.#position = opened.size;
     this.#runEnd = opened.size;
     this.#mode = mode;
-    this.#earlyEnd = new EarlyEnd(context.clock, () => this.#syncLater(() => this.#run !== undefined, 'seal'));
+    this.#earlySeal = new EarlySeal(context.clock, () => this.#syncLater(() => this.#run !== undefined, 'seal'));
   }
 
   static async create(context: ClientContext, path: string, mode: 'w' | 'wx', options: WriteOptions = {}): Promise<FileWriter> {
     const { preferNode = context.node } = options;
-    const asked = checkNewFile(options);
+    const fileOptions = checkNewFile(options);
     const file = newId('f');
     const writer = await context.presence.writer();
-    const { epoch, chunkBytes, ...allocation } = await patiently(context, () =>
-      context.masters.create({ file, path, mode, ...asked, preferNode, writer }),
+    const { epoch, chunkBytes, ...allocation } = await retryWhileNoServer(context, () =>
+      context.masters.create({ file, path, mode, ...fileOptions, preferNode, writer }),
     );
-    const opened = { file, epoch, size: 0, chunkBytes, minReplicas: asked.minReplicas, nextIndex: 1 };
+    const opened = { file, epoch, size: 0, chunkBytes, minReplicas: fileOptions.minReplicas, nextIndex: 1 };
     const created = new FileWriter(context, path, opened, options, mode);
     created.#nextAllocation = Promise.resolve(allocation);
     return created;
@@ -121,7 +121,7 @@ export class FileWriter implements PanguFile, RunOwner {
   async write(bytes: Uint8Array): Promise<void> {
     this.#checkOpen();
     checkBytes(bytes);
-    return this.#inTurn(() => this.#write(bytes));
+    return this.#enqueue(() => this.#write(bytes));
   }
 
   async pwrite(): Promise<void> {
@@ -139,9 +139,10 @@ export class FileWriter implements PanguFile, RunOwner {
   /** The first flush of a chunk is a sync, so that a master knows the chunk if the writer and servers fail. Further flushes do not call a master. */
   async flush(): Promise<void> {
     this.#checkOpen();
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       this.#checkOpen('closing');
-      const known = this.#run !== undefined && this.#run === this.#toldRun && this.#unreported.size === 0 && this.#position < this.#runEnd;
+      const known =
+        this.#run !== undefined && this.#run === this.#reportedRun && this.#unreported.size === 0 && this.#position < this.#runEnd;
       if (!known) return this.#sync();
       if (this.#filled > 0) this.#dispatch('none');
       await this.#settled();
@@ -152,7 +153,7 @@ export class FileWriter implements PanguFile, RunOwner {
 
   async sync(): Promise<void> {
     this.#checkOpen();
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       this.#checkOpen('closing');
       await this.#sync();
     });
@@ -161,7 +162,7 @@ export class FileWriter implements PanguFile, RunOwner {
   close(): Promise<FileStat> {
     if (this.#state === 'open') {
       this.#state = 'closing';
-      this.#stat = this.#inTurn(() => this.#close().catch((error) => this.#letGo(error)));
+      this.#stat = this.#enqueue(() => this.#close().catch((error) => this.#releaseAfterFailure(error)));
       this.#stat.catch(() => {});
     }
     return this.#stat ?? Promise.reject(new PanguError('EBADF', `${this.path} was aborted`));
@@ -181,12 +182,12 @@ export class FileWriter implements PanguFile, RunOwner {
       // A full piece waits for the next byte, so that the last piece of the file can include the seal.
       if (this.#filled > 0 && this.#filled === this.#pieceEnd()) {
         this.#dispatch(this.#position === this.#runEnd ? 'seal' : 'none');
-        while (this.#unacknowledgedBytes >= WINDOW_BYTES && !this.#failure) await this.#change();
+        while (this.#unacknowledgedBytes >= WINDOW_BYTES && !this.#failure) await this.#waitForChange();
         this.#checkOpen('closing');
       }
       if (!this.#run || this.#position === this.#runEnd) this.#startRun();
-      const room = this.#pieceEnd() - this.#filled;
-      const taken = Math.min(room, bytes.length - at);
+      const freeBytes = this.#pieceEnd() - this.#filled;
+      const taken = Math.min(freeBytes, bytes.length - at);
       this.#reserve(this.#filled + taken);
       this.#buffer!.set(at === 0 && taken === bytes.length ? bytes : bytes.subarray(at, at + taken), this.#filled);
       this.#filled += taken;
@@ -202,14 +203,14 @@ export class FileWriter implements PanguFile, RunOwner {
     if (run) this.#dispatch(this.#position === this.#runEnd ? 'seal' : finish);
     await this.#settled();
     const { replicas } = await this.#commit(false);
-    this.#toldRun = run;
+    this.#reportedRun = run;
     this.#synced = true;
-    if (run && run === this.#run) this.#earlyEnd.synced(run.servers < replicas);
+    if (run && run === this.#run) this.#earlySeal.synced(run.servers < replicas);
   }
 
   /** Syncs in the background if the file is still open and `isWanted` still holds. The next call reports errors. */
   #syncLater(isWanted: () => boolean, finish?: 'seal'): void {
-    this.#inTurn(async () => {
+    this.#enqueue(async () => {
       if (this.#state === 'open' && isWanted()) await this.#sync(finish);
     }).catch(() => {});
   }
@@ -224,17 +225,17 @@ export class FileWriter implements PanguFile, RunOwner {
   }
 
   /** Called when closing failed; the caller will not try again. A new file without any sync is removed, any other is closed at its last sync. */
-  async #letGo(error: unknown): Promise<never> {
+  async #releaseAfterFailure(error: unknown): Promise<never> {
     if (this.#state === 'closing') {
       this.#state = 'failed';
       this.failed(error);
       const { masters } = this.context;
-      const options = { timeoutMs: LET_GO_TIMEOUT_MS };
+      const options = { timeoutMs: RELEASE_TIMEOUT_MS };
       const kept = this.#mode === 'a' || this.#synced;
-      const going = kept
+      const releasing = kept
         ? masters.release({ file: this.file, epoch: this.#epoch }, options)
         : masters.abandon({ file: this.file }, options);
-      await going.catch(() => {}); // if this fails, a master closes the file when this client's session ends
+      await releasing.catch(() => {}); // if this fails, a master closes the file when this client's session ends
     }
     throw error;
   }
@@ -245,7 +246,7 @@ export class FileWriter implements PanguFile, RunOwner {
     try {
       return await this.context.masters.commit({ file: this.file, chunks, close, epoch: this.#epoch });
     } catch (error) {
-      const failure = this.#told(error);
+      const failure = this.#translateError(error);
       this.failed(failure);
       throw failure;
     }
@@ -253,18 +254,18 @@ export class FileWriter implements PanguFile, RunOwner {
 
   // Implementation of `RunOwner`.
 
-  async again(index: number): Promise<Allocation> {
+  async refreshAllocation(index: number): Promise<Allocation> {
     try {
       return await this.context.masters.allocate({ file: this.file, index, exclude: [], epoch: this.#epoch });
     } catch (error) {
-      throw this.#told(error);
+      throw this.#translateError(error);
     }
   }
 
   async allocate(offset: number, full: readonly string[] = []): Promise<Allocation> {
     const index = this.#nextIndex++;
     const { context, file } = this;
-    const ask = (avoid: readonly string[]): Promise<Allocation> =>
+    const request = (avoid: readonly string[]): Promise<Allocation> =>
       context.masters.allocate({
         file,
         index,
@@ -278,17 +279,17 @@ export class FileWriter implements PanguFile, RunOwner {
     try {
       // Fall back to nodes that failed recently if no others are left.
       if (full.length > 0)
-        return await ask([...full, ...failedLately])
-          .catch(() => ask(full))
-          .catch((error) => this.#onOtherDisks(error, ask));
-      return await patiently(
+        return await request([...full, ...failedLately])
+          .catch(() => request(full))
+          .catch((error) => this.#onOtherDisks(error, request));
+      return await retryWhileNoServer(
         context,
-        (attempt) => ask(attempt === 1 ? failedLately : []),
+        (attempt) => request(attempt === 1 ? failedLately : []),
         () => this.#state === 'aborted' || this.#state === 'failed',
       );
     } catch (error) {
       if (full.length > 0 && hasCode(error, 'EIO')) throw new PanguError('ENOSPC', 'no chunk server has enough space', { cause: error });
-      throw this.#told(error);
+      throw this.#translateError(error);
     }
   }
 
@@ -296,16 +297,16 @@ export class FileWriter implements PanguFile, RunOwner {
    * All servers reported that they are full, but a server with several disks reports it for one of them. So try all once more; after that, they
    * are really full.
    */
-  #onOtherDisks(error: unknown, ask: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
+  #onOtherDisks(error: unknown, request: (avoid: readonly string[]) => Promise<Allocation>): Promise<Allocation> {
     if (!hasCode(error, 'EIO') || this.#triedOtherDisks) throw error;
     this.#triedOtherDisks = true;
-    return ask([]);
+    return request([]);
   }
 
   acknowledged(piece: WritePiece, reusable: boolean): void {
     this.#unacknowledgedBytes -= piece.length;
     this.#unacknowledgedPieces--;
-    if (reusable) giveBuffer(piece.bytes);
+    if (reusable) releaseBuffer(piece.bytes);
     this.#wake();
   }
 
@@ -317,7 +318,7 @@ export class FileWriter implements PanguFile, RunOwner {
 
   failed(error: unknown): void {
     this.#failure ??= error;
-    this.#earlyEnd.stop();
+    this.#earlySeal.stop();
     for (const run of this.#runs) run.stop();
     this.#wake();
   }
@@ -345,7 +346,7 @@ export class FileWriter implements PanguFile, RunOwner {
     this.#run!.append(piece);
     if (finish !== 'seal') return;
     this.#run = undefined;
-    this.#earlyEnd.stop();
+    this.#earlySeal.stop();
   }
 
   #startRun(): void {
@@ -367,7 +368,7 @@ export class FileWriter implements PanguFile, RunOwner {
   }
 
   async #settled(): Promise<void> {
-    while (this.#unacknowledgedPieces > 0 && !this.#failure) await this.#change();
+    while (this.#unacknowledgedPieces > 0 && !this.#failure) await this.#waitForChange();
     if (this.#failure) throw this.#failure;
   }
 
@@ -378,7 +379,7 @@ export class FileWriter implements PanguFile, RunOwner {
   }
 
   /** Translates ENOENT to ESTALE in mode `w`. Such a file is invisible, so only masters can have removed it, considering its writer dead. */
-  #told(error: unknown): unknown {
+  #translateError(error: unknown): unknown {
     if (this.#mode !== 'w' || !hasCode(error, 'ENOENT') || error.details.file !== this.file) return error;
     return new PanguError('ESTALE', `${this.path}: the session of this writer expired, and its unfinished file was removed`, {
       cause: error,
@@ -386,13 +387,13 @@ export class FileWriter implements PanguFile, RunOwner {
   }
 
   /** Serialises calls in the order in which they were made, even if the caller does not await them. */
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const run = this.#turn.then(work);
-    this.#turn = run.catch(() => {});
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    const run = this.#queue.then(work);
+    this.#queue = run.catch(() => {});
     return run;
   }
 
-  #change(): Promise<void> {
+  #waitForChange(): Promise<void> {
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 

@@ -38,7 +38,7 @@ export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOpt
   const report: FsckReport = { path, clean: true, files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
   const silent = new Set<string>();
   const unverified = new Set<string>();
-  const find = (problems: readonly FsckProblem[]): void => {
+  const addProblems = (problems: readonly FsckProblem[]): void => {
     for (const problem of problems) {
       // Each page names the servers that could not check their replicas. Report each of them once.
       if (problem.kind === 'unverified' && problem.chunk === undefined) {
@@ -55,7 +55,7 @@ export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOpt
       const { next, problems, silent: newlySilent = [], ...counts } = await page(after);
       for (const node of newlySilent) silent.add(node);
       for (const name of ['files', 'chunks', 'replicas', 'bytes', 'verifiedBytes'] as const) report[name] += counts[name];
-      find(problems);
+      addProblems(problems);
       onProgress?.(report);
       after = next;
     }
@@ -69,7 +69,7 @@ export async function fsck(kuafu: KuafuClient, cluster: string, options: FsckOpt
   );
   if (path === '/') {
     const { drifted } = await masters.checkQuotas({ repair: false });
-    find(
+    addProblems(
       drifted.map(({ path, kept, found }) => ({
         kind: 'quota' as const,
         path,

@@ -55,7 +55,7 @@ export async function glob<Entry extends GlobEntry>(
 
   const visitLiteral = async (path: string, index: number): Promise<void> => {
     if (index < segments.length - 1) return visit(path, index + 1);
-    const stat = await ifThere(() => source.stat(path));
+    const stat = await ifExists(() => source.stat(path));
     if (stat && (directories || stat.type === 'file')) found.set(path, stat);
   };
 
@@ -72,7 +72,7 @@ export async function glob<Entry extends GlobEntry>(
 }
 
 /** If a literal part of the pattern does not exist, nothing matches. */
-async function ifThere<T>(ask: () => Promise<T>): Promise<T | undefined> {
+async function ifExists<T>(ask: () => Promise<T>): Promise<T | undefined> {
   try {
     return await ask();
   } catch (error) {

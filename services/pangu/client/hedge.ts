@@ -2,13 +2,13 @@ import type { Clock } from '../../base/clock.ts';
 import { ReadTimes } from '../core/read-times.ts';
 
 /** Interval at which all running reads are checked for delays. A timer for each read would cost more than a small read itself. */
-const LOOK_MS = 5;
+const CHECK_MS = 5;
 
 /** The result of a read from one server. A failure has already been handled. */
-export type Tried<T, F> = { value: T } | { failure: F };
+export type ReadResult<T, F> = { value: T } | { failure: F };
 
 /** A read that is this late means that the server hangs. Another server is then asked even if the hedging budget is spent. */
-const STANDS_STILL_MS = 1_000;
+const STALL_MS = 1_000;
 
 interface Waiting {
   readonly lateAtMs: number;
@@ -19,9 +19,9 @@ export interface HedgedRead<R, T, F> {
   /** The replicas, in the order in which they are asked. */
   replicas: readonly R[];
   bytes: number;
-  ask(replica: R, signal: AbortSignal): Promise<Tried<T, F>>;
+  ask(replica: R, signal: AbortSignal): Promise<ReadResult<T, F>>;
   /** Called when a replica has repeatedly lost against hedged reads. */
-  standsStill(replica: R): void;
+  onStall(replica: R): void;
 }
 
 /**
@@ -32,7 +32,7 @@ export class Hedges {
   readonly #clock: Clock;
   readonly #times = new ReadTimes();
   readonly #waiting = new Set<Waiting>();
-  #looking = false;
+  #checking = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -46,35 +46,35 @@ export class Hedges {
     replicas,
     bytes,
     ask,
-    standsStill,
+    onStall,
   }: HedgedRead<R, T, F>): Promise<{ value: T } | { failures: F[]; asked: number }> {
     return new Promise((resolve, reject) => {
       const failures: F[] = [];
       const running = new Map<R, { sinceMs: number; abort: AbortController }>();
       let asked = 0;
       let done = false;
-      this.#times.earn();
+      this.#times.refillBudget();
 
       const start = (): void => {
         const replica = replicas[asked++]!;
         const own = { sinceMs: this.#clock.monotonicMs(), abort: new AbortController() };
         running.set(replica, own);
         ask(replica, own.abort.signal).then(
-          (tried) => {
+          (result) => {
             running.delete(replica);
             if (done) return;
-            if ('value' in tried) {
+            if ('value' in result) {
               const nowMs = this.#clock.monotonicMs();
               this.#times.note(replica.node, bytes, nowMs - own.sinceMs);
               end();
               for (const [loser, { sinceMs, abort }] of running) {
                 abort.abort();
                 // The second server was asked later, so being overtaken does not mean that it is slow.
-                if (loser === replicas[0] && this.#times.noteOvertaken(loser.node, bytes, nowMs - sinceMs)) standsStill(loser);
+                if (loser === replicas[0] && this.#times.noteOvertaken(loser.node, bytes, nowMs - sinceMs)) onStall(loser);
               }
-              resolve(tried);
+              resolve(result);
             } else {
-              failures.push(tried.failure);
+              failures.push(result.failure);
               if (running.size > 0) return;
               end();
               resolve({ failures, asked });
@@ -95,22 +95,22 @@ export class Hedges {
       const wait = (forMs: number, late: () => void): void => {
         waiting = { lateAtMs: this.#clock.monotonicMs() + forMs, late: () => !done && running.size > 0 && late() };
         this.#waiting.add(waiting);
-        if (!this.#looking) void this.#look();
+        if (!this.#checking) void this.#checkLateReads();
       };
       if (replicas.length > 1) {
         wait(this.#times.lateAfterMs(replicas[0]!.node, bytes), () => {
-          if (this.#times.pay()) start();
-          else wait(STANDS_STILL_MS, start);
+          if (this.#times.takeToken()) start();
+          else wait(STALL_MS, start);
         });
       }
       start();
     });
   }
 
-  async #look(): Promise<void> {
-    this.#looking = true;
+  async #checkLateReads(): Promise<void> {
+    this.#checking = true;
     while (this.#waiting.size > 0) {
-      await this.#clock.sleep(LOOK_MS);
+      await this.#clock.sleep(CHECK_MS);
       const nowMs = this.#clock.monotonicMs();
       for (const waiting of this.#waiting) {
         if (waiting.lateAtMs > nowMs) continue;
@@ -118,6 +118,6 @@ export class Hedges {
         waiting.late();
       }
     }
-    this.#looking = false;
+    this.#checking = false;
   }
 }

@@ -31,7 +31,7 @@ export class WriterPresence {
   /** The writer's id, or undefined if it must write without a lease. */
   async writer(): Promise<string | undefined> {
     if (!this.#nuwa || this.#clock.monotonicMs() - this.#failedAtMs < RETRY_MS) return undefined;
-    this.#presence ??= this.#stand(this.#nuwa);
+    this.#presence ??= this.#register(this.#nuwa);
     return (await this.#presence) && this.#id;
   }
 
@@ -40,14 +40,14 @@ export class WriterPresence {
     await this.#present?.unregister().catch(() => {});
   }
 
-  async #stand(nuwa: NuwaClient): Promise<Presence | undefined> {
+  async #register(nuwa: NuwaClient): Promise<Presence | undefined> {
     let timer: NodeJS.Timeout | undefined;
     try {
       const late = new Promise<never>((_, reject) => {
         timer = setTimeout(() => reject(new Error('Nuwa does not answer')), PRESENT_TIMEOUT_MS);
       });
-      const standing = nuwa.present(`${WRITERS_PATH}/${this.#id}`, new Uint8Array());
-      this.#present = await Promise.race([standing, late]);
+      const registering = nuwa.present(`${WRITERS_PATH}/${this.#id}`, new Uint8Array());
+      this.#present = await Promise.race([registering, late]);
       return this.#present;
     } catch (error) {
       this.#log.warn({ error: messageOf(error) }, 'write.no-lease');

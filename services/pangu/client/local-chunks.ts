@@ -13,7 +13,7 @@ const REFUSED_MS = 60_000;
 /** The server has the path in memory. If it does not answer quickly, read through the server instead. */
 const PATH_TIMEOUT_MS = 250;
 
-type Needs = Pick<ClientContext, 'node' | 'clock' | 'log' | 'chunkServerAt'>;
+type Dependencies = Pick<ClientContext, 'node' | 'clock' | 'log' | 'chunkServerAt'>;
 
 interface Entry {
   /** Undefined: the chunk cannot be read directly. */
@@ -23,14 +23,14 @@ interface Entry {
 
 /** Short-circuit reads: a client reads chunks directly from its own node's disk. If that fails for any reason, it reads from the chunk server. */
 export class LocalChunks {
-  readonly #needs: Needs;
+  readonly #dependencies: Dependencies;
   /** The open chunks, in order of last use. */
   readonly #entries = new Map<string, Entry>();
   #refusedUntilMs = Number.NEGATIVE_INFINITY;
   #sweeping = false;
 
-  constructor(needs: Needs) {
-    this.#needs = needs;
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Returns undefined if the caller must read from a chunk server. */
@@ -42,9 +42,9 @@ export class LocalChunks {
       return await (await entry.opened)?.read(offset, length);
     } catch (error) {
       // The server checks the chunk too and reports its problem.
-      this.#needs.log.debug({ chunk: chunk.chunk, error: messageOf(error) }, 'read.local.failed');
+      this.#dependencies.log.debug({ chunk: chunk.chunk, error: messageOf(error) }, 'read.local.failed');
       this.#drop(chunk.chunk, entry);
-      this.#refusedUntilMs = this.#needs.clock.monotonicMs() + IDLE_MS;
+      this.#refusedUntilMs = this.#dependencies.clock.monotonicMs() + IDLE_MS;
       return undefined;
     }
   }
@@ -54,14 +54,14 @@ export class LocalChunks {
   }
 
   #ownReplica({ open, length, replicas }: LocatedChunk): Required<Pick<Replica, 'node' | 'address'>> | undefined {
-    const { node: own, clock } = this.#needs;
+    const { node: own, clock } = this.#dependencies;
     if (own === undefined || open || length < CHUNK_BYTES_MIN || clock.monotonicMs() < this.#refusedUntilMs) return undefined;
     for (const { node, address } of replicas) if (node === own && address !== undefined) return { node, address };
     return undefined;
   }
 
   #entryOf(chunk: LocatedChunk, replica: { node: string; address: string }): Entry {
-    const usedAtMs = this.#needs.clock.monotonicMs();
+    const usedAtMs = this.#dependencies.clock.monotonicMs();
     const known = this.#entries.get(chunk.chunk);
     const entry = known ?? { opened: this.#open(chunk, replica), usedAtMs };
     entry.usedAtMs = usedAtMs;
@@ -76,10 +76,10 @@ export class LocalChunks {
   }
 
   async #open({ chunk, ticket }: LocatedChunk, { node, address }: { node: string; address: string }): Promise<LocalChunk | undefined> {
-    const { chunkServerAt, clock, log } = this.#needs;
+    const { chunkServerAt, clock, log } = this.#dependencies;
     try {
-      const { place } = await chunkServerAt(address).localPath({ node, chunk, ticket }, { timeoutMs: PATH_TIMEOUT_MS });
-      return place && (await LocalChunk.open(place.path, chunk, place.dataOffset));
+      const { place: location } = await chunkServerAt(address).localPath({ node, chunk, ticket }, { timeoutMs: PATH_TIMEOUT_MS });
+      return location && (await LocalChunk.open(location.path, chunk, location.dataOffset));
     } catch (error) {
       log.debug({ chunk, node, error: messageOf(error) }, 'read.local.refused');
       // A server that was down or busy may answer soon.
@@ -96,7 +96,7 @@ export class LocalChunks {
 
   /** Closes idle files; runs while any are open. */
   async #sweep(): Promise<void> {
-    const { clock } = this.#needs;
+    const { clock } = this.#dependencies;
     this.#sweeping = true;
     while (this.#entries.size > 0) {
       await clock.sleep(IDLE_MS, undefined, { ref: false });

@@ -3,7 +3,7 @@ import { newId } from '../../base/ids.ts';
 import type { ChunkError } from '../chunk-contract.ts';
 import { CHUNK_BYTES_DEFAULT, PanguError, type PanguLog, type WriteOptions } from '../contract.ts';
 import { crc } from '../crc.ts';
-import { LOG_CALL_BYTES_MAX, type LogPlaced } from '../log-contract.ts';
+import { LOG_CALL_BYTES_MAX, type LogLocation } from '../log-contract.ts';
 import type { Replica } from '../master-contract.ts';
 import { checkNewFile } from './check-options.ts';
 import type { ClientContext } from './context.ts';
@@ -11,12 +11,12 @@ import type { ClientContext } from './context.ts';
 /** Longer than a primary waits for the other replicas. */
 const APPEND_TIMEOUT_MS = 8_000;
 /** How long an append is retried while servers are down. A restart of all servers takes some seconds. */
-const PATIENCE_MS = 60_000;
+const RETRY_TIMEOUT_MS = 60_000;
 const PAUSE_MS = 250;
 
-interface Waiting {
+interface PendingRecord {
   readonly record: Uint8Array;
-  readonly resolve: (place: { offset: number }) => void;
+  readonly resolve: (location: { offset: number }) => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -29,28 +29,28 @@ export class LogWriter implements PanguLog {
   readonly path: string;
   readonly #context: ClientContext;
   readonly #writer = newId('log');
-  #place: LogPlaced;
+  #location: LogLocation;
   /** The last chunk that took records of this writer. */
   #begunChunk: string | undefined;
   #sequence = 0;
-  #waiting: Waiting[] = [];
+  #waiting: PendingRecord[] = [];
   #working: Promise<void> | undefined;
   #closed = false;
 
-  private constructor(context: ClientContext, path: string, place: LogPlaced) {
+  private constructor(context: ClientContext, path: string, location: LogLocation) {
     this.#context = context;
     this.path = path;
-    this.#place = place;
+    this.#location = location;
   }
 
   static async open(context: ClientContext, path: string, options: WriteOptions = {}): Promise<LogWriter> {
-    const place = await context.masters.openLog({ file: newId('f'), path, ...checkNewFile(options) });
-    return new LogWriter(context, path, place);
+    const location = await context.masters.openLog({ file: newId('f'), path, ...checkNewFile(options) });
+    return new LogWriter(context, path, location);
   }
 
   append(record: Uint8Array | string): Promise<{ offset: number }> {
     const bytes = Buffer.from(record); // copied, because the caller may reuse its buffer
-    const { chunkBytes = CHUNK_BYTES_DEFAULT } = this.#place;
+    const { chunkBytes = CHUNK_BYTES_DEFAULT } = this.#location;
     return new Promise((resolve, reject) => {
       if (this.#closed) return reject(new PanguError('EBADF', `${this.path} is closed`));
       const bytesMax = Math.min(LOG_CALL_BYTES_MAX, chunkBytes);
@@ -75,10 +75,10 @@ export class LogWriter implements PanguLog {
   }
 
   /** Appends a batch. If it exceeds a quota, appends the first records that fit. @returns the error for the records that were refused */
-  async #add(call: readonly Waiting[]): Promise<unknown> {
+  async #add(call: readonly PendingRecord[]): Promise<unknown> {
     try {
       const bytes = call.length === 1 ? call[0]!.record : Buffer.concat(call.map(({ record }) => record));
-      let offset = await this.#carryOut(++this.#sequence, bytes);
+      let offset = await this.#appendWithRetry(++this.#sequence, bytes);
       for (const { record, resolve } of call) {
         resolve({ offset });
         offset += record.length;
@@ -97,8 +97,8 @@ export class LogWriter implements PanguLog {
     }
   }
 
-  #takeCall(): Waiting[] {
-    const bytesMax = Math.min(LOG_CALL_BYTES_MAX, this.#place.chunkBytes);
+  #takeCall(): PendingRecord[] {
+    const bytesMax = Math.min(LOG_CALL_BYTES_MAX, this.#location.chunkBytes);
     let bytes = 0;
     let count = 0;
     for (const { record } of this.#waiting) {
@@ -110,15 +110,15 @@ export class LogWriter implements PanguLog {
   }
 
   /** @returns the offset of the bytes in the file. Errors: ENOENT, ENOSPC, EDQUOT; EIO (the records may or may not be in the log). */
-  async #carryOut(sequence: number, bytes: Uint8Array): Promise<number> {
+  async #appendWithRetry(sequence: number, bytes: Uint8Array): Promise<number> {
     const { clock } = this.#context;
-    const giveUpAtMs = clock.monotonicMs() + PATIENCE_MS;
+    const giveUpAtMs = clock.monotonicMs() + RETRY_TIMEOUT_MS;
     const excluded = new Set<string>();
     for (;;) {
       const failure = await this.#send(sequence, bytes);
       if (typeof failure === 'number') return failure;
       for (const node of failure.culprits) excluded.add(node);
-      const { mark } = await this.#moveOn([...excluded], bytes.length, giveUpAtMs).catch((error) => {
+      const { mark } = await this.#nextChunk([...excluded], bytes.length, giveUpAtMs).catch((error) => {
         if (hasCode(error, 'EDQUOT') && markIn(error)?.sequence === sequence) return { mark: markIn(error) };
         throw error;
       });
@@ -126,13 +126,13 @@ export class LogWriter implements PanguLog {
       if (clock.monotonicMs() >= giveUpAtMs)
         throw new PanguError('EIO', `${this.path}: cannot append a record: ${messageOf(failure.error)}`, {
           cause: failure.error,
-          details: { chunk: this.#place.chunk, file: this.#place.file },
+          details: { chunk: this.#location.chunk, file: this.#location.file },
         });
     }
   }
 
   async #send(sequence: number, bytes: Uint8Array): Promise<number | { culprits: string[]; error: unknown }> {
-    const { chunk, chunkBytes, primary, replicas, ticket, lengthMax, offset: base } = this.#place;
+    const { chunk, chunkBytes, primary, replicas, ticket, lengthMax, offset: base } = this.#location;
     const absent = replicas.filter(({ address }) => address === undefined).map(({ node }) => node);
     if (absent.length > 0) return { culprits: absent, error: new Error(`servers of the chunk are down: ${absent.join()}`) };
     const present = replicas as Required<Replica>[];
@@ -140,7 +140,7 @@ export class LogWriter implements PanguLog {
     // The primary's replica was moved away because the server is being drained.
     if (!first) return { culprits: [], error: new Error(`${primary} does not have the chunk any more`) };
     const others = present.filter((replica) => replica !== first);
-    const origin = chunk === this.#begunChunk ? undefined : this.#originOfPlace();
+    const origin = chunk === this.#begunChunk ? undefined : this.#originOfChunk();
     try {
       const { offset } = await this.#context.chunkServerAt(first.address).appendRecords(
         {
@@ -172,19 +172,19 @@ export class LogWriter implements PanguLog {
    * The first writer of a chunk tells its servers to which file it belongs. Since no writer knows whether it is the first, each sends this with
    * its first records.
    */
-  #originOfPlace() {
-    const { file, index, offset } = this.#place;
+  #originOfChunk() {
+    const { file, index, offset } = this.#location;
     return { file, kind: 'log' as const, path: this.path, index, offset, madeAtMs: this.#context.clock.nowMs() };
   }
 
   /** Gets the next chunk. While no server of the current one answers, wait: it may have acknowledged records that must not be skipped. */
-  async #moveOn(exclude: string[], bytes: number, giveUpAtMs: number): Promise<LogPlaced> {
+  async #nextChunk(exclude: string[], bytes: number, giveUpAtMs: number): Promise<LogLocation> {
     const { masters, clock } = this.#context;
     for (;;) {
       try {
-        const { file, chunk } = this.#place;
-        this.#place = await masters.continueLog({ file, chunk, writer: this.#writer, exclude, bytes });
-        return this.#place;
+        const { file, chunk } = this.#location;
+        this.#location = await masters.continueLog({ file, chunk, writer: this.#writer, exclude, bytes });
+        return this.#location;
       } catch (error) {
         if (!hasCode(error, 'EIO', 'Unavailable', 'DeadlineExceeded') || clock.monotonicMs() >= giveUpAtMs) throw error;
         await clock.sleep(PAUSE_MS);
@@ -194,15 +194,15 @@ export class LogWriter implements PanguLog {
 }
 
 /** The writer's mark from an EDQUOT error, which says whether its last call reached an earlier chunk. */
-function markIn(error: unknown): LogPlaced['mark'] {
-  return error instanceof FeitianError ? (error.details.mark as LogPlaced['mark']) : undefined;
+function markIn(error: unknown): LogLocation['mark'] {
+  return error instanceof FeitianError ? (error.details.mark as LogLocation['mark']) : undefined;
 }
 
 /** Nodes to avoid. No node is at fault if the chunk is full or its server was restarted. */
 function culpritsOf(error: unknown, primary: string): string[] {
   if (!(error instanceof FeitianError)) return [primary];
-  if (error.code === 'ChainBroken') return STANDING.includes(String(error.details.cause)) ? [] : [String(error.details.node)];
-  return STANDING.includes(error.code) ? [] : [primary];
+  if (error.code === 'ChainBroken') return BLAMELESS_CODES.includes(String(error.details.cause)) ? [] : [String(error.details.node)];
+  return BLAMELESS_CODES.includes(error.code) ? [] : [primary];
 }
 
-const STANDING = ['Sealed', 'NoTicket', 'BadRange', 'NoChunk'] satisfies (typeof ChunkError.codes)[number][] as string[];
+const BLAMELESS_CODES = ['Sealed', 'NoTicket', 'BadRange', 'NoChunk'] satisfies (typeof ChunkError.codes)[number][] as string[];

@@ -13,14 +13,14 @@ export type Masters = ServiceClient<MasterContract>;
 
 export function connectMasters(kuafu: KuafuClient, cluster: string): Masters {
   const service = kuafu.service(masterService, `nuwa://${cluster}/${MASTER_SERVICE}/`);
-  const patient: Record<string, unknown> = {};
+  const withTimeout: Record<string, unknown> = {};
   for (const name of Object.keys(masterService.methods) as (keyof Masters)[]) {
-    patient[name] = (request: never, options = {}) =>
+    withTimeout[name] = (request: never, options = {}) =>
       service[name](request, { timeoutMs: MASTER_TIMEOUT_MS, ...options }).catch((error: unknown) => {
         if (!hasCode(error, 'InvalidRequest')) throw error;
         // Keep which field is wrong and why, but drop the name of the RPC method.
         throw new PanguError('EINVAL', error.reason.replace(`${MASTER_SERVICE}.${name}: `, ''), { cause: error });
       });
   }
-  return patient as Masters;
+  return withTimeout as Masters;
 }

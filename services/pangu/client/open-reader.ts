@@ -7,7 +7,7 @@ import { RandomReader } from './random-reader.ts';
 export interface OpenedReader extends PanguFile {
   /** The known length. */
   readonly length: number;
-  look(): Promise<void>;
+  refreshLength(): Promise<void>;
 }
 
 export async function openReader(context: ClientContext, path: string, options: ReadOptions = {}): Promise<OpenedReader> {

@@ -3,7 +3,7 @@ import type { ServiceClient } from '../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../chunk-contract.ts';
 import { PanguError } from '../contract.ts';
 import { crc } from '../crc.ts';
-import { RANDOM_RETURN_MS, type RandomPlace } from '../random-contract.ts';
+import { RANDOM_RETURN_MS, type RandomLocation } from '../random-contract.ts';
 import type { ClientContext } from './context.ts';
 
 /**
@@ -29,7 +29,7 @@ export interface RandomOwner {
   readonly patienceMs: number;
   epoch(): number;
   /** Returns the chunk with the current locations of its replicas; creates it if it does not exist. */
-  allocate(index: number): Promise<RandomPlace>;
+  allocate(index: number): Promise<RandomLocation>;
   /** Called when the replicas of a chunk have changed. */
   moved(index: number): void;
   /** Called when a server did not answer; other chunks may have replicas there. */
@@ -38,16 +38,16 @@ export interface RandomOwner {
   failed(error: unknown): void;
 }
 
-type Replica = RandomPlace['replicas'][number];
+type Replica = RandomLocation['replicas'][number];
 type Reply = { boot: string; stampBefore?: number | undefined };
 type Send = (
   server: ServiceClient<ChunkServerContract>,
-  named: { node: string; chunk: string; version: number; stamp: number; stampMin: number; ticket?: string },
+  target: { node: string; chunk: string; version: number; stamp: number; stampMin: number; ticket?: string },
 ) => Promise<Reply>;
 
 /** The attempt that all replicas have accepted. */
 interface Accepted {
-  place: RandomPlace;
+  location: RandomLocation;
   stamp: number;
   replies: Reply[];
 }
@@ -64,15 +64,15 @@ const COPYING_TRIES_MAX = 120;
 const STAMP_GAP = 2 ** 20;
 const NO_BYTES = new Uint8Array();
 /** Errors that mean the replica itself is broken: a retry would not help. */
-const GUILTY_CODES = ['NoSpace', 'DiskFailed', 'BadChecksum', 'NoChunk'];
+const BROKEN_REPLICA_CODES = ['NoSpace', 'DiskFailed', 'BadChecksum', 'NoChunk'];
 
 export class RandomChunkWriter {
   readonly #owner: RandomOwner;
   readonly #index: number;
-  #place: RandomPlace | undefined;
-  #mending: Promise<void> | undefined;
+  #location: RandomLocation | undefined;
+  #recovering: Promise<void> | undefined;
   /** Failed replicas of the current version, by node. `guilty`: the replica is broken, not just unreachable. */
-  readonly #accused = new Map<string, { guilty: boolean }>();
+  readonly #failedReplicas = new Map<string, { guilty: boolean }>();
   #ticketRefused = false;
   #running = 0;
   /** The highest stamps that were sent, acknowledged, and acknowledged on disk. */
@@ -92,14 +92,14 @@ export class RandomChunkWriter {
     return Math.min(WRITE_TIMEOUT_MS, this.#owner.patienceMs);
   }
 
-  async place(): Promise<RandomPlace> {
-    if (!this.#place) this.placedAt(await this.#owner.allocate(this.#index));
-    return this.#place!;
+  async location(): Promise<RandomLocation> {
+    if (!this.#location) this.initLocation(await this.#owner.allocate(this.#index));
+    return this.#location!;
   }
 
   /** Sets the location that a master has just returned, unless a newer one is known. */
-  placedAt(place: RandomPlace): void {
-    this.#place ??= place;
+  initLocation(location: RandomLocation): void {
+    this.#location ??= location;
   }
 
   get isUnsynced(): boolean {
@@ -119,23 +119,23 @@ export class RandomChunkWriter {
   async write(offset: number, bytes: Uint8Array): Promise<void> {
     const { durable } = this.#owner;
     const sum = crc(bytes);
-    await this.#change(durable, (server, named) =>
-      server.randomWrite({ ...named, offset, crc: sum, durable }, { attachment: bytes, timeoutMs: this.#timeoutMs }),
+    await this.#change(durable, (server, target) =>
+      server.randomWrite({ ...target, offset, crc: sum, durable }, { attachment: bytes, timeoutMs: this.#timeoutMs }),
     );
   }
 
   async cut(length: number): Promise<void> {
-    await this.#change(true, (server, named) => server.randomCut({ ...named, length, durable: true }, { timeoutMs: this.#timeoutMs }));
+    await this.#change(true, (server, target) => server.randomCut({ ...target, length, durable: true }, { timeoutMs: this.#timeoutMs }));
   }
 
   /** Syncs all acknowledged writes on all replicas. A host that has rebooted since has lost them, so its replica is dropped. */
   async sync(): Promise<void> {
     const stamp = this.#stamp;
-    await this.#onAll(async (server, { stamp: _, ...named }) => {
-      const reply = await server.randomSync(named, { timeoutMs: this.#timeoutMs });
-      const before = this.#unsynced.get(named.node);
+    await this.#onAll(async (server, { stamp: _, ...target }) => {
+      const reply = await server.randomSync(target, { timeoutMs: this.#timeoutMs });
+      const before = this.#unsynced.get(target.node);
       if (before !== undefined && before !== reply.boot)
-        throw new ChunkError('NoChunk', `${named.node} was rebooted and lost writes that were not synced`);
+        throw new ChunkError('NoChunk', `${target.node} was rebooted and lost writes that were not synced`);
       return reply;
     });
     this.#syncedStamp = Math.max(this.#syncedStamp, stamp);
@@ -144,9 +144,9 @@ export class RandomChunkWriter {
   }
 
   /** Sets new replicas. Call it only when no write is in progress. */
-  moveTo(place: RandomPlace): void {
-    this.#place = { ...place, ticket: place.ticket ?? this.#place?.ticket };
-    this.#accused.clear();
+  moveTo(location: RandomLocation): void {
+    this.#location = { ...location, ticket: location.ticket ?? this.#location?.ticket };
+    this.#failedReplicas.clear();
     this.#owner.moved(this.#index);
   }
 
@@ -155,7 +155,7 @@ export class RandomChunkWriter {
    * that is known to be down. The replica is dropped only then, since it has missed nothing before.
    */
   suspect(node: string): void {
-    if (this.#running === 0 && !this.#mending && this.#place?.replicas.some((each) => each.node === node)) this.#place = undefined;
+    if (this.#running === 0 && !this.#recovering && this.#location?.replicas.some((each) => each.node === node)) this.#location = undefined;
   }
 
   /** Sends a change to all replicas, and notes its stamp as acknowledged. */
@@ -163,20 +163,20 @@ export class RandomChunkWriter {
     let accepted = await this.#onAll(send);
     const stampsBefore = accepted.replies.flatMap(({ stampBefore }) => stampBefore ?? []);
     // A disk snapshot from before the chunk's first stamp can only be detected by its version, so raise the version.
-    if (stampsBefore.includes(0) && this.#place === accepted.place) await this.#startMending(accepted.place, undefined);
+    if (stampsBefore.includes(0) && this.#location === accepted.location) await this.#startRecovery(accepted.location, undefined);
     // A later write has overtaken this one, so the stamp does not prove that a replica has both. Send an empty write with a new stamp.
     if (stampsBefore.some((before) => before >= accepted.stamp)) {
       this.#sentStamp = Math.max(this.#sentStamp, ...stampsBefore);
       const empty = { offset: 0, crc: crc(NO_BYTES), durable };
-      accepted = await this.#onAll((server, named) =>
-        server.randomWrite({ ...named, ...empty }, { attachment: NO_BYTES, timeoutMs: this.#timeoutMs }),
+      accepted = await this.#onAll((server, target) =>
+        server.randomWrite({ ...target, ...empty }, { attachment: NO_BYTES, timeoutMs: this.#timeoutMs }),
       );
     }
-    const { place, stamp, replies } = accepted;
+    const { location, stamp, replies } = accepted;
     if (!durable)
-      for (const [i, { node }] of place.replicas.entries()) if (!this.#unsynced.has(node)) this.#unsynced.set(node, replies[i]!.boot);
+      for (const [i, { node }] of location.replicas.entries()) if (!this.#unsynced.has(node)) this.#unsynced.set(node, replies[i]!.boot);
     if (stampsBefore.length === 0) return; // none of the servers keeps stamps
-    this.#chunk = place.chunk;
+    this.#chunk = location.chunk;
     this.#stamp = Math.max(this.#stamp, stamp);
     if (durable) this.#syncedStamp = Math.max(this.#syncedStamp, stamp);
   }
@@ -185,39 +185,41 @@ export class RandomChunkWriter {
     this.#running++;
     try {
       for (let attempt = 1; ; attempt++) {
-        if (this.#mending) await this.#mending;
-        const place = await this.place();
-        const stamp = (this.#sentStamp = (this.#sentStamp || (place.stamp ?? 0) + STAMP_GAP) + 1);
-        const results = await Promise.allSettled(place.replicas.map((replica) => this.#sendTo(place, replica, stamp, send)));
+        if (this.#recovering) await this.#recovering;
+        const location = await this.location();
+        const stamp = (this.#sentStamp = (this.#sentStamp || (location.stamp ?? 0) + STAMP_GAP) + 1);
+        const results = await Promise.allSettled(location.replicas.map((replica) => this.#sendTo(location, replica, stamp, send)));
         const failures = results.flatMap((result, i) =>
-          result.status === 'rejected' ? [{ node: place.replicas[i]!.node, error: result.reason }] : [],
+          result.status === 'rejected' ? [{ node: location.replicas[i]!.node, error: result.reason }] : [],
         );
         if (failures.length === 0)
-          return { place, stamp, replies: results.map((result) => (result as PromiseFulfilledResult<Reply>).value) };
+          return { location, stamp, replies: results.map((result) => (result as PromiseFulfilledResult<Reply>).value) };
         if (failures.length === results.length && failures.every(({ error }) => hasCode(error, 'NoSpace')))
-          throw new PanguError('ENOSPC', `${this.#owner.path}: the disks of chunk ${place.chunk} are full`, { cause: failures[0]!.error });
+          throw new PanguError('ENOSPC', `${this.#owner.path}: the disks of chunk ${location.chunk} are full`, {
+            cause: failures[0]!.error,
+          });
         if (attempt === TRIES_MAX) throw this.#lost(failures[0]!.error);
-        for (const { node, error } of failures) this.#accuse(place, node, error);
-        if (this.#place === place) await this.#startMending(place, failures[0]!.error);
+        for (const { node, error } of failures) this.#recordFailure(location, node, error);
+        if (this.#location === location) await this.#startRecovery(location, failures[0]!.error);
       }
     } finally {
       this.#running--;
     }
   }
 
-  #startMending(place: RandomPlace, error: unknown): Promise<void> {
-    this.#mending ??= this.#mend(place, error).finally(() => {
-      this.#mending = undefined;
+  #startRecovery(location: RandomLocation, error: unknown): Promise<void> {
+    this.#recovering ??= this.#recover(location, error).finally(() => {
+      this.#recovering = undefined;
     });
-    return this.#mending;
+    return this.#recovering;
   }
 
-  async #sendTo(place: RandomPlace, { node, address }: Replica, stamp: number, send: Send): Promise<Reply> {
-    const { chunk, version, ticket } = place;
+  async #sendTo(location: RandomLocation, { node, address }: Replica, stamp: number, send: Send): Promise<Reply> {
+    const { chunk, version, ticket } = location;
     if (address === undefined) throw new Error(`${node} is not registered`);
     for (let attempt = 1; ; attempt++) {
       try {
-        const stampMin = Math.max(place.stamp ?? 0, this.#stamp);
+        const stampMin = Math.max(location.stamp ?? 0, this.#stamp);
         return await send(this.#owner.context.chunkServerAt(address), { node, chunk, version, stamp, stampMin, ticket });
       } catch (error) {
         // The server has answered and written nothing, so the write can be sent again with the same version.
@@ -226,37 +228,40 @@ export class RandomChunkWriter {
     }
   }
 
-  #accuse(place: RandomPlace, node: string, error: unknown): void {
-    if (this.#place !== place) return;
+  #recordFailure(location: RandomLocation, node: string, error: unknown): void {
+    if (this.#location !== location) return;
     if (hasCode(error, 'BadRange', 'InvalidRequest')) throw error;
     if (hasCode(error, 'NoTicket')) this.#ticketRefused = true;
     // A master updates a replica that has another version or is stale.
-    else if (!hasCode(error, 'StaleVersion')) this.#accused.set(node, { guilty: hasCode(error, ...GUILTY_CODES) });
-    this.#owner.context.log.warn({ chunk: place.chunk, node, version: place.version, error: messageOf(error) }, 'random.write.failed');
+    else if (!hasCode(error, 'StaleVersion')) this.#failedReplicas.set(node, { guilty: hasCode(error, ...BROKEN_REPLICA_CODES) });
+    this.#owner.context.log.warn(
+      { chunk: location.chunk, node, version: location.version, error: messageOf(error) },
+      'random.write.failed',
+    );
   }
 
-  async #mend(place: RandomPlace, error: unknown): Promise<void> {
+  async #recover(location: RandomLocation, error: unknown): Promise<void> {
     const { context, file, minReplicas, quorum, patienceMs } = this.#owner;
     try {
       if (this.#ticketRefused) {
         this.#ticketRefused = false;
-        this.#place = await this.#owner.allocate(this.#index);
+        this.#location = await this.#owner.allocate(this.#index);
         return;
       }
-      await this.#pardonRestarted(place);
-      for (const [node, { guilty }] of this.#accused) {
+      await this.#keepRestarted(location);
+      for (const [node, { guilty }] of this.#failedReplicas) {
         context.failures.note(node, context.clock.monotonicMs());
         if (!guilty) this.#owner.suspect(node);
       }
       const giveUpAtMs = context.clock.monotonicMs() + patienceMs;
-      let now = place;
-      let survivors = place.replicas.map(({ node }) => node).filter((node) => !this.#accused.has(node));
+      let current = location;
+      let survivors = location.replicas.map(({ node }) => node).filter((node) => !this.#failedReplicas.has(node));
       // Several unresponsive servers suggest an outage that may also affect those that just answered, so probe all of them again.
-      if ([...this.#accused.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
+      if ([...this.#failedReplicas.values()].filter(({ guilty }) => !guilty).length > 1) survivors = [];
       for (;;) {
-        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(now, survivors))) throw this.#lost(error);
+        if (survivors.length < Math.max(1, minReplicas) && !(await this.#awaitOthers(current, survivors))) throw this.#lost(error);
         try {
-          const { chunk, version } = now;
+          const { chunk, version } = current;
           this.moveTo(
             await context.masters.bumpVersion({ file, epoch: this.#owner.epoch(), chunk, version, stamp: this.#stamp, survivors, quorum }),
           );
@@ -265,7 +270,7 @@ export class RandomChunkWriter {
           // A server that had just answered failed before it got the new version. It has everything that was acknowledged, so wait for it.
           if (!hasCode(failure, 'EIO') || context.clock.monotonicMs() >= giveUpAtMs) throw failure;
           await context.clock.sleep(PAUSE_MS);
-          now = await this.#owner.allocate(this.#index);
+          current = await this.#owner.allocate(this.#index);
           survivors = [];
         }
       }
@@ -276,45 +281,46 @@ export class RandomChunkWriter {
   }
 
   /** Clears the failure of a server that is back at another address, so that it keeps its replica. The master checks that it is complete. */
-  async #pardonRestarted(place: RandomPlace): Promise<void> {
-    const silent = place.replicas.filter(({ node }) => this.#accused.get(node)?.guilty === false);
+  async #keepRestarted(location: RandomLocation): Promise<void> {
+    const silent = location.replicas.filter(({ node }) => this.#failedReplicas.get(node)?.guilty === false);
     if (silent.length === 0) return;
     const { replicas } = await this.#owner.allocate(this.#index);
     for (const { node, address } of silent)
-      if (replicas.some((now) => now.node === node && now.address !== undefined && now.address !== address)) this.#accused.delete(node);
+      if (replicas.some((current) => current.node === node && current.address !== undefined && current.address !== address))
+        this.#failedReplicas.delete(node);
   }
 
   /**
    * If too few replicas are left, waits for those that were only unreachable. They have everything that was acknowledged, because nothing was
    * acknowledged without them. Once enough are back, the rest get a little longer. Adds to `survivors`; returns false if there are still too few.
    */
-  async #awaitOthers(place: RandomPlace, survivors: string[]): Promise<boolean> {
+  async #awaitOthers(location: RandomLocation, survivors: string[]): Promise<boolean> {
     const { context, minReplicas, patienceMs } = this.#owner;
-    const isAwaited = ({ node }: { node: string }): boolean => !survivors.includes(node) && !this.#accused.get(node)?.guilty;
+    const isAwaited = ({ node }: { node: string }): boolean => !survivors.includes(node) && !this.#failedReplicas.get(node)?.guilty;
     let giveUpAtMs = context.clock.monotonicMs() + patienceMs;
     let isEnough = false;
     for (;;) {
       // Get their current addresses.
-      const now = await this.#owner.allocate(this.#index);
+      const current = await this.#owner.allocate(this.#index);
       await Promise.all(
-        now.replicas.filter(isAwaited).map(async (replica) => {
-          if (await this.#isSound(now, replica)) survivors.push(replica.node);
+        current.replicas.filter(isAwaited).map(async (replica) => {
+          if (await this.#isUsable(current, replica)) survivors.push(replica.node);
         }),
       );
       if (!isEnough && survivors.length >= Math.max(1, minReplicas)) {
         isEnough = true;
         giveUpAtMs = context.clock.monotonicMs() + Math.min(RANDOM_RETURN_MS, patienceMs);
       }
-      if ((isEnough && !now.replicas.some(isAwaited)) || context.clock.monotonicMs() >= giveUpAtMs) return isEnough;
+      if ((isEnough && !current.replicas.some(isAwaited)) || context.clock.monotonicMs() >= giveUpAtMs) return isEnough;
       await context.clock.sleep(PAUSE_MS);
-      if (now.version === place.version) continue;
+      if (current.version === location.version) continue;
       // Another process changed the chunk. The master then returns the current state, whichever survivors are named.
-      if (survivors.length === 0) survivors.push(...now.replicas.map(({ node }) => node));
+      if (survivors.length === 0) survivors.push(...current.replicas.map(({ node }) => node));
       return true;
     }
   }
 
-  async #isSound({ chunk, version, ticket }: RandomPlace, { node, address }: Replica): Promise<boolean> {
+  async #isUsable({ chunk, version, ticket }: RandomLocation, { node, address }: Replica): Promise<boolean> {
     if (address === undefined) return false;
     try {
       const { boot } = await this.#owner.context
@@ -323,14 +329,14 @@ export class RandomChunkWriter {
       const before = this.#unsynced.get(node);
       return before === undefined || before === boot;
     } catch (error) {
-      if (hasCode(error, ...GUILTY_CODES)) this.#accused.set(node, { guilty: true });
+      if (hasCode(error, ...BROKEN_REPLICA_CODES)) this.#failedReplicas.set(node, { guilty: true });
       return hasCode(error, 'StaleVersion');
     }
   }
 
   #lost(error: unknown): PanguError {
     const { path, file } = this.#owner;
-    const chunk = this.#place?.chunk;
+    const chunk = this.#location?.chunk;
     return new PanguError('EIO', `${path}: too few replicas of chunk ${chunk} accept writes: ${messageOf(error)}`, {
       cause: error,
       details: { chunk, file },

@@ -3,13 +3,13 @@ import { newId } from '../../base/ids.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions, type WriteOptions } from '../contract.ts';
 import { cutAtIndexes } from '../core/random-ranges.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
-import { RANDOM_INDEXES_MAX, type RandomOpened, type RandomPlace } from '../random-contract.ts';
+import { RANDOM_INDEXES_MAX, type RandomLocation, type RandomOpened } from '../random-contract.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
 import type { ClientContext } from './context.ts';
 import { RandomChunkWriter, type RandomOwner } from './random-chunk.ts';
-import { RandomMending } from './random-mending.ts';
-import { HeldRanges } from './random-ranges.ts';
 import { checkRange, RandomReader } from './random-reader.ts';
+import { RandomRepairer } from './random-repairer.ts';
+import { RangeLocks } from './range-locks.ts';
 
 type Options = WriteOptions & ReadOptions;
 
@@ -17,7 +17,7 @@ const PATIENCE_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
 /** Interval at which a new size and new stamps are reported to a master; then readers see the size. `sync`, `flush` and `close` report at once. */
-const TELL_MS = 500;
+const REPORT_MS = 500;
 const ALLOCATE_TRIES = 6;
 const ALLOCATE_PAUSE_MS = 1_000;
 const END = Number.POSITIVE_INFINITY;
@@ -38,22 +38,22 @@ export class RandomFile implements PanguFile, RandomOwner {
   readonly #isNew: boolean;
   readonly #chunkBytes: number;
   readonly #preferNode: string | undefined;
-  readonly #ranges = new HeldRanges();
+  readonly #ranges = new RangeLocks();
   readonly #chunks = new Map<number, RandomChunkWriter>();
   readonly #reader: RandomReader;
   #epoch: number;
   #size: number;
   /** The offset of the next `write` while earlier ones are still running. */
   #appendAt = 0;
-  #toldSize: number;
+  #reportedSize: number;
   /** The size up to which the file may grow without asking a master: the end of the last chunk, or less if there is a quota. */
   #lengthMax: number;
-  #makingRoom: Promise<unknown> = Promise.resolve();
-  #telling: Promise<unknown> = Promise.resolve();
+  #reserving: Promise<unknown> = Promise.resolve();
+  #masterQueue: Promise<unknown> = Promise.resolve();
   /** Chunks whose latest stamp is not reported to a master yet. */
-  readonly #untold = new Set<RandomChunkWriter>();
-  #tellTimer: NodeJS.Timeout | undefined;
-  readonly #mending: RandomMending;
+  readonly #unreported = new Set<RandomChunkWriter>();
+  #reportTimer: NodeJS.Timeout | undefined;
+  readonly #repairer: RandomRepairer;
   #state: 'open' | 'closing' | 'closed' = 'open';
   #failure: unknown;
   /** A write failed, so the replicas may differ. */
@@ -74,25 +74,25 @@ export class RandomFile implements PanguFile, RandomOwner {
     this.#preferNode = preferNode;
     this.#epoch = opened.epoch;
     this.#size = opened.size;
-    this.#toldSize = opened.size;
+    this.#reportedSize = opened.size;
     this.#lengthMax = opened.size;
     const stat = { path, type: 'file', kind: 'random', state: 'open', size: opened.size, chunkBytes: opened.chunkBytes } as FileStat;
     this.#reader = new RandomReader(context, opened.file, stat, { patienceMs }, (index) => this.#chunks.get(index)?.stamp ?? 0);
-    this.#mending = new RandomMending({
+    this.#repairer = new RandomRepairer({
       context,
       file: opened.file,
       epoch: () => this.#epoch,
       chunk: (index) => this.#chunk(index),
       hold: (index, work) => this.#ranges.hold(index * this.#chunkBytes, (index + 1) * this.#chunkBytes, work),
     });
-    if (!isNew) this.#mending.soon();
+    if (!isNew) this.#repairer.soon();
   }
 
   static async create(context: ClientContext, path: string, mode: 'w' | 'wx', options: Options = {}): Promise<RandomFile> {
-    const asked = checkNewFile(options);
+    const request = checkNewFile(options);
     const writer = await context.presence.writer();
     const file = newId('f');
-    const opened = await context.masters.randomCreate({ file, path, mode, ...asked, writer });
+    const opened = await context.masters.randomCreate({ file, path, mode, ...request, writer });
     return new RandomFile(context, path, opened, options, true);
   }
 
@@ -141,8 +141,8 @@ export class RandomFile implements PanguFile, RandomOwner {
           if (this.durable) this.#stamped(chunk);
         }
       };
-      await this.#whole(async () => {
-        if (end > this.#lengthMax) await this.#makeRoom(end);
+      await this.#failIfTorn(async () => {
+        if (end > this.#lengthMax) await this.#reserveUpTo(end);
         await (pieces.length === 1 ? worker() : allOrFirstError(Array.from({ length: Math.min(PARALLEL_MAX, pieces.length) }, worker)));
       });
       this.#grownTo(end);
@@ -158,14 +158,14 @@ export class RandomFile implements PanguFile, RandomOwner {
       const { masters } = this.context;
       const before = this.#size;
       if (length >= before) {
-        await this.#tell(false, length);
+        await this.#report(false, length);
         return;
       }
-      const cutting = await this.#inTurn(async () => {
+      const cutting = await this.#enqueue(async () => {
         const cut = await masters.randomTruncate({ requestId: newId(), file: this.file, epoch: this.#epoch, length });
         this.#epoch = cut.epoch;
         this.#size = length;
-        this.#toldSize = length;
+        this.#reportedSize = length;
         this.#lengthMax = length;
         this.#appendAt = length;
         return cut.cutting;
@@ -175,9 +175,9 @@ export class RandomFile implements PanguFile, RandomOwner {
       if (!cutting) return;
       const index = Math.floor(length / this.#chunkBytes);
       // Truncating a shared chunk needs disk space, and no error is harmless here: if the file grew again, the old bytes would reappear.
-      await this.#whole(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
+      await this.#failIfTorn(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
       this.#stamped(this.#chunk(index));
-      await this.#tell(false);
+      await this.#report(false);
       await this.#orFail(masters.randomCutDone({ file: this.file, epoch: this.#epoch, length }));
     });
   }
@@ -196,7 +196,7 @@ export class RandomFile implements PanguFile, RandomOwner {
         const { chunks } = await this.#orFail(context.masters.randomLocate({ file, indexes }));
         if (chunks.length === 0) return;
         // After a failure it is unknown whether the chunks exist, so no write may follow.
-        await this.#whole(
+        await this.#failIfTorn(
           () => context.masters.randomDiscard({ file, epoch: this.#epoch, chunks: chunks.map(({ chunk }) => chunk) }),
           ['Unimplemented'],
         );
@@ -211,14 +211,14 @@ export class RandomFile implements PanguFile, RandomOwner {
   async flush(): Promise<void> {
     this.#checkOpen();
     await this.#ranges.settled(0, END);
-    await this.#tell(false);
+    await this.#report(false);
   }
 
   async sync(): Promise<void> {
     this.#checkOpen();
     await this.#ranges.settled(0, END);
     await this.#syncChunks();
-    await this.#tell(false);
+    await this.#report(false);
   }
 
   /** Runs `work` after all earlier operations are synced, and before later ones start. `work` gets an upper bound on the number of chunks. */
@@ -226,7 +226,7 @@ export class RandomFile implements PanguFile, RandomOwner {
     this.#checkOpen();
     return this.#ranges.hold(0, END, async () => {
       await this.#syncChunks();
-      await this.#tell(false);
+      await this.#report(false);
       return work(Math.ceil(this.#size / this.#chunkBytes));
     });
   }
@@ -234,8 +234,8 @@ export class RandomFile implements PanguFile, RandomOwner {
   close(): Promise<FileStat> {
     if (!this.#closing) {
       this.#state = 'closing';
-      clearTimeout(this.#tellTimer);
-      this.#mending.stop();
+      clearTimeout(this.#reportTimer);
+      this.#repairer.stop();
       this.#closing = this.#close();
       this.#closing.catch(() => {});
     }
@@ -253,8 +253,8 @@ export class RandomFile implements PanguFile, RandomOwner {
     }
     this.#state = 'closed';
     this.failed(new PanguError('EBADF', `${this.path} was aborted`));
-    clearTimeout(this.#tellTimer);
-    this.#mending.stop();
+    clearTimeout(this.#reportTimer);
+    this.#repairer.stop();
     await this.context.masters.abandon({ file: this.file });
   }
 
@@ -263,7 +263,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       if (this.#torn) await this.#release();
       if (this.#failure) throw this.#failure;
       await this.#syncChunks();
-      const stat = await this.#tell(true).catch(async (error) => {
+      const stat = await this.#report(true).catch(async (error) => {
         // Remove a new file that is not visible yet and would exceed a quota at its target path.
         if (this.#isNew && hasCode(error, 'EDQUOT')) await this.context.masters.abandon({ file: this.file }).catch(() => {});
         throw error;
@@ -276,7 +276,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   /** Hands the file to the masters for recovery. Reports the last stamps first, so that recovery cannot mistake a stale replica for a complete one. */
   async #release(): Promise<void> {
     const held = { file: this.file, epoch: this.#epoch };
-    const stamps = [...this.#untold].flatMap(({ synced }) => synced ?? []);
+    const stamps = [...this.#unreported].flatMap(({ synced }) => synced ?? []);
     if (stamps.length > 0) await this.context.masters.randomCommit({ ...held, size: 0, close: false, stamps }).catch(() => {}); // `release` reports the error
     await this.context.masters.release(held);
   }
@@ -287,31 +287,31 @@ export class RandomFile implements PanguFile, RandomOwner {
     return this.#epoch;
   }
 
-  allocate(index: number): Promise<RandomPlace> {
+  allocate(index: number): Promise<RandomLocation> {
     return this.#allocate(index);
   }
 
   /** Raises `#lengthMax` to at least `end`, one request at a time: the first often covers the next. Errors: EDQUOT, and those of `allocate`. */
-  #makeRoom(end: number): Promise<void> {
-    const made = this.#makingRoom.then(async () => {
+  #reserveUpTo(end: number): Promise<void> {
+    const made = this.#reserving.then(async () => {
       if (end <= this.#lengthMax) return;
       const index = Math.floor((end - 1) / this.#chunkBytes);
-      const { lengthMax = (index + 1) * this.#chunkBytes, ...place } = await this.#allocate(index, end);
+      const { lengthMax = (index + 1) * this.#chunkBytes, ...location } = await this.#allocate(index, end);
       this.#lengthMax = Math.max(end, lengthMax);
-      this.#chunk(index).placedAt(place);
+      this.#chunk(index).initLocation(location);
     });
-    this.#makingRoom = made.catch(() => {});
+    this.#reserving = made.catch(() => {});
     return made;
   }
 
-  async #allocate(index: number, end?: number): Promise<RandomPlace & { lengthMax?: number }> {
+  async #allocate(index: number, end?: number): Promise<RandomLocation & { lengthMax?: number }> {
     const { context, file } = this;
     for (let attempt = 1; ; attempt++) {
       try {
         const request = { file, epoch: this.#epoch, index, preferNode: this.#preferNode, end, quorum: this.quorum };
-        const place = await context.masters.randomAllocate(request);
-        if (place.replicas.length < place.wanted) this.#mending.soon();
-        return place;
+        const location = await context.masters.randomAllocate(request);
+        if (location.replicas.length < location.wanted) this.#repairer.soon();
+        return location;
       } catch (error) {
         if (hasCode(error, 'ESTALE', 'ENOENT')) this.failed(error);
         if (!hasCode(error, 'EIO') || attempt === ALLOCATE_TRIES || this.#failure) throw error;
@@ -322,7 +322,7 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   moved(index: number): void {
     this.#reader.forget(index);
-    this.#mending.soon();
+    this.#repairer.soon();
   }
 
   suspect(node: string): void {
@@ -331,15 +331,15 @@ export class RandomFile implements PanguFile, RandomOwner {
 
   failed(error: unknown): void {
     this.#failure ??= error;
-    clearTimeout(this.#tellTimer);
-    this.#mending.stop();
+    clearTimeout(this.#reportTimer);
+    this.#repairer.stop();
   }
 
   /**
    * Runs a write and fails the file if the write fails. It may have reached some replicas, and readers must not see it appear and disappear. So no
    * more writes are accepted, and closing triggers recovery, which makes the replicas equal. `harmless`: errors with which no replica accepted it.
    */
-  async #whole(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
+  async #failIfTorn(write: () => Promise<unknown>, harmless: readonly string[] = ['ENOSPC', 'EDQUOT']): Promise<void> {
     try {
       await write();
     } catch (error) {
@@ -352,8 +352,8 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   #chunk(index: number): RandomChunkWriter {
-    const there = this.#chunks.get(index);
-    if (there) return there;
+    const existing = this.#chunks.get(index);
+    if (existing) return existing;
     const chunk = new RandomChunkWriter(this, index);
     this.#chunks.set(index, chunk);
     return chunk;
@@ -367,35 +367,35 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   #stamped(chunk: RandomChunkWriter): void {
-    this.#untold.add(chunk);
-    this.#tellSoon();
+    this.#unreported.add(chunk);
+    this.#reportSoon();
   }
 
   #grownTo(end: number): void {
     if (end <= this.#size) return;
     this.#size = end;
-    this.#tellSoon();
+    this.#reportSoon();
   }
 
-  #tellSoon(): void {
+  #reportSoon(): void {
     if (this.#state !== 'open' || this.#failure) return;
-    this.#tellTimer ??= setTimeout(() => {
-      this.#tellTimer = undefined;
-      if (this.#state === 'open') this.#tell(false).catch(() => this.#tellSoon());
-    }, TELL_MS).unref();
+    this.#reportTimer ??= setTimeout(() => {
+      this.#reportTimer = undefined;
+      if (this.#state === 'open') this.#report(false).catch(() => this.#reportSoon());
+    }, REPORT_MS).unref();
   }
 
   /** Reports the size and stamps to a master. `grownTo`: the new size that the file should get if a quota permits it. */
-  #tell(close: boolean, grownTo?: number): Promise<Omit<FileStat, 'path'>> {
-    return this.#inTurn(async () => {
+  #report(close: boolean, grownTo?: number): Promise<Omit<FileStat, 'path'>> {
+    return this.#enqueue(async () => {
       const size = grownTo ?? this.#size;
-      if (!close && size === this.#toldSize && this.#untold.size === 0) return undefined as never; // only `close` uses the result
-      const told = new Map([...this.#untold].map((chunk) => [chunk, chunk.synced]));
-      const stamps = [...told.values()].filter((synced) => synced !== undefined);
+      if (!close && size === this.#reportedSize && this.#unreported.size === 0) return undefined as never; // only `close` uses the result
+      const reported = new Map([...this.#unreported].map((chunk) => [chunk, chunk.synced]));
+      const stamps = [...reported.values()].filter((synced) => synced !== undefined);
       const request = { file: this.file, epoch: this.#epoch, size, close, stamps, ...(grownTo === undefined ? {} : { grow: true }) };
       const { lengthMax, ...stat } = await this.context.masters.randomCommit(request);
-      for (const [chunk, synced] of told) if (chunk.synced?.stamp === synced?.stamp) this.#untold.delete(chunk);
-      this.#toldSize = size;
+      for (const [chunk, synced] of reported) if (chunk.synced?.stamp === synced?.stamp) this.#unreported.delete(chunk);
+      this.#reportedSize = size;
       if (grownTo !== undefined) this.#size = grownTo;
       if (lengthMax !== undefined) this.#lengthMax = lengthMax;
       return stat;
@@ -403,18 +403,18 @@ export class RandomFile implements PanguFile, RandomOwner {
   }
 
   /** Serialises calls to a master, so that each uses the epoch that the previous one returned. */
-  #inTurn<T>(tell: () => Promise<T>): Promise<T> {
-    const told = this.#telling.then(async () => {
+  #enqueue<T>(call: () => Promise<T>): Promise<T> {
+    const reported = this.#masterQueue.then(async () => {
       if (this.#failure) throw this.#failure;
-      return this.#orFail(tell());
+      return this.#orFail(call());
     });
-    this.#telling = told.catch(() => {});
-    return told;
+    this.#masterQueue = reported.catch(() => {});
+    return reported;
   }
 
-  async #orFail<T>(asked: Promise<T>): Promise<T> {
+  async #orFail<T>(request: Promise<T>): Promise<T> {
     try {
-      return await asked;
+      return await request;
     } catch (error) {
       if (hasCode(error, 'ESTALE', 'ENOENT', 'EBADF')) this.failed(error);
       throw error;

@@ -5,9 +5,9 @@ import { cutAtIndexes } from '../core/random-ranges.ts';
 import { orderReplicas } from '../core/replica-order.ts';
 import { crc } from '../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
-import type { RandomPlace } from '../random-contract.ts';
+import type { RandomLocation } from '../random-contract.ts';
 import type { ClientContext } from './context.ts';
-import { type Located, RandomPlaces } from './random-places.ts';
+import { type Located, RandomLocations } from './random-locations.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
 const READ_TIMEOUT_MS = 5_000;
@@ -36,13 +36,13 @@ export class RandomReader implements PanguFile {
   readonly #file: string;
   readonly #patienceMs: number;
   readonly #chunkBytes: number;
-  readonly #places: RandomPlaces;
+  readonly #locations: RandomLocations;
   readonly #stampOf: ((index: number) => number) | undefined;
   /** Locations for which a replica was reported as outdated, so that not every read reports it. */
-  readonly #reported = new WeakSet<RandomPlace>();
+  readonly #reported = new WeakSet<RandomLocation>();
   /** Serial numbers of the last request to a master, and of the request that `#size` and `#open` come from. */
-  #asked = 0;
-  #answered = 0;
+  #requestSerial = 0;
+  #appliedSerial = 0;
   #size: number;
   #open: boolean;
   #closed = false;
@@ -62,7 +62,7 @@ export class RandomReader implements PanguFile {
     this.path = stat.path;
     this.stat = stat;
     this.#chunkBytes = stat.chunkBytes;
-    this.#places = new RandomPlaces(context.clock, (indexes) => this.#locate(indexes));
+    this.#locations = new RandomLocations(context.clock, (indexes) => this.#locate(indexes));
     this.#size = stat.size;
     this.#open = stat.state === 'open';
   }
@@ -72,7 +72,7 @@ export class RandomReader implements PanguFile {
   }
 
   /** Gets the current length from a master. */
-  async look(): Promise<void> {
+  async refreshLength(): Promise<void> {
     await this.#locate([]);
   }
 
@@ -80,7 +80,7 @@ export class RandomReader implements PanguFile {
     if (this.#closed) throw new PanguError('EBADF', `${this.path} is closed`);
     checkRange(position, length);
     // The caller wants more than the known length, so check whether the file has grown.
-    if (position + length > this.#size) await this.look();
+    if (position + length > this.#size) await this.refreshLength();
     return this.readUpTo(position, length, this.#size);
   }
 
@@ -90,7 +90,7 @@ export class RandomReader implements PanguFile {
     const ranges = cutAtIndexes(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
     const giveUpAtMs = this.#context.clock.monotonicMs() + this.#patienceMs;
     // Locate the chunks of all pieces together. A single piece locates its chunk itself.
-    const existing = ranges.length > 1 ? await this.#places.find([...new Set(ranges.map(({ index }) => index))]) : undefined;
+    const existing = ranges.length > 1 ? await this.#locations.find([...new Set(ranges.map(({ index }) => index))]) : undefined;
     let next = 0;
     let failed = false;
     const worker = async (): Promise<void> => {
@@ -113,7 +113,7 @@ export class RandomReader implements PanguFile {
 
   /** Forgets the location of a chunk that was moved or created; without an index, of all chunks. */
   forget(index?: number): void {
-    this.#places.forget(index);
+    this.#locations.forget(index);
   }
 
   async write(): Promise<void> {
@@ -158,15 +158,15 @@ export class RandomReader implements PanguFile {
     const { clock, failures } = this.#context;
     for (let round = 1; ; round++) {
       let error: unknown = new Error('no server of this chunk is up');
-      let hopeful = false;
+      let mayRecover = false;
       const located = await this.#find(index);
       if (!located) return undefined;
-      const { chunk, version, ticket } = located.place;
-      const stampMin = Math.max(located.place.stamp ?? 0, this.#stampOf?.(index) ?? 0);
+      const { chunk, version, ticket } = located.location;
+      const stampMin = Math.max(located.location.stamp ?? 0, this.#stampOf?.(index) ?? 0);
       let reply: { node: string; bytes: Buffer } | undefined;
-      for (const { node, address } of this.#order(located.place)) {
+      for (const { node, address } of this.#order(located.location)) {
         if (address === undefined) {
-          hopeful = true;
+          mayRecover = true;
           continue;
         }
         try {
@@ -184,10 +184,10 @@ export class RandomReader implements PanguFile {
           break;
         } catch (failure) {
           error = failure;
-          hopeful = true;
+          mayRecover = true;
           if (hasCode(failure, 'StaleVersion') && (round > 1 || Number(failure.details.version) <= version)) {
-            if (!this.#reported.has(located.place)) reportBadReplica(this.#context, chunk, node, failure);
-            this.#reported.add(located.place);
+            if (!this.#reported.has(located.location)) reportBadReplica(this.#context, chunk, node, failure);
+            this.#reported.add(located.location);
             continue;
           }
           // The cached version or the ticket is outdated: get new ones from the master.
@@ -197,11 +197,11 @@ export class RandomReader implements PanguFile {
         }
       }
       if (reply) {
-        if (clock.monotonicMs() <= located.untilMs || (await this.#isStillValid(located.place, reply.node))) return reply.bytes;
+        if (clock.monotonicMs() <= located.untilMs || (await this.#isStillValid(located.location, reply.node))) return reply.bytes;
         error = new Error('the replicas of the chunk changed during the read');
-        hopeful = true;
+        mayRecover = true;
       } else this.forget(index);
-      if (round > 1 && (!hopeful || clock.monotonicMs() >= giveUpAtMs))
+      if (round > 1 && (!mayRecover || clock.monotonicMs() >= giveUpAtMs))
         throw new PanguError('EIO', `${this.path}: no replica of chunk ${chunk} can be read: ${messageOf(error)}`, {
           cause: error,
           details: { chunk, file: this.#file },
@@ -210,7 +210,7 @@ export class RandomReader implements PanguFile {
     }
   }
 
-  #order({ replicas }: RandomPlace): RandomPlace['replicas'] {
+  #order({ replicas }: RandomLocation): RandomLocation['replicas'] {
     const { clock, failures, random, node: own } = this.#context;
     const failed = (node: string): boolean => failures.isRecent(node, clock.monotonicMs());
     // The writer reads no range while it writes to it, so any replica will do.
@@ -219,22 +219,22 @@ export class RandomReader implements PanguFile {
   }
 
   async #find(index: number): Promise<Located | undefined> {
-    return (await this.#places.find([index])).get(index);
+    return (await this.#locations.find([index])).get(index);
   }
 
   /** Checks a replica whose location has expired. It has missed no write if the chunk still has the same version and this replica. */
-  async #isStillValid({ index, chunk, version }: RandomPlace, node: string): Promise<boolean> {
-    const now = (await this.#find(index))?.place;
+  async #isStillValid({ index, chunk, version }: RandomLocation, node: string): Promise<boolean> {
+    const now = (await this.#find(index))?.location;
     return now?.chunk === chunk && now.version === version && now.replicas.some((replica) => replica.node === node);
   }
 
-  async #locate(indexes: number[]): Promise<RandomPlace[]> {
-    const serial = ++this.#asked;
+  async #locate(indexes: number[]): Promise<RandomLocation[]> {
+    const serial = ++this.#requestSerial;
     try {
       const { size, open, chunks } = await this.#context.masters.randomLocate({ file: this.#file, indexes });
       // Replies to parallel requests arrive in any order.
-      if (serial > this.#answered) {
-        this.#answered = serial;
+      if (serial > this.#appliedSerial) {
+        this.#appliedSerial = serial;
         this.#size = size;
         this.#open = open;
       }

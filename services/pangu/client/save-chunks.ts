@@ -102,13 +102,13 @@ class ChunkSaver {
   }
 
   /** Saves a chunk of an `append` or `log` file. */
-  async #saveAppended({ chunk, kind, state, length: promised, capacityBytes }: ChunkToSave): Promise<SavedOutcome> {
+  async #saveAppended({ chunk, kind, state, length: recordedLength, capacityBytes }: ChunkToSave): Promise<SavedOutcome> {
     const grows = kind === 'log' && state === 'open';
     let source = grows ? await ChunkSource.find(this.#source, chunk, kind) : undefined;
-    const length = source ? Math.max(promised, await endOf(source)) : promised;
+    const length = source ? Math.max(recordedLength, await endOf(source)) : recordedLength;
     const object = objectName({ chunk, length });
-    const there = await findChunkObject(this.#store, object, length);
-    if (there) return { outcome: 'there', stored: there };
+    const existing = await findChunkObject(this.#store, object, length);
+    if (existing) return { outcome: 'there', stored: existing };
     source ??= await ChunkSource.find(this.#source, chunk, kind);
     const content = this.#pieces(length, (offset, bytes) => source.read(offset, bytes));
     const stored = await writeChunkObject(this.#store, object, { chunk, kind, length, capacityBytes }, content);
@@ -118,19 +118,19 @@ class ChunkSaver {
   async #saveRandom({ chunk, kind, length: lengthMax, capacityBytes }: ChunkToSave): Promise<SavedOutcome> {
     const source = await ChunkSource.find(this.#source, chunk, kind);
     for (let attempt = 1; ; attempt++) {
-      const { body, attachment } = await source.ask((server, named, options) => server.randomSums(named, options));
+      const { body, attachment } = await source.callAnyReplica((server, target, options) => server.randomSums(target, options));
       const sums = readTable(attachment, blocksIn(capacityBytes));
       const length = Math.min(body.end, lengthMax);
       const digest = createHash('sha256').update(tableBytes(sums)).digest('hex').slice(0, 16);
-      const settles = attempt < CHANGES_MAX;
+      const isConsistent = attempt < CHANGES_MAX;
       // If the blocks may be from different points in time, use a unique name that no later backup reuses.
-      const object = objectName({ chunk, length }, settles ? digest : newId());
-      const there = settles ? await findChunkObject(this.#store, object, length) : undefined;
-      if (there) return { outcome: 'there', stored: there };
-      const content = this.#pieces(length, (offset, bytes) => readRandom(source, offset, bytes, settles ? sums : undefined));
+      const object = objectName({ chunk, length }, isConsistent ? digest : newId());
+      const existing = isConsistent ? await findChunkObject(this.#store, object, length) : undefined;
+      if (existing) return { outcome: 'there', stored: existing };
+      const content = this.#pieces(length, (offset, bytes) => readRandom(source, offset, bytes, isConsistent ? sums : undefined));
       const saved = { chunk, kind, length, capacityBytes };
       try {
-        return { outcome: 'copied', stored: await writeChunkObject(this.#store, object, saved, content), settled: settles };
+        return { outcome: 'copied', stored: await writeChunkObject(this.#store, object, saved, content), settled: isConsistent };
       } catch (error) {
         if (!(error instanceof ChunkChanged)) throw error;
       }
@@ -155,7 +155,7 @@ class ChunkSaver {
 async function endOf(source: ChunkSource): Promise<number> {
   if (source.length !== undefined) return source.length;
   // The log was removed, which sealed its last chunk.
-  return (await source.ask((server, named, options) => server.chunkState(named, options))).length;
+  return (await source.callAnyReplica((server, target, options) => server.chunkState(target, options))).length;
 }
 
 /** `sums`: the expected checksums of the blocks. Throws ChunkChanged. */
@@ -163,9 +163,9 @@ async function readRandom(source: ChunkSource, offset: number, length: number, s
   const first = offset / RANDOM_BLOCK_BYTES;
   const wanted = sums?.subarray(first, first + blocksIn(length));
   if (wanted?.every((sum) => sum === 0)) return new Uint8Array(length);
-  const whole = await source.ask(async (server, named, options) => {
-    const { body, attachment } = await server.randomRead({ ...named, offset, length: blocksIn(length) * RANDOM_BLOCK_BYTES }, options);
-    if (crc(attachment) !== body.crc) throw new Error(`bytes of chunk ${named.chunk} from ${named.node} were damaged in transit`);
+  const whole = await source.callAnyReplica(async (server, target, options) => {
+    const { body, attachment } = await server.randomRead({ ...target, offset, length: blocksIn(length) * RANDOM_BLOCK_BYTES }, options);
+    if (crc(attachment) !== body.crc) throw new Error(`bytes of chunk ${target.chunk} from ${target.node} were damaged in transit`);
     return attachment;
   });
   const isAsWanted = (sum: number, i: number): boolean =>

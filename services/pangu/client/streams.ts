@@ -21,13 +21,13 @@ export function createReadStream(open: () => Promise<OpenedReader>, range: Strea
       throw new PanguError('EINVAL', `invalid range: ${start} to ${end}`);
     const file = await open();
     let stop = Math.min(end + 1, file.length);
-    const ahead: Ahead[] = [];
+    const ahead: ReadAhead[] = [];
     const window = new ReadWindow();
     let at = start;
     try {
       for (;;) {
         if (at >= stop && ahead.length === 0) {
-          if (!range.follow || at > end || !(await grown(file, at, signal))) return;
+          if (!range.follow || at > end || !(await waitForGrowth(file, at, signal))) return;
           stop = Math.min(end + 1, file.length);
         }
         while (at < stop && at - (ahead[0]?.at ?? at) < window.bytes) {
@@ -38,7 +38,7 @@ export function createReadStream(open: () => Promise<OpenedReader>, range: Strea
         }
         const first = ahead.shift();
         if (!first) continue;
-        window.wanted(!first.there);
+        window.adapt(!first.arrived);
         yield await first.bytes;
       }
     } finally {
@@ -55,17 +55,17 @@ export function createReadStream(open: () => Promise<OpenedReader>, range: Strea
   return stream;
 }
 
-interface Ahead {
+interface ReadAhead {
   readonly at: number;
   bytes: Promise<Buffer>;
-  there: boolean;
+  arrived: boolean;
 }
 
-function readAhead(file: OpenedReader, at: number, length: number): Ahead {
-  const ahead: Ahead = { at, bytes: file.read(at, length), there: false };
+function readAhead(file: OpenedReader, at: number, length: number): ReadAhead {
+  const ahead: ReadAhead = { at, bytes: file.read(at, length), arrived: false };
   ahead.bytes.then(
     () => {
-      ahead.there = true;
+      ahead.arrived = true;
     },
     () => {}, // handled when this piece is returned
   );
@@ -73,11 +73,11 @@ function readAhead(file: OpenedReader, at: number, length: number): Ahead {
 }
 
 /** Waits until a file is longer than `at`; returns false if the signal aborts first. */
-async function grown(file: OpenedReader, at: number, signal: AbortSignal): Promise<boolean> {
+async function waitForGrowth(file: OpenedReader, at: number, signal: AbortSignal): Promise<boolean> {
   for (let pauseMs = FOLLOW_MS_MIN; ; pauseMs = Math.min(pauseMs * 1.5, FOLLOW_MS_MAX)) {
     if (signal.aborted) return false;
     // While its servers are down, treat the file as unchanged.
-    await file.look().catch((error) => {
+    await file.refreshLength().catch((error) => {
       if (!hasCode(error, 'EIO')) throw error;
     });
     if (file.length > at) return true;

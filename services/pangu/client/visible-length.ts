@@ -22,7 +22,7 @@ export interface VisibleLength {
 export async function visibleLength(context: ClientContext, chunk: LocatedChunk): Promise<VisibleLength> {
   const { replicas, primary } = chunk;
   if (primary !== undefined) {
-    const [first] = await ask(
+    const [first] = await getStates(
       context,
       chunk,
       replicas.filter(({ node }) => node === primary),
@@ -32,7 +32,7 @@ export async function visibleLength(context: ClientContext, chunk: LocatedChunk)
       return { length: first.acknowledgedLength, changed: first.sealed };
     return { length: chunk.length, changed: chunk.length === 0, unsure: chunk.length > 0 };
   }
-  const answers = await ask(context, chunk, replicas);
+  const answers = await getStates(context, chunk, replicas);
   const states = answers.filter((answer) => answer !== 'changed');
   const seen = states.filter(({ length }) => length >= chunk.length);
   return {
@@ -50,7 +50,11 @@ interface State {
 }
 
 /** Asks the replicas for the chunk's state and returns the answers that arrive. `changed`: the chunk's location or the ticket is outdated. */
-async function ask({ chunkServerAt }: ClientContext, chunk: LocatedChunk, replicas: readonly Replica[]): Promise<(State | 'changed')[]> {
+async function getStates(
+  { chunkServerAt }: ClientContext,
+  chunk: LocatedChunk,
+  replicas: readonly Replica[],
+): Promise<(State | 'changed')[]> {
   const answers = await Promise.all(
     replicas.map(async ({ node, address }): Promise<(State | 'changed')[]> => {
       if (address === undefined) return [];

@@ -145,7 +145,7 @@ export function endOf(chunks: readonly Gap[]): number {
 }
 
 /** Candidate paths for a restored file, in the order to try them: a path may exist already, or need a directory where there is a file. */
-export function recoveredPlaces(
+export function restorePaths(
   into: readonly string[],
   { id, path, isPathCut = false, madeAtMs }: { id: string; path?: string | undefined; isPathCut?: boolean | undefined; madeAtMs: number },
 ): string[][] {
@@ -156,7 +156,7 @@ export function recoveredPlaces(
   const name = names.pop();
   if (name === undefined) return [byId];
   const time = new Date(madeAtMs).toISOString().slice(0, 19).replaceAll(':', '-');
-  return [name, withEnding(name, `~${time}`), withEnding(name, `~${id}`)].map((last) => [...into, ...names, last]).concat([byId]);
+  return [name, withSuffix(name, `~${time}`), withSuffix(name, `~${id}`)].map((last) => [...into, ...names, last]).concat([byId]);
 }
 
 function namesIn(path: string, isCut: boolean): string[] {
@@ -167,8 +167,8 @@ function namesIn(path: string, isCut: boolean): string[] {
   }
 }
 
-function withEnding(name: string, ending: string): string {
+function withSuffix(name: string, suffix: string): string {
   const characters = [...name];
-  while (Buffer.byteLength(characters.join('') + ending) > NAME_BYTES_MAX) characters.pop();
-  return characters.join('') + ending;
+  while (Buffer.byteLength(characters.join('') + suffix) > NAME_BYTES_MAX) characters.pop();
+  return characters.join('') + suffix;
 }

@@ -61,11 +61,11 @@ export function writeOrigin(page: Buffer, origin: ChunkOrigin, crc: Crc): void {
 }
 
 /** Writes as much of the end of a text as fits, starting at a character boundary. @returns the number of bytes */
-function writeEnd(room: Buffer, text: string): number {
+function writeEnd(target: Buffer, text: string): number {
   const utf8 = Buffer.from(text);
-  let start = utf8.length - room.length;
+  let start = utf8.length - target.length;
   while ((utf8[start]! & 0xc0) === 0x80) start++;
-  return utf8.copy(room, 0, start);
+  return utf8.copy(target, 0, start);
 }
 
 /** Reads the origin from a header page; returns undefined if there is none or it is damaged. */

@@ -19,22 +19,24 @@ export interface DiskMove {
   bytesMax: number;
 }
 
-const BEGIN_APART = 0.1;
-const END_APART = 0.03;
+const START_DIFFERENCE = 0.1;
+const STOP_DIFFERENCE = 0.03;
 
 /** `moving`: balancing is in progress, so `STOP_DIFFERENCE` applies. */
 export function planDiskMove(disks: readonly BalanceDisk[], moving: boolean): DiskMove | undefined {
-  const takers = disks.filter(({ state, totalBytes }) => state === 'healthy' && totalBytes > 0).sort((a, b) => usedShare(a) - usedShare(b));
+  const targets = disks
+    .filter(({ state, totalBytes }) => state === 'healthy' && totalBytes > 0)
+    .sort((a, b) => usedShare(a) - usedShare(b));
   const retiring = disks.find(({ state }) => state === 'retiring');
-  const emptiest = takers[0];
+  const emptiest = targets[0];
   if (!emptiest) return undefined;
   if (retiring) return { from: retiring.id, to: emptiest.id, bytesMax: emptiest.freeBytes };
-  const fullest = takers.filter(({ device }) => device !== emptiest.device).at(-1);
+  const fullest = targets.filter(({ device }) => device !== emptiest.device).at(-1);
   if (!fullest) return undefined;
-  const apart = usedShare(fullest) - usedShare(emptiest);
-  if (apart <= (moving ? END_APART : BEGIN_APART)) return undefined;
+  const difference = usedShare(fullest) - usedShare(emptiest);
+  if (difference <= (moving ? STOP_DIFFERENCE : START_DIFFERENCE)) return undefined;
   // Solves used(full) - b/total(full) >= used(empty) + b/total(empty) for the moved bytes b.
-  const bytesMax = Math.min(emptiest.freeBytes, Math.floor(apart / (1 / fullest.totalBytes + 1 / emptiest.totalBytes)));
+  const bytesMax = Math.min(emptiest.freeBytes, Math.floor(difference / (1 / fullest.totalBytes + 1 / emptiest.totalBytes)));
   return { from: fullest.id, to: emptiest.id, bytesMax };
 }
 

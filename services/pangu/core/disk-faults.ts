@@ -16,14 +16,14 @@ const FULL = ['ENOSPC', 'EDQUOT'];
 const GONE = ['EROFS', 'ENODEV', 'ENXIO', 'ESTALE', 'ENOTCONN', 'ESHUTDOWN', 'EREMOTEIO', 'ENOMEDIUM'];
 const DAMAGED = ['EIO', 'EUCLEAN', 'EBADMSG', 'EFAULT'];
 /** The directory has changed, for example because its mount has vanished. */
-const STRANGE = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP'];
+const PATH_CHANGED = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP'];
 const READING = ['read', 'readv', 'open', 'stat', 'access', 'scandir', 'opendir'];
 
 export function faultOf({ code = '', syscall = '' }: { code?: string; syscall?: string }): DiskFault {
   if (FULL.includes(code)) return 'full';
   if (GONE.includes(code)) return 'fail';
   if (DAMAGED.includes(code)) return READING.includes(syscall) ? 'read' : 'fail';
-  return STRANGE.includes(code) ? 'check' : 'none';
+  return PATH_CHANGED.includes(code) ? 'check' : 'none';
 }
 
 /** This many failed reads within this time mean that the disk has failed. */

@@ -14,10 +14,10 @@ const BUSY_HALVING = 8;
  * chunk. So disks of different sizes fill up evenly, and slow ones get less. If none has enough space, the one with the most is used, because the
  * chunk may stay shorter.
  */
-export function drawDisk<D extends LotteryDisk>(disks: readonly D[], chunkBytes: number, random: Random): D | undefined {
-  const roomy = disks.filter(({ freeBytes }) => freeBytes >= chunkBytes);
-  if (roomy.length === 0) return [...disks].sort((a, b) => b.freeBytes - a.freeBytes)[0];
+export function pickDisk<D extends LotteryDisk>(disks: readonly D[], chunkBytes: number, random: Random): D | undefined {
+  const withSpace = disks.filter(({ freeBytes }) => freeBytes >= chunkBytes);
+  if (withSpace.length === 0) return [...disks].sort((a, b) => b.freeBytes - a.freeBytes)[0];
   const weightOf = ({ freeBytes, busy }: D): number => freeBytes / (1 + busy / BUSY_HALVING);
-  let ticket = random.next() * roomy.reduce((sum, disk) => sum + weightOf(disk), 0);
-  return roomy.find((disk) => (ticket -= weightOf(disk)) < 0) ?? roomy.at(-1);
+  let ticket = random.next() * withSpace.reduce((sum, disk) => sum + weightOf(disk), 0);
+  return withSpace.find((disk) => (ticket -= weightOf(disk)) < 0) ?? withSpace.at(-1);
 }

@@ -37,7 +37,7 @@ export interface ServerSpace {
 }
 
 /** The total space of a server on disks that accept chunks. */
-export function sumUp(disks: readonly MeasuredDisk[]): ServerSpace {
+export function totalSpaceOf(disks: readonly MeasuredDisk[]): ServerSpace {
   const healthy = disks.filter(({ state }) => state === 'healthy');
   const devices = [...new Map(healthy.map((disk) => [disk.device, disk])).values()];
   const sum = (of: (disk: MeasuredDisk) => number, over: readonly MeasuredDisk[]): number =>
@@ -52,7 +52,7 @@ export function sumUp(disks: readonly MeasuredDisk[]): ServerSpace {
 
 /** Attributes of a registration must be simple values, so the disks are encoded as one string. */
 export function disksToText(disks: readonly MeasuredDisk[]): string {
-  return JSON.stringify(disks.map(({ device: _, busy: __, ...told }) => told));
+  return JSON.stringify(disks.map(({ device: _, busy: __, ...reported }) => reported));
 }
 
 /** Returns an empty list for missing text or an unknown format. */

@@ -68,7 +68,7 @@ export interface FsckChunk {
  * Finds the problems of one chunk. `dead`: nodes whose replicas no longer count. The writer of an open chunk manages its replicas, so for such a
  * chunk only problems that affect readers are reported, and synced data with too few replicas.
  */
-export function judgeChunk(chunk: FsckChunk, servers: readonly FsckServer[], dead: readonly string[]): Finding[] {
+export function findChunkProblems(chunk: FsckChunk, servers: readonly FsckServer[], dead: readonly string[]): Finding[] {
   const { state, length, wanted, reports = [] } = chunk;
   const nodes = [...chunk.nodes].sort();
   const up = nodes.flatMap((node) => servers.find(({ id }) => id === node) ?? []);
@@ -84,8 +84,8 @@ export function judgeChunk(chunk: FsckChunk, servers: readonly FsckServer[], dea
   const enough = Math.min(wanted, possible);
   if (counted.length < enough && length > 0) {
     const others = servers.filter(({ id, draining }) => !draining && !nodes.includes(id));
-    const noRoom = others.length > 0 && others.every(({ freeBytes, chunkRoomBytes = freeBytes }) => (chunkRoomBytes ?? length) < length);
-    const detail = `${counted.length} of ${enough} replicas${noRoom ? ', and no other server has enough space' : ''}`;
+    const noSpace = others.length > 0 && others.every(({ freeBytes, chunkRoomBytes = freeBytes }) => (chunkRoomBytes ?? length) < length);
+    const detail = `${counted.length} of ${enough} replicas${noSpace ? ', and no other server has enough space' : ''}`;
     found.push({ kind: 'under', detail, nodes });
   }
   if (state === 'open') return found;
@@ -116,7 +116,7 @@ export interface FsckFile {
 const IDLE_MS_MAX = 3600_000;
 
 /** Finds the problems of one file. `writers`: ids of the running clients; undefined if unknown. */
-export function judgeFile(file: FsckFile, writers: ReadonlySet<string> | undefined): Finding[] {
+export function findFileProblems(file: FsckFile, writers: ReadonlySet<string> | undefined): Finding[] {
   const found: Finding[] = [];
   const { state, kind, size, bytes, whole, writer, idleMs } = file;
   // Chunks of a random file have their full length, and do not exist in holes of the file.
@@ -125,8 +125,8 @@ export function judgeFile(file: FsckFile, writers: ReadonlySet<string> | undefin
   if (state === 'closed' && kind === 'append' && !whole)
     found.push({ kind: 'holes', detail: 'its chunks leave a gap, overlap, or are not sealed', nodes: [] });
   if (state === 'open' && kind === 'append') {
-    const gone = writer !== null && writers !== undefined && !writers.has(writer);
-    if (gone || (writer === null && idleMs > IDLE_MS_MAX))
+    const isWriterGone = writer !== null && writers !== undefined && !writers.has(writer);
+    if (isWriterGone || (writer === null && idleMs > IDLE_MS_MAX))
       found.push({
         kind: 'abandoned',
         detail: writer === null ? 'there were no writes for an hour' : `its writer ${writer} no longer exists`,

@@ -48,7 +48,7 @@ function tokensOf(pieces: readonly string[], pattern: string): Token[] {
     if (piece === '*') tokens.push('*');
     else if (piece === '?') tokens.push(() => true);
     else if (piece === '[') {
-      const set = readSet(pieces, i + 1) ?? unended(pattern);
+      const set = readSet(pieces, i + 1) ?? throwUnclosed(pattern);
       tokens.push(set.isIn);
       i = set.end;
     } else {
@@ -57,10 +57,10 @@ function tokensOf(pieces: readonly string[], pattern: string): Token[] {
       tokens.push((other) => other === character);
     }
   }
-  return braces > 0 ? unended(pattern) : tokens;
+  return braces > 0 ? throwUnclosed(pattern) : tokens;
 }
 
-function unended(pattern: string): never {
+function throwUnclosed(pattern: string): never {
   throw new PanguError(
     'EINVAL',
     `"${pattern}" has a { or [ that is not closed before the next /; to match the character itself, write \\{ or \\[`,

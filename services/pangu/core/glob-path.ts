@@ -13,23 +13,23 @@ export function pathMatcher(patterns: readonly string[], cluster: string): (path
 /** Tracks all possible positions in the pattern at once, like an NFA, so each name costs at most the length of the pattern. */
 function matches(segments: readonly GlobSegment[], names: readonly string[]): boolean {
   const last = segments.length - 1;
-  let places = withThoseBehindDeep(segments, [0]);
+  let positions = skipGlobstars(segments, [0]);
   for (const name of names) {
     const next: number[] = [];
-    for (const place of places) {
-      const segment = segments[place]!;
-      if (segment.kind === 'deep') next.push(place === last ? place + 1 : place);
-      else if (segment.kind === 'literal' ? segment.name === name : segment.matches(name)) next.push(place + 1);
+    for (const position of positions) {
+      const segment = segments[position]!;
+      if (segment.kind === 'deep') next.push(position === last ? position + 1 : position);
+      else if (segment.kind === 'literal' ? segment.name === name : segment.matches(name)) next.push(position + 1);
     }
     if (next.includes(segments.length)) return true;
-    places = withThoseBehindDeep(segments, next);
+    positions = skipGlobstars(segments, next);
   }
   return false;
 }
 
 /** Adds the position after each `**`, because `**` also matches zero directories. */
-function withThoseBehindDeep(segments: readonly GlobSegment[], places: readonly number[]): Set<number> {
-  const all = new Set(places);
-  for (const place of all) if (segments[place]!.kind === 'deep' && place < segments.length - 1) all.add(place + 1);
+function skipGlobstars(segments: readonly GlobSegment[], positions: readonly number[]): Set<number> {
+  const all = new Set(positions);
+  for (const position of all) if (segments[position]!.kind === 'deep' && position < segments.length - 1) all.add(position + 1);
   return all;
 }

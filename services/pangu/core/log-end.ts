@@ -29,20 +29,20 @@ export interface LogEnd {
 }
 
 /** `reportedLength`: the length that masters know to be acknowledged. */
-export function endOfLog(toldLength: number, replicas: readonly FoundReplica[]): LogEnd {
+export function endOfLog(reportedLength: number, replicas: readonly FoundReplica[]): LogEnd {
   const lastBatchStart = Math.max(0, ...replicas.map((replica) => replica.settledLength ?? 0));
-  const settledLength = Math.max(toldLength, lastBatchStart);
-  const sound = replicas.filter(({ length }) => length > 0 && length >= settledLength);
-  const certain = sound.filter((replica) => replica.certain);
-  const lost = sound.length === 0 && settledLength > 0;
-  const length = certain.length > 0 ? Math.min(...certain.map(lengthOf)) : Math.max(lost ? settledLength : 0, ...sound.map(lengthOf));
+  const settledLength = Math.max(reportedLength, lastBatchStart);
+  const intact = replicas.filter(({ length }) => length > 0 && length >= settledLength);
+  const certain = intact.filter((replica) => replica.certain);
+  const lost = intact.length === 0 && settledLength > 0;
+  const length = certain.length > 0 ? Math.min(...certain.map(lengthOf)) : Math.max(lost ? settledLength : 0, ...intact.map(lengthOf));
   const nodes = (which: (length: number) => boolean): string[] =>
     replicas.filter((replica) => which(replica.length)).map(({ node }) => node);
   return {
     length,
     whole: length === 0 ? [] : nodes((other) => other >= length),
     short: nodes((other) => other < length && other > 0 && other >= lastBatchStart),
-    ...(lost ? { unsure: 'lost' } : sound.length > 0 && certain.length === 0 ? { unsure: 'lastBatch' } : {}),
+    ...(lost ? { unsure: 'lost' } : intact.length > 0 && certain.length === 0 ? { unsure: 'lastBatch' } : {}),
   };
 }
 

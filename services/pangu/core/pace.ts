@@ -31,6 +31,6 @@ export class Pace {
 const COPY_BYTES_PER_SECOND_MIN = 4 * 1024 * 1024;
 
 /** The rate of each of several parallel copies, so that together they stay within the limit without bursts. */
-export function paceOfOne(bytesPerSecond: number, atOnce: number): number {
+export function ratePerCopy(bytesPerSecond: number, atOnce: number): number {
   return Math.ceil(Math.max(COPY_BYTES_PER_SECOND_MIN, bytesPerSecond / Math.max(1, atOnce)));
 }

@@ -1,5 +1,5 @@
 import type { Random } from '../../base/random.ts';
-import { bestPlaces, draw, type PlacementNode, thoseWithRoom } from './placement.ts';
+import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from './placement.ts';
 import type { FileKind } from './states.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { FileKind } from './states.ts';
  * Each node takes part in a limited number of copies. If all nodes of a chunk are busy, the next chunk is copied first, so that no disk is idle.
  * The same applies if all nodes in the preferred rack are busy: the chunk waits instead of getting two replicas in one rack.
  */
-export interface Lacking {
+export interface UnderReplicatedChunk {
   chunk: string;
   length: number;
   /** Free space that a server needs to take a replica. @default length */
@@ -25,34 +25,37 @@ export interface PickedCopy {
 }
 
 /** Separates chunks that fit on no server (`short`), because disks are nearly full. They must not block the others. */
-export function splitByRoom<L extends Lacking>(lacking: readonly L[], servers: readonly PlacementNode[]): { fitting: L[]; short: L[] } {
+export function splitByFreeSpace<L extends UnderReplicatedChunk>(
+  lacking: readonly L[],
+  servers: readonly PlacementNode[],
+): { fitting: L[]; short: L[] } {
   const fits = ({ length, roomBytes = length, kind, nodes }: L): boolean =>
-    thoseWithRoom(servers, { chunkBytes: roomBytes, exclude: nodes, kind }).length > 0;
+    nodesWithSpace(servers, { chunkBytes: roomBytes, exclude: nodes, kind }).length > 0;
   return { fitting: lacking.filter(fits), short: lacking.filter((chunk) => !fits(chunk)) };
 }
 
 /** Maximum number of chunks with busy nodes that are skipped. */
-const LOOK_MAX = 100;
+const SCAN_MAX = 100;
 
 export function pickCopy(
-  lacking: readonly Lacking[],
+  lacking: readonly UnderReplicatedChunk[],
   servers: readonly PlacementNode[],
   busy: ReadonlyMap<string, number>,
   copiesPerNode: number,
   random: Random,
 ): PickedCopy | undefined {
-  const work = (id: string): number => busy.get(id) ?? 0;
-  const free = servers.filter(({ id }) => work(id) < copiesPerNode);
+  const copiesOn = (id: string): number => busy.get(id) ?? 0;
+  const free = servers.filter(({ id }) => copiesOn(id) < copiesPerNode);
   if (free.length < 2) return undefined;
-  for (const { chunk, length, roomBytes = length, kind, nodes } of lacking.slice(0, LOOK_MAX)) {
+  for (const { chunk, length, roomBytes = length, kind, nodes } of lacking.slice(0, SCAN_MAX)) {
     const sources = free.filter(({ id }) => nodes.includes(id));
     if (sources.length === 0) continue;
-    const source = sources.reduce((least, each) => (work(each.id) < work(least.id) ? each : least));
+    const source = sources.reduce((least, each) => (copiesOn(each.id) < copiesOn(least.id) ? each : least));
     const beside = servers.filter(({ id }) => nodes.includes(id));
-    const places = bestPlaces(servers, { chunkBytes: roomBytes, exclude: nodes, beside, kind }).filter(
-      ({ id }) => work(id) < copiesPerNode,
+    const targets = bestTargets(servers, { chunkBytes: roomBytes, exclude: nodes, beside, kind }).filter(
+      ({ id }) => copiesOn(id) < copiesPerNode,
     );
-    if (places.length > 0) return { chunk, length, source: source.id, to: draw(places, random).id };
+    if (targets.length > 0) return { chunk, length, source: source.id, to: pickWeighted(targets, random).id };
   }
   return undefined;
 }
@@ -62,7 +65,7 @@ export function pickCopy(
  * Returns undefined if they are already as far apart as possible.
  */
 export function pickMoveApart(
-  { length, roomBytes = length, kind, nodes }: Lacking,
+  { length, roomBytes = length, kind, nodes }: UnderReplicatedChunk,
   servers: readonly PlacementNode[],
   random: Random,
 ): { from: string; to: string } | undefined {
@@ -72,7 +75,7 @@ export function pickMoveApart(
   const from = sharing[random.int(sharing.length)];
   if (!from) return undefined;
   const beside = held.filter((other) => other !== from);
-  const places = bestPlaces(servers, { chunkBytes: roomBytes, exclude: nodes, beside, kind });
-  const apart = places.filter(({ rack }) => beside.every((other) => other.rack !== rack));
-  return apart.length === 0 ? undefined : { from: from.id, to: draw(apart, random).id };
+  const targets = bestTargets(servers, { chunkBytes: roomBytes, exclude: nodes, beside, kind });
+  const apart = targets.filter(({ rack }) => beside.every((other) => other.rack !== rack));
+  return apart.length === 0 ? undefined : { from: from.id, to: pickWeighted(apart, random).id };
 }

@@ -29,18 +29,18 @@ export interface PlacementNode {
   draining?: boolean;
 }
 
-export interface PlacementWish {
+export interface PlacementRequest {
   replicas: number;
   chunkBytes: number;
   preferNode?: string;
   exclude?: readonly string[];
   /** Existing replicas of the chunk. */
-  beside?: readonly Place[];
+  beside?: readonly ReplicaLocation[];
   /** Kind of the file: chunks of random files have their own disk. @default 'append' */
   kind?: FileKind;
 }
 
-interface Place {
+interface ReplicaLocation {
   rack: string;
   machine?: string;
   id?: string;
@@ -52,14 +52,14 @@ export type Placement = { kind: 'placed'; nodes: string[] } | { kind: 'noSpace' 
 /** About the number of running operations with which a disk reaches its full speed. */
 const BUSY_HALVING = 16;
 
-export function placeReplicas(nodes: readonly PlacementNode[], wish: PlacementWish, random: Random): Placement {
-  let candidates = thoseWithRoom(nodes, wish);
-  if (candidates.length === 0) return { kind: nodes.some((node) => isOpenTo(node, wish)) ? 'noSpace' : 'noServer' };
+export function placeReplicas(nodes: readonly PlacementNode[], request: PlacementRequest, random: Random): Placement {
+  let candidates = nodesWithSpace(nodes, request);
+  if (candidates.length === 0) return { kind: nodes.some((node) => isEligible(node, request)) ? 'noSpace' : 'noServer' };
 
   const chosen: PlacementNode[] = [];
-  while (chosen.length < wish.replicas && candidates.length > 0) {
-    const preferred = chosen.length === 0 ? candidates.find((node) => node.id === wish.preferNode) : undefined;
-    const node = preferred ?? draw(leastCrowded(candidates, [...(wish.beside ?? []), ...chosen]), random);
+  while (chosen.length < request.replicas && candidates.length > 0) {
+    const preferred = chosen.length === 0 ? candidates.find((node) => node.id === request.preferNode) : undefined;
+    const node = preferred ?? pickWeighted(leastCrowded(candidates, [...(request.beside ?? []), ...chosen]), random);
     chosen.push(node);
     candidates = candidates.filter((other) => other !== node);
   }
@@ -67,34 +67,34 @@ export function placeReplicas(nodes: readonly PlacementNode[], wish: PlacementWi
 }
 
 /** Returns the nodes on which one more replica is as far from the others as possible; all are equally good. */
-export function bestPlaces(nodes: readonly PlacementNode[], wish: Omit<PlacementWish, 'replicas'>): PlacementNode[] {
-  return leastCrowded(thoseWithRoom(nodes, wish), wish.beside ?? []);
+export function bestTargets(nodes: readonly PlacementNode[], request: Omit<PlacementRequest, 'replicas'>): PlacementNode[] {
+  return leastCrowded(nodesWithSpace(nodes, request), request.beside ?? []);
 }
 
 /**
  * Nodes that can take the chunk, with their free space for its kind. A chunk may grow to its full size, so a node without space for a whole one
  * counts as full.
  */
-export function thoseWithRoom(
+export function nodesWithSpace(
   nodes: readonly PlacementNode[],
-  wish: Pick<PlacementWish, 'chunkBytes' | 'exclude' | 'kind'>,
+  request: Pick<PlacementRequest, 'chunkBytes' | 'exclude' | 'kind'>,
 ): PlacementNode[] {
-  const seen = wish.kind === 'random' ? nodes.map(asRandomSee) : nodes;
-  return seen.filter((node) => isOpenTo(node, wish) && (node.chunkRoomBytes ?? node.freeBytes) >= wish.chunkBytes);
+  const seen = request.kind === 'random' ? nodes.map(withRandomFileSpace) : nodes;
+  return seen.filter((node) => isEligible(node, request) && (node.chunkRoomBytes ?? node.freeBytes) >= request.chunkBytes);
 }
 
-function asRandomSee({ chunkRoomBytes, ...node }: PlacementNode): PlacementNode {
+function withRandomFileSpace({ chunkRoomBytes, ...node }: PlacementNode): PlacementNode {
   return { ...node, freeBytes: node.randomFreeBytes ?? chunkRoomBytes ?? node.freeBytes };
 }
 
-function isOpenTo({ id, draining }: PlacementNode, { exclude }: Pick<PlacementWish, 'exclude'>): boolean {
+function isEligible({ id, draining }: PlacementNode, { exclude }: Pick<PlacementRequest, 'exclude'>): boolean {
   return !draining && !exclude?.includes(id);
 }
 
 /** The nodes in racks with the fewest replicas of the chunk, and among them those on hosts with the fewest. */
-function leastCrowded(candidates: PlacementNode[], taken: readonly Place[]): PlacementNode[] {
+function leastCrowded(candidates: PlacementNode[], taken: readonly ReplicaLocation[]): PlacementNode[] {
   const inRacks = leastUsed(candidates, (node) => taken.filter(({ rack }) => rack === node.rack).length);
-  return leastUsed(inRacks, (node) => taken.filter((other) => machineOf(other) === machineOf(node)).length);
+  return leastUsed(inRacks, (node) => taken.filter((other) => hostOf(other) === hostOf(node)).length);
 }
 
 function leastUsed(candidates: PlacementNode[], uses: (node: PlacementNode) => number): PlacementNode[] {
@@ -103,7 +103,7 @@ function leastUsed(candidates: PlacementNode[], uses: (node: PlacementNode) => n
   return candidates.filter((_, i) => counts[i] === fewest);
 }
 
-function machineOf({ machine, id }: Place): string | undefined {
+function hostOf({ machine, id }: ReplicaLocation): string | undefined {
   return machine ?? id;
 }
 
@@ -112,7 +112,7 @@ function weightOf({ freeBytes, busy = 0 }: PlacementNode): number {
 }
 
 /** Picks a node at random, weighted by `weightOf`. */
-export function draw(candidates: readonly PlacementNode[], random: Random): PlacementNode {
+export function pickWeighted(candidates: readonly PlacementNode[], random: Random): PlacementNode {
   const total = candidates.reduce((sum, node) => sum + weightOf(node), 0);
   let ticket = random.next() * total;
   for (const node of candidates) {

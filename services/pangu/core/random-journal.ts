@@ -70,7 +70,7 @@ export function recordBytes(chunk: string, blocks: number): number {
  * The stamp is in the padding at the end of a record's head, so that versions without stamps can read the journal. A few lengths leave too little
  * padding. Such a record is followed by a `version` record with the stamp.
  */
-export function hasRoomForStamp(chunk: string, blocks: number): boolean {
+export function canHoldStamp(chunk: string, blocks: number): boolean {
   const usedBytes = FIXED_BYTES + chunk.length + 4 * blocks;
   return usedBytes + STAMP_BYTES <= padded(usedBytes);
 }
@@ -78,15 +78,15 @@ export function hasRoomForStamp(chunk: string, blocks: number): boolean {
 /** The head of a record. Its blocks must follow. */
 export function encodeRecordHead(
   record: JournalRecord,
-  place: { generation: number; position: number; syncedBytes: number },
+  location: { generation: number; position: number; syncedBytes: number },
   crc: Crc,
 ): Buffer {
   const { chunk, blocks, sums } = record;
   const head = Buffer.alloc(padded(FIXED_BYTES + chunk.length + 4 * blocks.length));
   head.writeUInt32LE(RECORD_MAGIC, 0);
-  head.writeUInt32LE(place.generation, 8);
-  head.writeUInt32LE(place.position, 12);
-  head.writeUInt32LE(place.syncedBytes, 16);
+  head.writeUInt32LE(location.generation, 8);
+  head.writeUInt32LE(location.position, 12);
+  head.writeUInt32LE(location.syncedBytes, 16);
   head.writeUInt16LE(RECORD_KINDS.indexOf(record.kind), 20);
   head.writeUInt16LE(chunk.length, 22);
   head.writeUInt32LE(record.capacityBytes, 24);
@@ -97,7 +97,7 @@ export function encodeRecordHead(
   head.writeUInt32LE(record.base, 44);
   head.write(chunk, FIXED_BYTES, 'latin1');
   for (const [i, sum] of sums.entries()) head.writeUInt32LE(sum, FIXED_BYTES + chunk.length + 4 * i);
-  if (hasRoomForStamp(chunk, blocks.length)) head.writeDoubleLE(record.stamp ?? 0, head.length - STAMP_BYTES);
+  if (canHoldStamp(chunk, blocks.length)) head.writeDoubleLE(record.stamp ?? 0, head.length - STAMP_BYTES);
   head.writeUInt32LE(crc(head.subarray(8)), 4);
   return head;
 }
@@ -132,7 +132,7 @@ export function decodeRecord(
   const record: JournalRecord = {
     kind,
     chunk,
-    stamp: hasRoomForStamp(chunk, count) ? head.readDoubleLE(headBytes - STAMP_BYTES) : undefined,
+    stamp: canHoldStamp(chunk, count) ? head.readDoubleLE(headBytes - STAMP_BYTES) : undefined,
     capacityBytes: head.readUInt32LE(24),
     version: head.readUInt32LE(28),
     end: head.readUInt32LE(32),

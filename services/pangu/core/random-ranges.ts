@@ -25,8 +25,8 @@ export function cutAtIndexes(position: number, length: number, chunkBytes: numbe
   for (let start = 0; start < length; ) {
     const at = position + start;
     const offset = at % chunkBytes;
-    const room = Math.min(chunkBytes - offset, pieceBytes - (offset % pieceBytes));
-    const piece = Math.min(room, length - start);
+    const lengthMax = Math.min(chunkBytes - offset, pieceBytes - (offset % pieceBytes));
+    const piece = Math.min(lengthMax, length - start);
     ranges.push({ index: Math.floor(at / chunkBytes), offset, length: piece, start });
     start += piece;
   }

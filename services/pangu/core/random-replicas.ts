@@ -19,12 +19,12 @@ export interface ReplicaState {
 }
 
 /** The version and stamp in the chunk's row. */
-export interface RowNumbers {
+export interface VersionAndStamp {
   version: number;
   stamp: number;
 }
 
-export function isComplete({ version, stamp }: ReplicaState, row: RowNumbers): boolean {
+export function isComplete({ version, stamp }: ReplicaState, row: VersionAndStamp): boolean {
   if (stamp === undefined) return true;
   if (stamp > 0) return stamp >= row.stamp;
   // A replica without a stamp is an unfinished copy, or was last written by a server without stamps. The first stamp raises the version.
@@ -32,14 +32,14 @@ export function isComplete({ version, stamp }: ReplicaState, row: RowNumbers): b
 }
 
 /** The complete replicas with the highest version. All others are made equal to these. */
-export function sourcesOf(states: readonly ReplicaState[], row: RowNumbers): ReplicaState[] {
+export function sourcesOf(states: readonly ReplicaState[], row: VersionAndStamp): ReplicaState[] {
   const complete = states.filter((state) => isComplete(state, row));
   const version = Math.max(...complete.map((state) => state.version));
   return complete.filter((state) => state.version === version);
 }
 
 /** Whether a repair must first raise the chunk's version. `isSomeSilent`: the server of another replica does not answer. */
-export function needsNewVersion(states: readonly ReplicaState[], row: RowNumbers, isSomeSilent: boolean): boolean {
+export function needsNewVersion(states: readonly ReplicaState[], row: VersionAndStamp, isSomeSilent: boolean): boolean {
   const [source] = sourcesOf(states, row);
   if (!source) return false;
   // The silent replica may have the row's version with other bytes.

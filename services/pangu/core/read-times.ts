@@ -8,8 +8,8 @@
  *
  * Invariant: for n reads there are at most n/20 + 32 hedged requests.
  */
-const EARNED_PER_READ = 0.05;
-const KEPT_MAX = 32;
+const TOKENS_PER_READ = 0.05;
+const TOKENS_MAX = 32;
 
 /** Number of samples per node and size class: enough for a 95th percentile. */
 const SAMPLES = 64;
@@ -36,7 +36,7 @@ export class ReadTimes {
   readonly #samples = new Map<string, Samples>();
   /** Number of consecutive reads that lost against a hedged request, by node. */
   readonly #overtaken = new Map<string, number>();
-  #tokens = KEPT_MAX;
+  #tokens = TOKENS_MAX;
 
   /** Records the duration of a read. */
   note(node: string, bytes: number, ms: number): void {
@@ -70,12 +70,12 @@ export class ReadTimes {
   }
 
   /** Adds one read's share to the hedging budget. Call it for each read. */
-  earn(): void {
-    this.#tokens = Math.min(KEPT_MAX, this.#tokens + EARNED_PER_READ);
+  refillBudget(): void {
+    this.#tokens = Math.min(TOKENS_MAX, this.#tokens + TOKENS_PER_READ);
   }
 
   /** Takes a token for a hedged request; returns false if there is none. */
-  pay(): boolean {
+  takeToken(): boolean {
     // The sum of twenty times 0.05 is slightly less than one.
     if (this.#tokens < 1 - 1e-9) return false;
     this.#tokens -= 1;

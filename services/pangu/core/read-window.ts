@@ -10,11 +10,11 @@ const BYTES_MIN = 2 * PIECE_BYTES_MIN;
 /** Enough for three servers and a network with a round trip of 10 ms at 1 GB/s. */
 const BYTES_MAX = 16 * PIECE_BYTES_MIN;
 /** After this many pieces that arrived in time, the window is halved. */
-const CALM = 64;
+const SHRINK_AFTER_PIECES = 64;
 
 export class ReadWindow {
   #bytes = BYTES_MIN;
-  #calm = 0;
+  #timelyPieces = 0;
 
   get bytes(): number {
     return this.#bytes;
@@ -26,13 +26,13 @@ export class ReadWindow {
   }
 
   /** Adapts the window each time the consumer needs a piece. `late`: the piece has not arrived yet. */
-  wanted(late: boolean): void {
+  adapt(late: boolean): void {
     if (late) {
       this.#bytes = Math.min(BYTES_MAX, this.#bytes * 2);
-      this.#calm = 0;
-    } else if (++this.#calm >= CALM) {
+      this.#timelyPieces = 0;
+    } else if (++this.#timelyPieces >= SHRINK_AFTER_PIECES) {
       this.#bytes = Math.max(BYTES_MIN, this.#bytes / 2);
-      this.#calm = 0;
+      this.#timelyPieces = 0;
     }
   }
 }

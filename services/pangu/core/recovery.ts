@@ -51,15 +51,15 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       continue;
     const follower = chunks.find((later) => later.offset > offset && (later.state === 'sealed' || longest(later) > 0));
     // A later chunk that starts within this one's range was allocated for the bytes that this one could not take.
-    const roomBytes = follower ? follower.offset - offset : Number.POSITIVE_INFINITY;
+    const lengthMax = follower ? follower.offset - offset : Number.POSITIVE_INFINITY;
     const atLeast = (bytes: number) => replicas.filter((replica) => replica.length > 0 && replica.length >= bytes);
-    const whole = follower ? atLeast(Math.max(length, roomBytes)) : [];
+    const whole = follower ? atLeast(Math.max(length, lengthMax)) : [];
     const counted = whole.length > 0 ? whole : atLeast(length);
     if (counted.length === 0 || offset !== end) {
       if (length > 0) return { kind: 'missing', chunk };
       continue;
     }
-    const shortest = Math.min(roomBytes, shortestOf(counted));
+    const shortest = Math.min(lengthMax, shortestOf(counted));
     keep.push({ chunk, offset, length: shortest, nodes: counted.filter((replica) => replica.length >= shortest).map(({ node }) => node) });
     end = offset + shortest;
   }

@@ -4,14 +4,14 @@ import type { Random } from '../../base/random.ts';
 export const DISTANCES = ['node', 'machine', 'rack', 'elsewhere'] as const;
 export type Distance = (typeof DISTANCES)[number];
 
-export interface Place {
+export interface NodeLocation {
   id: string;
   rack: string;
   /** The node's host. @default the node itself */
   machine?: string;
 }
 
-export function distanceOf(from: Place, to: Place): Distance {
+export function distanceOf(from: NodeLocation, to: NodeLocation): Distance {
   if (from.id === to.id) return 'node';
   if ((from.machine ?? from.id) === (to.machine ?? to.id)) return 'machine';
   return from.rack === to.rack ? 'rack' : 'elsewhere';

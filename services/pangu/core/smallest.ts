@@ -5,15 +5,15 @@
 export function smallest(names: Iterable<string>, limit: number): string[] {
   let kept: string[] = [];
   let bound: string | undefined;
-  const settle = (): void => {
+  const compact = (): void => {
     kept = [...new Set(kept)].sort().slice(0, limit);
     bound = kept.length === limit ? kept.at(-1) : undefined;
   };
   for (const name of names) {
     if (bound !== undefined && name >= bound) continue;
     kept.push(name);
-    if (kept.length >= 2 * limit) settle();
+    if (kept.length >= 2 * limit) compact();
   }
-  settle();
+  compact();
   return kept;
 }

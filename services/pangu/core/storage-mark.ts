@@ -15,7 +15,7 @@ export const storageMarkSchema = z.object({
 export type StorageMark = z.infer<typeof storageMarkSchema>;
 
 /** How the mark of a part compares with that of the database. */
-export type Standing =
+export type MarkStatus =
   | 'fits'
   | 'new' // it has no mark and never confirmed one
   | 'lost' // it has no mark, but has confirmed one: it was emptied, or replaced by a copy from before the first mark
@@ -24,7 +24,11 @@ export type Standing =
   | 'ahead'; // the database was restored from an older copy
 
 /** Compares a part's mark with the database's. `confirmed`: the last generation that the part has confirmed. */
-export function standingOf(mark: StorageMark | undefined, database: Omit<StorageMark, 'atMs'>, confirmed: number | undefined): Standing {
+export function markStatusOf(
+  mark: StorageMark | undefined,
+  database: Omit<StorageMark, 'atMs'>,
+  confirmed: number | undefined,
+): MarkStatus {
   if (!mark) return confirmed === undefined ? 'new' : 'lost';
   if (mark.id !== database.id) return 'foreign';
   if (mark.generation > database.generation) return 'ahead';

@@ -12,23 +12,23 @@ export const TRASH_RETENTION_MS_DEFAULT = 24 * 3600_000;
 /** Files can stay in the trash for this much longer than the retention time. */
 export const TRASH_BUCKET_MS = 10 * 60_000;
 
-const NOBODYS = 'nobody';
+const DEFAULT_USER = 'nobody';
 const encoder = new TextEncoder();
 
 /** The name of an owner's directory in the trash: `user/alice` becomes `user:alice`. */
 export function trashUser(owner: string): string {
   const name = owner.replaceAll('/', ':').replaceAll('\0', '');
-  return name === '' || name === '.' || name === '..' || encoder.encode(name).length > 255 ? NOBODYS : name;
+  return name === '' || name === '.' || name === '..' || encoder.encode(name).length > 255 ? DEFAULT_USER : name;
 }
 
 /** Paths in the trash for a removed file, in the order to try; `salt` makes the last one unique. */
-export function trashPlaces(owner: string, nowMs: number, names: readonly string[], salt: string): string[][] {
+export function trashPaths(owner: string, nowMs: number, names: readonly string[], salt: string): string[][] {
   const bucket = timeName(nowMs - (nowMs % TRASH_BUCKET_MS));
   const exact = timeName(nowMs);
   return [bucket, exact, `${exact}-${salt}`].map((time) => {
-    const place = [TRASH_NAME, trashUser(owner), time, ...names];
+    const path = [TRASH_NAME, trashUser(owner), time, ...names];
     // If the path would be too long, only use the last name.
-    return encoder.encode(formatPath(place)).length <= PATH_BYTES_MAX ? place : [TRASH_NAME, trashUser(owner), time, names.at(-1)!];
+    return encoder.encode(formatPath(path)).length <= PATH_BYTES_MAX ? path : [TRASH_NAME, trashUser(owner), time, names.at(-1)!];
   });
 }
 
@@ -42,7 +42,7 @@ export function isDirectoryOfTrash(names: readonly string[]): boolean {
 }
 
 /** Refuses paths that are reserved for trash directories. Must be called whenever a file is created or moved. Errors: EINVAL. */
-export function checkFilePlace(names: readonly string[]): void {
+export function checkFilePath(names: readonly string[]): void {
   if (isDirectoryOfTrash(names))
     throw new PanguError('EINVAL', `${formatPath(names)} is reserved for a directory of the trash, so a file cannot have this name`);
 }

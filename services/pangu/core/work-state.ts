@@ -36,16 +36,16 @@ export class WorkState extends LongState<WorkPhase> {
     }
   }
 
-  stepped(of: string, step: WorkStep): void {
+  stepped(scope: string, step: WorkStep): void {
     const { replicas, bytes, replicasLeft, bytesLeft, waiting, arrived = {} } = step;
     this.enter('running');
     this.#replicas += replicas;
     this.#bytes += bytes;
-    if (of !== 'all') {
+    if (scope !== 'all') {
       this.#left.delete('all');
-      this.#moved(of, step, { replicasLeft, bytesLeft, waiting });
+      this.#moved(scope, step, { replicasLeft, bytesLeft, waiting });
     }
-    this.#left.set(of, { replicas: replicasLeft, bytes: bytesLeft, waiting });
+    this.#left.set(scope, { replicas: replicasLeft, bytes: bytesLeft, waiting });
     for (const [node, moves] of Object.entries(arrived))
       this.#moved(node, moves, { bytesLeft: Math.max(0, (this.#nodes.get(node)?.bytesLeft ?? 0) - moves.bytes) });
   }
@@ -79,7 +79,7 @@ export class WorkState extends LongState<WorkPhase> {
       bytesPerSecond: this.rate ?? null,
       message:
         this.message ||
-        [...this.#left].flatMap(([of, { waiting }]) => (waiting ? [of === 'all' ? waiting : `${of}: ${waiting}`] : [])).join('; '),
+        [...this.#left].flatMap(([scope, { waiting }]) => (waiting ? [scope === 'all' ? waiting : `${scope}: ${waiting}`] : [])).join('; '),
       nodes: Object.fromEntries(this.#nodes),
       ...this.times,
     };

@@ -9,7 +9,7 @@ import type { DiskSpace } from '../core/disk-space.ts';
 import type { PlacementNode } from '../core/placement.ts';
 import type { MasterContract } from '../master-contract.ts';
 import type { Tickets } from '../tickets.ts';
-import type { Together } from './batch/batch-operations.ts';
+import type { BatchedOperations } from './batch/batch-operations.ts';
 import type { Writers } from './files/lease.ts';
 
 export interface ChunkServerInfo extends PlacementNode {
@@ -34,7 +34,7 @@ export interface MasterContext {
   readonly cluster: string;
   readonly db: Database;
   /** Batched versions of frequent operations. If absent, each call uses its own statements. */
-  readonly together?: Together;
+  readonly batched?: BatchedOperations;
   readonly chunkServers: ChunkServers;
   /** Returns a client for the chunk server at an address. */
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;

@@ -1,11 +1,11 @@
-import { isDatabaseAway, sqlState } from '../../base/database.ts';
+import { isDatabaseUnavailable, sqlState } from '../../base/database.ts';
 import type { CallContext, ServiceHandlers } from '../../kuafu/contract.ts';
 import { NOBODY } from '../../kuafu/guard-contract.ts';
 import { unavailableWhile } from '../../kuafu/server.ts';
 import { PanguError } from '../contract.ts';
 import type { MasterContract } from '../master-contract.ts';
-import { assertMay, type Named } from './access/file-access.ts';
-import { reader, readers, writers } from './access/give-tickets.ts';
+import { assertPermitted, type FileRef } from './access/file-access.ts';
+import { withReadTicket, withReadTickets, withWriteTicket } from './access/give-tickets.ts';
 import type { MasterContext } from './context.ts';
 import { adoptFile } from './ops/adopt-file.ts';
 import { allocate } from './ops/allocate.ts';
@@ -38,7 +38,7 @@ import { reportReplicas } from './ops/report-replicas.ts';
 import { secureChunk } from './ops/secure-chunk.ts';
 import { forgetNode, retireDisk, servers, setDraining, space } from './ops/servers.ts';
 import { stat } from './ops/stat.ts';
-import { tellTicketKeys } from './ops/ticket-keys.ts';
+import { getTicketKeys } from './ops/ticket-keys.ts';
 import { emptyTrash, setTrashRetention, trashSettings } from './ops/trash.ts';
 import { unknownChunks } from './ops/unknown-chunks.ts';
 import { usage } from './ops/usage.ts';
@@ -47,7 +47,7 @@ import { quotaRefusal } from './tree/quotas.ts';
 
 /** Maps each RPC method of a master to its operation, with permission checks, chunk tickets and translation of Postgres errors. */
 export function masterHandlers(context: MasterContext): ServiceHandlers<MasterContract> {
-  const whilePostgres = unavailableWhile(isDatabaseAway, 'Postgres');
+  const whilePostgres = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const guard = <Request, Reply>(work: (request: Request) => Promise<Reply>) =>
     whilePostgres((request: Request) =>
       work(request).catch((error) => {
@@ -60,32 +60,32 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
   const handleAs =
     <Request, Reply>(op: (context: MasterContext, request: Request, owner: string) => Promise<Reply>) =>
     (request: Request, { caller }: CallContext) =>
-      guard((asked: Request) => op(context, asked, caller === NOBODY ? '' : caller.name))(request);
+      guard((body: Request) => op(context, body, caller === NOBODY ? '' : caller.name))(request);
   /** Handles methods whose request has no path, see file-access.ts. */
-  const handleFile = <Request extends Named, Reply>(
+  const handleFile = <Request extends FileRef, Reply>(
     operation: string,
     op: (context: MasterContext, request: Request) => Promise<Reply>,
   ) => {
     return (request: Request, { caller }: CallContext) =>
       guard(async () => {
-        await assertMay(context, caller, operation, request);
+        await assertPermitted(context, caller, operation, request);
         return op(context, request);
       })(request);
   };
   return {
     stat: handle(stat),
     readdir: handle(readdir),
-    open: readers(context)(handle(open)),
-    locate: readers(context)(handleFile('read', locate)),
-    create: writers(context)(handleAs(create)),
-    allocate: writers(context)(handleFile('write', allocate)),
+    open: withReadTickets(context)(handle(open)),
+    locate: withReadTickets(context)(handleFile('read', locate)),
+    create: withWriteTicket(context)(handleAs(create)),
+    allocate: withWriteTicket(context)(handleFile('write', allocate)),
     commit: handleFile('write', commit),
     abandon: handleFile('write', abandon),
     openForWrite: handle(openForWrite),
     release: handleFile('write', release),
     setChunkBytes: handle(setChunkBytes),
-    openLog: writers(context)(handleAs(openLog)),
-    continueLog: writers(context)(handleFile('write', continueLog)),
+    openLog: withWriteTicket(context)(handleAs(openLog)),
+    continueLog: withWriteTicket(context)(handleFile('write', continueLog)),
     confirmLogChunk: handle(confirmLogChunk),
     mkdir: handleAs(mkdir),
     rename: handle(rename),
@@ -116,7 +116,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     underReplicated: handle(underReplicated),
     replicate: handle(replicate),
     forgetNode: handle(forgetNode),
-    ticketKeys: handle(tellTicketKeys),
+    ticketKeys: handle(getTicketKeys),
     ledger: handle(ledger),
     fsckFiles: handle(fsckFiles),
     fsckChunks: handle(fsckChunks),
@@ -126,7 +126,7 @@ export function masterHandlers(context: MasterContext): ServiceHandlers<MasterCo
     lacking: handle(lacking),
     claimRepair: handle(claimRepair),
     holdDeletions: handle(holdDeletions),
-    findChunk: reader(context)(handle(findChunk)),
+    findChunk: withReadTicket(context)(handle(findChunk)),
     controlState: handle(controlState),
     healingSettings: handle(healingSettings),
     setHealing: handle(setHealingSettings),

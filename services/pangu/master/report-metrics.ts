@@ -1,7 +1,7 @@
-import { createMetrics, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
 import { PANGU_MASTER_METRICS } from '../metrics.ts';
 import { Outcomes } from '../outcomes.ts';
-import type { Figures } from './background/measure.ts';
+import type { ClusterStats } from './background/measure.ts';
 import type { ChunkServers } from './context.ts';
 
 export interface MasterMetrics {
@@ -11,27 +11,27 @@ export interface MasterMetrics {
 }
 
 /** Adds the metrics of this master, and what it knows of the cluster, to those of its process. */
-export function reportMaster(from: { figures(): Figures | undefined; chunkServers: ChunkServers }): MasterMetrics {
+export function reportMaster(from: { figures(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
   const metrics = createMetrics(PANGU_MASTER_METRICS);
   const outcomes = new Outcomes(metrics.operations);
-  const tell = (metric: Parameters<typeof tellWhenAsked>[0], read: (figures: Figures) => number) =>
-    tellWhenAsked(metric, () => {
+  const reportStat = (metric: Parameters<typeof collectOnScrape>[0], read: (figures: ClusterStats) => number) =>
+    collectOnScrape(metric, () => {
       const figures = from.figures();
       return figures ? [{ value: read(figures) }] : [];
     });
-  const untell = [
+  const unregister = [
     outcomes.stop,
-    tell(metrics.files, ({ files }) => files),
-    tell(metrics.fileBytes, ({ fileBytes }) => fileBytes),
-    tell(metrics.underReplicated, ({ underReplicated }) => underReplicated),
-    tell(metrics.unavailable, ({ unavailable }) => unavailable),
-    tellWhenAsked(metrics.chunks, () =>
+    reportStat(metrics.files, ({ files }) => files),
+    reportStat(metrics.fileBytes, ({ fileBytes }) => fileBytes),
+    reportStat(metrics.underReplicated, ({ underReplicated }) => underReplicated),
+    reportStat(metrics.unavailable, ({ unavailable }) => unavailable),
+    collectOnScrape(metrics.chunks, () =>
       Object.entries(from.figures()?.chunksByState ?? {}).map(([state, value]) => ({ labels: { state }, value })),
     ),
-    tellWhenAsked(metrics.replicas, () =>
+    collectOnScrape(metrics.replicas, () =>
       Object.entries(from.figures()?.replicasByNode ?? {}).map(([node, value]) => ({ labels: { node }, value })),
     ),
-    tellWhenAsked(metrics.chunkServers, () => {
+    collectOnScrape(metrics.chunkServers, () => {
       const servers = from.chunkServers.list();
       const draining = servers.filter((server) => server.draining).length;
       return [
@@ -44,7 +44,7 @@ export function reportMaster(from: { figures(): Figures | undefined; chunkServer
     outcomes,
     replicaDropped: () => metrics.badReplicas.inc(),
     stop: () => {
-      for (const stopTelling of untell) stopTelling();
+      for (const stop of unregister) stop();
     },
   };
 }

@@ -1,10 +1,10 @@
 import { systemClock } from '../../base/clock.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import { systemRandom } from '../../base/random.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { connectNuwa } from '../../nuwa/client.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { chunkServersAt } from '../chunk-servers-at.ts';
 import { MASTER_SERVICE, masterService } from '../master-contract.ts';
 import { Tickets } from '../tickets.ts';
@@ -45,8 +45,8 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
       const ticketKeys = await followTicketKeys({ db, tickets, clock: systemClock, log });
       closing(() => ticketKeys.stop());
     }
-    const alone = {
-      replicaDropped: () => telling.replicaDropped(),
+    const unbatched = {
+      replicaDropped: () => reporter.replicaDropped(),
       cluster: config.cluster,
       db,
       ...(tickets ? { tickets } : {}),
@@ -59,15 +59,15 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
     } satisfies MasterContext;
     const quick = await openQuickDatabase(config.databaseUrl!);
     closing(() => quick.close());
-    const context: MasterContext = { ...alone, together: batchOperations(alone, quick.db) };
+    const context: MasterContext = { ...unbatched, batched: batchOperations(unbatched, quick.db) };
     const measuring = startMeasuring(context, options.measure);
     closing(() => measuring.stop());
-    const telling = reportMaster({ figures: measuring.figures, chunkServers });
-    closing(() => telling.stop());
+    const reporter = reportMaster({ figures: measuring.figures, chunkServers });
+    closing(() => reporter.stop());
     const connectControl = () =>
       connectNuwa({ addresses: config.nuwa, cluster: config.cluster, creator: `control of ${instance}`, identity: config.identity, log });
     return {
-      implementations: [telling.outcomes.counted(implement(masterService, masterHandlers(context)))],
+      implementations: [reporter.outcomes.counted(implement(masterService, masterHandlers(context)))],
       begin() {
         const loops = [
           startGarbageLoop(context, options.garbage),

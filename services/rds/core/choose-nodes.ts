@@ -3,12 +3,12 @@ import { RdsError } from '../contract.ts';
 export interface Candidate {
   id: string;
   rack: string;
-  hasRoom: boolean;
+  hasCapacity: boolean;
   /** Memory that services use on the node. */
   usedMiB: number;
 }
 
-export interface Wanted {
+export interface NodeRequest {
   /** Nodes whose instance stays, and nodes whose instance is being removed. */
   staying: readonly string[];
   leaving: readonly string[];
@@ -18,12 +18,12 @@ export interface Wanted {
 }
 
 /** Chooses nodes for the missing instances: other racks first, then the emptiest nodes. `nodes`: the nodes that are up. Errors: NoRoom. */
-export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: Wanted): string[] {
+export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: NodeRequest): string[] {
   const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
   const taken = nodes.filter(({ id }) => staying.includes(id));
-  const small = taken.find(({ hasRoom }) => !hasRoom);
+  const small = taken.find(({ hasCapacity }) => !hasCapacity);
   if (small) throw new RdsError('NoRoom', `${small.id} has no capacity for ${size}; see: feitian fuxi nodes`);
-  const free = nodes.filter(({ id, hasRoom }) => hasRoom && !staying.includes(id) && !leaving.includes(id));
+  const free = nodes.filter(({ id, hasCapacity }) => hasCapacity && !staying.includes(id) && !leaving.includes(id));
   const missing = instances - staying.length;
   if (free.length < missing) {
     const needed = `${missing} ${staying.length + leaving.length > 0 ? 'more ' : ''}${missing === 1 ? 'node' : 'nodes'}`;

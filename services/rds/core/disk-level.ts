@@ -4,7 +4,7 @@ import { DISK_LEVELS, type DiskLevel } from '../keeper-contract.ts';
 const MIB = 1_048_576;
 
 /** A level is reached at this fraction of the size limit, or when the disk's free space drops to `freeBytes`. */
-const BEGINS: Readonly<Record<Exclude<DiskLevel, 'ok'>, { share: number; freeBytes: number }>> = {
+const THRESHOLDS: Readonly<Record<Exclude<DiskLevel, 'ok'>, { share: number; freeBytes: number }>> = {
   warning: { share: 0.8, freeBytes: 1_024 * MIB },
   readOnly: { share: 0.95, freeBytes: 512 * MIB },
   closed: { share: 1.1, freeBytes: 256 * MIB },
@@ -12,16 +12,16 @@ const BEGINS: Readonly<Record<Exclude<DiskLevel, 'ok'>, { share: number; freeByt
 /** With less free space, WAL that can't be archived is dropped. By then, all writes have been stopped. */
 export const DROP_LOG_FREE_BYTES = 128 * MIB;
 /** Free space that a copy for a test restore or an upgrade must leave, so that it does not make the database read-only. */
-export const ROOM_TO_SPARE_BYTES = BEGINS.readOnly.freeBytes + 128 * MIB;
+export const COPY_HEADROOM_BYTES = THRESHOLDS.readOnly.freeBytes + 128 * MIB;
 /** Hysteresis, so that the level does not flap. */
-const SPARE = { share: 0.03, freeBytes: 64 * MIB };
+const HYSTERESIS = { share: 0.03, freeBytes: 64 * MIB };
 
 export function diskLevel(now: { usedBytes: number; freeBytes: number }, limitBytes: number, before: DiskLevel): DiskLevel {
   const holds = (level: DiskLevel): boolean => {
     if (level === 'ok') return true;
     const spare = DISK_LEVELS.indexOf(before) >= DISK_LEVELS.indexOf(level) ? 1 : 0;
-    const { share, freeBytes } = BEGINS[level];
-    return now.usedBytes >= limitBytes * (share - spare * SPARE.share) || now.freeBytes <= freeBytes + spare * SPARE.freeBytes;
+    const { share, freeBytes } = THRESHOLDS[level];
+    return now.usedBytes >= limitBytes * (share - spare * HYSTERESIS.share) || now.freeBytes <= freeBytes + spare * HYSTERESIS.freeBytes;
   };
   return DISK_LEVELS.findLast(holds)!;
 }

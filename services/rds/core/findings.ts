@@ -29,8 +29,8 @@ export function findingsOf(database: Database, instances: readonly DatabaseInsta
   if (state !== 'open' || upgrade) return [];
   const primary = primaryOf(instances);
   return [
-    ...(primary ? ofPrimary(database, primary) : [{ ...withoutPrimary(database, instances), stopsWrites: true }]),
-    ...database.nodes.flatMap((node) => ofNode(database, node, instances, primary)),
+    ...(primary ? primaryFindings(database, primary) : [{ ...withoutPrimary(database, instances), stopsWrites: true }]),
+    ...database.nodes.flatMap((node) => nodeFindings(database, node, instances, primary)),
   ];
 }
 
@@ -43,7 +43,7 @@ function withoutPrimary({ name, nodes }: Database, instances: readonly DatabaseI
   return { problem, advice: `${first}. ${lost}` };
 }
 
-function ofPrimary(database: Database, { standbys = [], disk, backups, lostSlots = [] }: DatabaseInstance): Finding[] {
+function primaryFindings(database: Database, { standbys = [], disk, backups, lostSlots = [] }: DatabaseInstance): Finding[] {
   const { name, instances, diskBytes } = database;
   const found: Finding[] = [];
   const logs = `see: feitian rds logs ${name}`;
@@ -72,7 +72,7 @@ function ofPrimary(database: Database, { standbys = [], disk, backups, lostSlots
   return found;
 }
 
-function ofNode(
+function nodeFindings(
   { name, nodes }: Database,
   node: string,
   instances: readonly DatabaseInstance[],

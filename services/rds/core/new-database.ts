@@ -12,7 +12,7 @@ export function emptyDraft({ database: name, user: _, ...given }: Create): Draft
 }
 
 /** A database that is restored under its own name replaces the removed one, and inherits its address and passwords. */
-export const takesPlaceOf = (name: string, source: Pick<Database, 'name'>): boolean => name === source.name;
+export const replacesSource = (name: string, source: Pick<Database, 'name'>): boolean => name === source.name;
 
 /** `version`: the backup's major version, which may be older than the source's current one. */
 export function restoredDraft({ from: _, to, ...given }: Restore, source: Database, version: number): Draft {
@@ -29,22 +29,22 @@ export function restoredDraft({ from: _, to, ...given }: Restore, source: Databa
     ...(backups ? { backups } : {}),
     ...given,
   });
-  const origin = { id, name, ...(backups ? { backups } : {}), moment: momentOf(to) };
-  if (takesPlaceOf(draft.name, source))
+  const origin = { id, name, ...(backups ? { backups } : {}), moment: pointInTimeOf(to) };
+  if (replacesSource(draft.name, source))
     return { ...draft, origin, users: source.users, revision: source.revision + 1, port: given.port ?? source.port };
   if (Object.hasOwn(source.users, draft.name)) throw new RdsError('NotPossible', `${name} has a user ${draft.name}; choose another name`);
   const { [name]: _owner, ...users } = source.users;
   return { ...draft, origin, users: { ...users, ...draft.users } };
 }
 
-export const momentOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
+export const pointInTimeOf = (to: Restore['to']): number | 'latest' => (to === 'latest' ? to : Date.parse(to));
 
 /** A name may have been reused. The source is the newest database that existed at that time and was ever open. Errors: UnknownDatabase. */
-export function sourceOf(all: readonly Database[], from: string, moment: number | 'latest'): Database {
+export function sourceOf(all: readonly Database[], from: string, pointInTime: number | 'latest'): Database {
   const named = all
     .filter(({ name, id, state }) => state !== 'creating' && (name === from || id === from))
     .sort((a, b) => a.createdAtMs - b.createdAtMs);
-  const found = named.findLast(({ createdAtMs }) => moment === 'latest' || createdAtMs <= moment) ?? named[0];
+  const found = named.findLast(({ createdAtMs }) => pointInTime === 'latest' || createdAtMs <= pointInTime) ?? named[0];
   if (!found) throw new RdsError('UnknownDatabase', `there is no database ${from}, and no backup of one; see: feitian rds ls`);
   return found;
 }

@@ -36,7 +36,7 @@ export function sharedSettings(database: Database): object {
   };
 }
 
-export interface PatroniPlace {
+export interface PatroniInstance {
   node: string;
   /** `host:port` of Postgres and of Patroni's REST API: where they listen, and where other nodes reach them. */
   postgres: { listen: string; connect_address: string };
@@ -51,26 +51,26 @@ export interface PatroniPlace {
   hasData: boolean;
 }
 
-export function patroniFile(database: Database, place: PatroniPlace): object {
-  const { node, files, passwords } = place;
+export function patroniFile(database: Database, instance: PatroniInstance): object {
+  const { node, files, passwords } = instance;
   // The keeper initializes the data directory. Patroni must never bootstrap an empty database to replace a lost one.
   const bootstrap = { dcs: sharedSettings(database), method: 'never', never: { command: 'false' } };
   return {
     name: node,
-    namespace: place.zookeeper.path,
+    namespace: instance.zookeeper.path,
     scope: scopeOf(database),
     log: {
       deduplicate_heartbeat_logs: true,
       format: '%(asctime)s patroni %(levelname)s: %(message)s',
       loggers: { 'patroni.postgresql.connection': 'WARNING' },
     },
-    restapi: { ...place.api, authentication: { username: 'patroni', password: passwords.patroni } },
-    zookeeper: { hosts: place.zookeeper.hosts, auth_data: { digest: place.zookeeper.login }, set_acls: { own: ['ALL'] } },
-    ...(place.hasData ? { bootstrap } : {}),
+    restapi: { ...instance.api, authentication: { username: 'patroni', password: passwords.patroni } },
+    zookeeper: { hosts: instance.zookeeper.hosts, auth_data: { digest: instance.zookeeper.login }, set_acls: { own: ['ALL'] } },
+    ...(instance.hasData ? { bootstrap } : {}),
     postgresql: {
-      ...place.postgres,
-      bin_dir: place.bin,
-      data_dir: place.dataDir,
+      ...instance.postgres,
+      bin_dir: instance.bin,
+      data_dir: instance.dataDir,
       custom_conf: files.settings,
       pgpass: files.passwords,
       use_unix_socket: true,

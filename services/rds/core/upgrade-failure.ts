@@ -27,14 +27,14 @@ export function explainUpgradeFailure({ output, lists, logs }: UpgradeOutput): s
     const object = named.flatMap((line) => /from TOC entry \d+; \d+ \d+ (.*) \S+$/.exec(line)?.[1] ?? [])[0];
     return `pg_upgrade failed: ${error}${object ? `, at ${object}` : ''}. ${adviceFor(error, object)}`;
   }
-  const said = output
+  const explanation = output
     .filter((line) => !PROGRESS.test(line))
     .join(' ')
     .replaceAll(/\s+/g, ' ')
     .replaceAll(FILE_FOLLOWS, '')
     .trim();
   const objects = lists.slice(0, LINES_MAX).map((line) => `\n${line}`);
-  return `pg_upgrade refuses: ${said}${lists.length === 0 ? '' : ' The objects:'}${objects.join('')}`;
+  return `pg_upgrade refuses: ${explanation}${lists.length === 0 ? '' : ' The objects:'}${objects.join('')}`;
 }
 
 function adviceFor(error: string, object: string | undefined): string {

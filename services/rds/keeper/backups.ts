@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import type { z } from 'zod';
-import { Archiver, answerRequests, isSegment, MARKER, placeOf } from '../../archive/client.ts';
+import { Archiver, answerRequests, isSegment, MARKER, segmentPosition } from '../../archive/client.ts';
 import type { ArchiveStatus } from '../../archive/contract.ts';
 import { readJson, writeJson } from '../../backup/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -17,8 +17,8 @@ import { DROP_LOG_FREE_BYTES } from '../core/disk-level.ts';
 import { settingsOf } from '../core/postgres-settings.ts';
 import { type BuildRecord, buildRecordSchema, checkSchema, type DatabaseInstance } from '../keeper-contract.ts';
 import { type Socket, urlOf } from './connect.ts';
-import { assertRoomForCopy } from './disk.ts';
-import type { Surroundings } from './engine.ts';
+import { assertSpaceForCopy } from './disk.ts';
+import type { KeeperContext } from './engine.ts';
 import { discard } from './home.ts';
 import { restoreInto } from './make-data.ts';
 import { stateOf } from './postmaster-file.ts';
@@ -34,7 +34,7 @@ const CHECK_EVERY_MS = { passed: 7 * 86_400_000, failed: 3_600_000 };
 const STANDBY_WAIT = { ms: 55_000, everyMs: 500 };
 
 export interface BackupsOptions {
-  surroundings: Surroundings;
+  context: KeeperContext;
   database(): Database;
   store: BackupStore;
   socket: Socket;
@@ -65,10 +65,10 @@ export class InstanceBackups {
 
   constructor(options: BackupsOptions) {
     this.#options = options;
-    const { home, log } = options.surroundings;
+    const { home, log } = options.context;
     this.#dataDir = `${home.real}/${options.database().version}`;
-    const asked = { dataDir: this.#dataDir, requests: REQUESTS, runAs: home.runAs, signal: this.#stopping.signal };
-    this.#answering = answerRequests(asked, (file, path) => this.#take(file, path)).catch((error) =>
+    const requestOptions = { dataDir: this.#dataDir, requests: REQUESTS, runAs: home.runAs, signal: this.#stopping.signal };
+    this.#answering = answerRequests(requestOptions, (file, path) => this.#archiveFile(file, path)).catch((error) =>
       log.error({ error }, 'archive.broken_off'),
     );
   }
@@ -83,24 +83,24 @@ export class InstanceBackups {
     // Flush once, because `archive_timeout` restarts at promotion. With back-to-back failovers, Postgres would never switch a segment.
     this.#firstFlush ??= this.#ensureArchiver()
       .flush()
-      .catch((error) => this.#options.surroundings.log.info({ error: messageOf(error) }, 'archive.not_flushed'));
+      .catch((error) => this.#options.context.log.info({ error: messageOf(error) }, 'archive.not_flushed'));
     const check = this.#check;
     const isDue = !check || Date.now() - check.atMs > CHECK_EVERY_MS[check.problem === undefined ? 'passed' : 'failed'];
     if (isDue && this.#status.moments?.length && !this.#status.problem)
       this.#checking ??= this.#checkIfDue()
-        .catch((error) => this.#options.surroundings.log.warn({ error: messageOf(error) }, 'backup.not_checked'))
+        .catch((error) => this.#options.context.log.warn({ error: messageOf(error) }, 'backup.not_checked'))
         .finally(() => (this.#checking = undefined));
   }
 
   /** Primary only: stores the build record, so that a restore can choose the same build instead of the newest. A failure is only logged. */
   storeBuild(build: BuildRecord): Promise<void> {
-    const { surroundings, database, store } = this.#options;
+    const { context, database, store } = this.#options;
     const text = JSON.stringify(build);
     if (this.#build?.text === text || !this.#status.moments || this.#status.problem) return this.#build?.storing ?? Promise.resolve();
     const storing = Promise.resolve(this.#build?.storing)
       .then(() => writeJson(store, buildFile(database().version), build))
       .catch((error) => {
-        surroundings.log.warn({ error: messageOf(error) }, 'build.not_stored');
+        context.log.warn({ error: messageOf(error) }, 'build.not_stored');
         this.#build = undefined;
       });
     this.#build = { text, storing };
@@ -117,7 +117,7 @@ export class InstanceBackups {
     await this.#unlessFailing(this.#ensureArchiver().backUp(isNew));
     while (this.#checking) await this.#checking;
     if (this.#check && this.#check.problem === undefined && this.#checkedBaseAtMs === this.#status.baseAtMs) return undefined;
-    const checking = this.#tryRestore();
+    const checking = this.#testRestore();
     this.#checking = checking.catch(() => {}).finally(() => (this.#checking = undefined));
     await checking;
     return this.#check?.problem;
@@ -150,7 +150,7 @@ export class InstanceBackups {
     }
   }
 
-  async #take(file: string, path: string): Promise<string> {
+  async #archiveFile(file: string, path: string): Promise<string> {
     const untilMs = performance.now() + STANDBY_WAIT.ms;
     while (existsSync(`${this.#dataDir}/standby.signal`)) {
       if (!isCovered(file, this.#primaryArchived))
@@ -162,7 +162,7 @@ export class InstanceBackups {
       await pause(STANDBY_WAIT.everyMs, this.#stopping.signal);
       this.#stopping.signal.throwIfAborted();
     }
-    const answer = await this.#ensureArchiver().take(file, path);
+    const answer = await this.#ensureArchiver().archiveFile(file, path);
     if (isSegment(file)) this.archived = file;
     return answer;
   }
@@ -170,18 +170,18 @@ export class InstanceBackups {
   #ensureArchiver(): Archiver {
     if (this.#archiver) return this.#archiver;
     this.#stopping.signal.throwIfAborted();
-    const { surroundings, database, store, socket } = this.#options;
+    const { context, database, store, socket } = this.#options;
     const archiver = new Archiver({
       cluster: database().id,
       databaseUrl: urlOf(socket),
       dataDir: this.#dataDir,
-      runAs: surroundings.home.runAs,
+      runAs: context.home.runAs,
       store,
       keepMs: () => database().keepMs,
       followsTimelines: true,
       freeBytesMin: DROP_LOG_FREE_BYTES,
       onStatus: (status) => (this.#status = status),
-      log: surroundings.log,
+      log: context.log,
     });
     archiver.start({ answers: false });
     return (this.#archiver = archiver);
@@ -195,20 +195,20 @@ export class InstanceBackups {
   }
 
   async #checkIfDue(): Promise<void> {
-    if (this.#check !== undefined) return await this.#tryRestore();
+    if (this.#check !== undefined) return await this.#testRestore();
     this.#check = (await readJson(this.#options.store, CHECK_FILE, checkSchema)) ?? null;
   }
 
   /** Restores the latest state into a scratch directory, and verifies it. */
-  async #tryRestore(): Promise<void> {
-    const { surroundings, database, store, bin } = this.#options;
-    const { home, log } = surroundings;
+  async #testRestore(): Promise<void> {
+    const { context, database, store, bin } = this.#options;
+    const { home, log } = context;
     const signal = AbortSignal.any([this.#options.signal, this.#stopping.signal]);
     const files = { home, output: { write: () => {} }, bin, directory: 'trial', signal };
     const settings = { ...settingsOf(database()), archive_mode: 'off', shared_buffers: '32MB', max_worker_processes: '0', fsync: 'off' };
     let problem: string | undefined;
     try {
-      await assertRoomForCopy(home, database().version);
+      await assertSpaceForCopy(home, database().version);
       const span = await findSpan(store, 'latest');
       this.#checkedBaseAtMs = span.fromMs;
       await restoreInto(files, { store, span, moment: 'latest' }, settings, verifyCopy);
@@ -232,4 +232,4 @@ export const storedBuild = (store: BackupStore, version: number): Promise<BuildR
   readJson(store, buildFile(version), buildRecordSchema);
 
 /** Whether a standby can drop a WAL file. The primary archives in order, and each history file repeats the previous one. */
-const isCovered = (file: string, archived: string): boolean => !isSegment(file) || placeOf(file) <= placeOf(archived);
+const isCovered = (file: string, archived: string): boolean => !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);

@@ -13,7 +13,7 @@ import { systemSettingsText } from '../core/system-settings.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
 import { passwordOf } from '../passwords.ts';
 import { inDatabaseAt, type Socket, withSql } from './connect.ts';
-import type { Surroundings } from './engine.ts';
+import type { KeeperContext } from './engine.ts';
 import { inventoryOf } from './inventory.ts';
 import { stateOf } from './postmaster-file.ts';
 import { pauseSubscriptions, resumeSubscriptions } from './subscriptions.ts';
@@ -27,7 +27,7 @@ const CHECK_EVERY_MS: Readonly<Record<Role, number>> = { primary: 30_000, standb
 const STANDBYS_CLOSE_MS = CHECK_EVERY_MS.standby + 2_000;
 
 export interface GuardOptions {
-  surroundings: Surroundings;
+  context: KeeperContext;
   socket: Socket;
   build: Omit<BuildRecord, 'inventory'>;
   database(): Database;
@@ -73,22 +73,22 @@ export class BuildGuard {
 
   /** Call this in each round while Postgres is a primary or a standby. */
   async checkIfDue(role: Role): Promise<void> {
-    const { surroundings, database } = this.#options;
+    const { context, database } = this.#options;
     // Patroni may have restarted Postgres, with libraries that were updated meanwhile.
-    const pid = (await stateOf(surroundings.home.at(database().version)))?.pid;
+    const pid = (await stateOf(context.home.at(database().version)))?.pid;
     if (pid !== this.#pid) [this.#pid, this.#checked] = [pid, undefined];
     const isDue = role !== this.#checked?.role || performance.now() - this.#checked.atMs > CHECK_EVERY_MS[role];
-    if (!isDue && systemSettingsText(await readSystemSettings(surroundings.home, database().version)) === this.#systemSettings) return;
+    if (!isDue && systemSettingsText(await readSystemSettings(context.home, database().version)) === this.#systemSettings) return;
     await this.check(role).catch((error) => {
-      surroundings.log.warn({ error: reasonOf(error) }, 'build.not_checked');
+      context.log.warn({ error: reasonOf(error) }, 'build.not_checked');
       if (role !== this.#checked?.role) this.problem = `its extensions and collations can't be checked: ${reasonOf(error)}`;
     });
   }
 
   /** Copies the primary's `alter system` settings to a standby that is about to take over. */
   async copySettings(): Promise<void> {
-    const { surroundings, socket, database } = this.#options;
-    await copySystemSettings(surroundings.home, database().version, socket, passwordOf(surroundings.key, database(), ADMIN));
+    const { context, socket, database } = this.#options;
+    await copySystemSettings(context.home, database().version, socket, passwordOf(context.key, database(), ADMIN));
   }
 
   /** Checks are serialized, so that an old result never replaces a new one. */
@@ -100,7 +100,7 @@ export class BuildGuard {
 
   /** Primary only: rebuilds indexes, and pauses or resumes subscriptions. If `isClosed`, shut out clients first. @returns whether it is ready */
   async prepare({ state, nextPrimary, nodes }: Database): Promise<boolean> {
-    const { surroundings, socket, signal } = this.#options;
+    const { context, socket, signal } = this.#options;
     if (this.#checked?.role !== 'primary') return false;
     // The next primary may have to rebuild indexes first.
     await this.#setPaused(state !== 'open' || nextPrimary !== undefined || this.isClosed);
@@ -109,10 +109,10 @@ export class BuildGuard {
     try {
       const indexes = await adoptCollations(inDatabaseAt(socket), () => pause(nodes.length > 1 ? STANDBYS_CLOSE_MS : 0, signal));
       this.rebuiltIndexes += indexes;
-      surroundings.log.info({ indexes }, 'collations.adopted');
+      context.log.info({ indexes }, 'collations.adopted');
       await this.check('primary');
     } catch (error) {
-      surroundings.log.error({ error: reasonOf(error) }, 'collations.not_adopted');
+      context.log.error({ error: reasonOf(error) }, 'collations.not_adopted');
       // The next check leads to another attempt.
       this.#checked = { role: 'primary', atMs: performance.now() };
       if (this.isClosed) this.problem = `it stays closed, because ${reasonOf(error)}`;
@@ -121,8 +121,8 @@ export class BuildGuard {
   }
 
   async #check(role: Role): Promise<Inventory> {
-    const { surroundings, socket, database, onInventory, trySettings } = this.#options;
-    const [{ home }, { version }] = [surroundings, database()];
+    const { context, socket, database, onInventory, trySettings } = this.#options;
+    const [{ home }, { version }] = [context, database()];
     const read = async (): Promise<string> => systemSettingsText(await readSystemSettings(home, version));
     // Test new settings before they reach the standbys and the backups.
     if ((await read()) !== this.#systemSettings) await trySettings();
@@ -143,12 +143,12 @@ export class BuildGuard {
   async #setPaused(arePaused: boolean): Promise<void> {
     if (arePaused === this.#arePaused) return;
     this.#arePaused = undefined;
-    const { socket, surroundings } = this.#options;
+    const { socket, context } = this.#options;
     if (!arePaused) await resumeSubscriptions(socket);
     const stopped = arePaused ? await pauseSubscriptions(socket) : [];
     if (this.isClosed && stopped.length > 0) {
       this.doubtfulSubscriptions = stopped;
-      surroundings.log.error({ subscriptions: stopped }, 'subscriptions.ran_before_rebuild');
+      context.log.error({ subscriptions: stopped }, 'subscriptions.ran_before_rebuild');
     }
     this.#arePaused = arePaused;
   }

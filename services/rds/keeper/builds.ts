@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
-import type { Surroundings } from './engine.ts';
-import { writeOwn } from './home.ts';
+import type { KeeperContext } from './engine.ts';
+import { writePrivateFile } from './home.ts';
 
 const CHOICES_FILE = 'build.json';
 const INVENTORY_FILE = 'inventory.json';
@@ -19,11 +19,11 @@ interface Choice {
 }
 
 export class Builds {
-  readonly #surroundings: Surroundings;
+  readonly #context: KeeperContext;
   readonly #build: number;
 
-  constructor(surroundings: Surroundings, build: number) {
-    this.#surroundings = surroundings;
+  constructor(context: KeeperContext, build: number) {
+    this.#context = context;
     this.#build = build;
   }
 
@@ -33,12 +33,12 @@ export class Builds {
   }
 
   record(inventory: Inventory): Promise<void> {
-    return writeOwn(this.#surroundings.home, INVENTORY_FILE, JSON.stringify(inventory));
+    return writePrivateFile(this.#context.home, INVENTORY_FILE, JSON.stringify(inventory));
   }
 
   /** `source`: for an instance without data, the build of the server that its data will come from. Errors: ProgramMissing. */
   async choose(version: number, tools: boolean, source?: BuildRecord): Promise<PostgresBuild> {
-    const { home, programs } = this.#surroundings;
+    const { home, programs } = this.#context;
     const build = this.#build;
     const { earlier = [], ...last } = (await this.#read<Choice & { earlier?: Choice[] }>(CHOICES_FILE)) ?? {};
     const choices = [last, ...earlier].filter((each) => each.build !== undefined && each.build <= build);
@@ -52,12 +52,12 @@ export class Builds {
     });
     const others = choices.filter((each) => each !== kept || each.bin !== found.bin).slice(0, EARLIER_MAX);
     if (kept !== last || kept.bin !== found.bin)
-      await writeOwn(home, CHOICES_FILE, JSON.stringify({ build, version, bin: found.bin, earlier: others }));
+      await writePrivateFile(home, CHOICES_FILE, JSON.stringify({ build, version, bin: found.bin, earlier: others }));
     return found;
   }
 
   async #read<T>(name: string): Promise<T | undefined> {
-    const text = await readFile(this.#surroundings.home.at(name), 'utf8').catch(() => undefined);
+    const text = await readFile(this.#context.home.at(name), 'utf8').catch(() => undefined);
     return text === undefined ? undefined : JSON.parse(text);
   }
 }

@@ -20,7 +20,7 @@ export interface Output {
   onEvent?(event: LogEvent): void;
 }
 
-export interface Starter {
+export interface ChildContext {
   home: Home;
   output: Output;
 }
@@ -28,9 +28,9 @@ export interface Starter {
 const LINES_KEPT = 30;
 /** How long to wait for output after the exit. The child's own children may keep the pipes open. */
 const LAST_OUTPUT_MS = 200;
-const TROUBLE = /\b(FATAL|PANIC|ERROR|error|fatal)\b/;
+const ERROR_LINE = /\b(FATAL|PANIC|ERROR|error|fatal)\b/;
 
-export function startChild({ home, output }: Starter, [command, ...args]: readonly string[], env: Record<string, string> = {}): Child {
+export function startChild({ home, output }: ChildContext, [command, ...args]: readonly string[], env: Record<string, string> = {}): Child {
   const { PATH, FEITIAN_LAUNCH_ID } = process.env;
   const child = spawn(command!, args, {
     // Some programs resolve their working directory's path and enter it again, so it must be accessible.
@@ -59,14 +59,14 @@ export function startChild({ home, output }: Starter, [command, ...args]: readon
     child.once('exit', (code) => setTimeout(() => resolve(code), LAST_OUTPUT_MS));
   });
   const failure = (what: string): RdsError => {
-    const said = (lines.findLast((line) => TROUBLE.test(line)) ?? lines.at(-1))?.replace(/^.*?\[\d+\] /, '');
-    return new RdsError('PostgresFailed', said ? `${what}: ${said}` : what, { details: { log: lines.join('\n') } });
+    const lastError = (lines.findLast((line) => ERROR_LINE.test(line)) ?? lines.at(-1))?.replace(/^.*?\[\d+\] /, '');
+    return new RdsError('PostgresFailed', lastError ? `${what}: ${lastError}` : what, { details: { log: lines.join('\n') } });
   };
   return { pid: child.pid, ended, signal: (signal) => void child.kill(signal), failure };
 }
 
 /** Runs a tool to its end. Errors: PostgresFailed, the signal's reason. */
-export async function runTool({ home }: Starter, command: readonly string[], signal: AbortSignal): Promise<void> {
+export async function runTool({ home }: ChildContext, command: readonly string[], signal: AbortSignal): Promise<void> {
   signal.throwIfAborted();
   const child = startChild({ home, output: { write: () => {} } }, command);
   const kill = (): void => child.signal('SIGKILL');

@@ -2,7 +2,7 @@
 import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
 import { formatBytes } from '../../base/units.ts';
 import { RdsError } from '../contract.ts';
-import { diskLevel, ROOM_TO_SPARE_BYTES } from '../core/disk-level.ts';
+import { COPY_HEADROOM_BYTES, diskLevel } from '../core/disk-level.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import type { Home } from './home.ts';
 
@@ -23,8 +23,8 @@ async function freeBytesOf({ real }: Home): Promise<number> {
 }
 
 /** Errors: NoRoom. */
-export async function assertRoomForCopy(home: Home, version: number): Promise<void> {
-  const [needed, free] = [(await bytesOf(home.at(version))) + ROOM_TO_SPARE_BYTES, await freeBytesOf(home)];
+export async function assertSpaceForCopy(home: Home, version: number): Promise<void> {
+  const [needed, free] = [(await bytesOf(home.at(version))) + COPY_HEADROOM_BYTES, await freeBytesOf(home)];
   if (free < needed)
     throw new RdsError('NoRoom', `a copy of the database needs ${formatBytes(needed)}, and its node has ${formatBytes(free)} free`);
 }

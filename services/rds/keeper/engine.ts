@@ -3,12 +3,12 @@ import type { Logger } from '../../base/log.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Database } from '../contract.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
-import type { Starter } from './child.ts';
+import type { ChildContext } from './child.ts';
 
 export const SETTINGS_FILE = 'settings.conf';
 
 /** Dependencies that stay the same for the lifetime of a keeper. */
-export interface Surroundings extends Starter {
+export interface KeeperContext extends ChildContext {
   node: string;
   /** The address on which the instance's servers listen, and the one at which other hosts reach them. */
   host: { listen: string; reachable: string };
@@ -21,7 +21,7 @@ export interface Surroundings extends Starter {
   log: Logger;
 }
 
-export interface EngineView {
+export interface EngineStatus {
   /** Whether this instance may be the primary. */
   isLeader: boolean;
   /** The standby that may take over. Postgres calls a standby synchronous some seconds before Patroni has recorded it. */
@@ -35,7 +35,7 @@ export interface Engine {
   /** Resolves with the reason if the engine exits by itself. */
   readonly ended: Promise<Error>;
   /** Fails if the engine does not answer. */
-  look(): Promise<EngineView>;
+  poll(): Promise<EngineStatus>;
   /** Applies a new revision of the record. */
   apply(database: Database, isPrimary: boolean): Promise<void>;
   restart(): Promise<void>;

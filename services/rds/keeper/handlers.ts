@@ -2,32 +2,32 @@ import { implement } from '../../kuafu/server.ts';
 import { RdsError } from '../contract.ts';
 import { keeperService } from '../keeper-contract.ts';
 import { checkParameters } from './check-parameters.ts';
-import type { Surroundings } from './engine.ts';
+import type { KeeperContext } from './engine.ts';
 import type { Keeper } from './keeper.ts';
 import type { RunningInstance } from './running.ts';
 import { checkUpgrade } from './upgrade-data.ts';
 
 /** The RPC handlers of a keeper. */
-export function keeperCalls(keeper: Keeper, surroundings: Surroundings) {
+export function keeperCalls(keeper: Keeper, context: KeeperContext) {
   /** A caller is authorized for the database named in the request, so that must be this keeper's database. */
-  const named = (database: string): Keeper => {
+  const keeperFor = (database: string): Keeper => {
     if (database !== keeper.database.name) throw new RdsError('UnknownDatabase', `this is not an instance of ${database}`);
     return keeper;
   };
   const primary = (database: string): RunningInstance => {
-    const { running, status } = named(database);
+    const { running, status } = keeperFor(database);
     if (!running || status.state !== 'primary') throw new RdsError('NotPossible', `${status.node} is not the primary of ${database}`);
     return running;
   };
   const done = (): Record<string, never> => ({});
   return implement(keeperService, {
-    status: async ({ database }) => named(database).status,
-    inspect: ({ database }) => named(database).inspect(),
+    status: async ({ database }) => keeperFor(database).status,
+    inspect: ({ database }) => keeperFor(database).inspect(),
     checkParameters: async ({ database, parameters: settings, changed }, { signal }) => ({
-      needsRestart: await checkParameters(surroundings, primary(database), { settings, changed, signal }),
+      needsRestart: await checkParameters(context, primary(database), { settings, changed, signal }),
     }),
     async restartIfNeeded({ database }) {
-      const { running, status } = named(database);
+      const { running, status } = keeperFor(database);
       if (status.needsRestart) await running?.engine?.restart();
       return {};
     },

@@ -52,7 +52,7 @@ export async function openHome(directory: string, runAs: UserIds | undefined): P
 }
 
 /** Atomically replaces a file that only Postgres's user can read. */
-export async function writeOwn({ at, runAs }: Home, name: string, text: string): Promise<void> {
+export async function writePrivateFile({ at, runAs }: Home, name: string, text: string): Promise<void> {
   await replaceFile(at(`${name}.next`), text);
   if (runAs) await chown(at(`${name}.next`), runAs.uid, runAs.gid);
   await rename(at(`${name}.next`), at(name));

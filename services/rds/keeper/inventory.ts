@@ -5,7 +5,7 @@ import { databaseNames, type Socket, type Sql, withSql } from './connect.ts';
 import { subscriptionsOf } from './subscriptions.ts';
 
 /** SQLSTATEs of a database that was dropped, or is too damaged to accept connections. It must not keep the other databases closed. */
-const ADMITS_NOBODY = /^(3D000|55000|58P01|XX00\d)$/;
+const UNUSABLE_DATABASE = /^(3D000|55000|58P01|XX00\d)$/;
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
 
@@ -13,7 +13,7 @@ export async function inventoryOf(socket: Socket): Promise<Inventory> {
   const found: Awaited<ReturnType<typeof inventoryIn>>[] = [];
   for (const database of await databaseNames(socket)) {
     const one = await inventoryIn(socket, database).catch((error) => {
-      if (error.severity !== 'FATAL' || !ADMITS_NOBODY.test(error.code)) throw error;
+      if (error.severity !== 'FATAL' || !UNUSABLE_DATABASE.test(error.code)) throw error;
     });
     if (one) found.push(one);
   }

@@ -13,24 +13,24 @@ import type { Keepers } from '../keepers.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
 import { claimStore, storedBuild } from './backups.ts';
 import { Builds } from './builds.ts';
-import type { Surroundings } from './engine.ts';
-import { discard, hasData, writeOwn } from './home.ts';
+import type { KeeperContext } from './engine.ts';
+import { discard, hasData, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { makeData } from './make-data.ts';
 import { readNotes } from './notes.ts';
-import { type Files, RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
+import { type DataDirectory, RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
 import { InstanceRoutes } from './routes.ts';
-import { GaveUp, RunningInstance } from './running.ts';
+import { InstanceKilled, RunningInstance } from './running.ts';
 import { revertUnstartable } from './startable-settings.ts';
 import { pauseSubscriptions } from './subscriptions.ts';
 import { type Upgrade, upgradeData } from './upgrade-data.ts';
 
 /** Restart delays: after a first failure, after repeated ones, and after killing the instance, when a standby needs time to take over. */
-const AGAIN_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
-const LOOK_FOR_PRIMARY_MS = 500;
+const RESTART_DELAY_MS = { first: 200, later: 3_000, gaveUp: 8_000 };
+const PRIMARY_POLL_MS = 500;
 
 export interface KeeperOptions {
-  surroundings: Surroundings;
+  context: KeeperContext;
   pangu: PanguClient;
   keepers: Keepers;
 }
@@ -46,7 +46,7 @@ export class Keeper {
   readonly #working: Promise<void>;
   /** The last record seen. `#isRemoved` is set if the database was removed since. */
   #database: Database;
-  #isGone = false;
+  #isRemoved = false;
   #duty: { duty: Duty; over: AbortController } | undefined;
   #state: DatabaseInstance['state'] = 'starting';
   #problem: string | undefined;
@@ -55,14 +55,9 @@ export class Keeper {
   constructor(options: KeeperOptions, database: Database) {
     this.#options = options;
     this.#database = this.#atStart = database;
-    this.#builds = new Builds(options.surroundings, database.build);
-    const { ports } = options.surroundings;
-    this.#routes = new InstanceRoutes(
-      options.surroundings,
-      database.name,
-      database.pool ? ports.pool : ports.postgres,
-      this.#stopping.signal,
-    );
+    this.#builds = new Builds(options.context, database.build);
+    const { ports } = options.context;
+    this.#routes = new InstanceRoutes(options.context, database.name, database.pool ? ports.pool : ports.postgres, this.#stopping.signal);
     this.#working = this.#work();
   }
 
@@ -71,7 +66,7 @@ export class Keeper {
   }
 
   get status(): DatabaseInstance {
-    const { node } = this.#options.surroundings;
+    const { node } = this.#options.context;
     const running = this.running?.status;
     const reverted = this.#revertedSettings.length > 0 ? { revertedSettings: this.#revertedSettings } : {};
     return { node, revision: 0, state: this.#state, ...running, ...reverted, problem: running?.problem ?? this.#problem };
@@ -80,7 +75,7 @@ export class Keeper {
   /** Call this with each new record; undefined if the database was removed. */
   follow(database: Database | undefined): void {
     this.#database = database ?? this.#database;
-    this.#isGone = database === undefined;
+    this.#isRemoved = database === undefined;
     if (!isDeepStrictEqual(this.#wanted, this.#duty?.duty)) this.#duty?.over.abort(new Error('the record has changed'));
   }
 
@@ -92,12 +87,12 @@ export class Keeper {
 
   async inspect(): Promise<Inspection> {
     const { running } = this;
-    const notes = await readNotes(this.#options.surroundings.home, this.#database.version);
+    const notes = await readNotes(this.#options.context.home, this.#database.version);
     return { inventory: await running?.takeInventory(), notes, rebuiltIndexes: running?.guard.rebuiltIndexes ?? 0 };
   }
 
   async upgradeOf(to: number, signal: AbortSignal): Promise<Upgrade> {
-    const { home, output } = this.#options.surroundings;
+    const { home, output } = this.#options.context;
     const { name, parameters, version } = this.#database;
     const [old, next] = [await this.#builds.choose(version, true), await this.#builds.choose(to, true)];
     return {
@@ -113,17 +108,17 @@ export class Keeper {
   }
 
   get #wanted(): Duty {
-    return dutyOf(this.#isGone ? undefined : this.#database, this.#options.surroundings.node);
+    return dutyOf(this.#isRemoved ? undefined : this.#database, this.#options.context.node);
   }
 
   async #work(): Promise<void> {
-    const { home, log } = this.#options.surroundings;
+    const { home, log } = this.#options.context;
     while (!this.#stopping.signal.aborted) {
       const { duty, over } = (this.#duty = { duty: this.#wanted, over: new AbortController() });
       const signal = AbortSignal.any([over.signal, this.#stopping.signal]);
       try {
         killPostgres(home);
-        await this.#do(duty, signal);
+        await this.#perform(duty, signal);
         this.#problem = undefined;
       } catch (error) {
         if (signal.aborted) continue;
@@ -133,14 +128,14 @@ export class Keeper {
         if (duty.kind === 'upgrade') await this.#wait('notUpgraded', signal);
         else
           await pause(
-            AGAIN_MS[error instanceof GaveUp && this.#database.nodes.length > 1 ? 'gaveUp' : isFirst ? 'first' : 'later'],
+            RESTART_DELAY_MS[error instanceof InstanceKilled && this.#database.nodes.length > 1 ? 'gaveUp' : isFirst ? 'first' : 'later'],
             signal,
           );
       }
     }
   }
 
-  async #do(duty: Duty, signal: AbortSignal): Promise<void> {
+  async #perform(duty: Duty, signal: AbortSignal): Promise<void> {
     if (duty.kind === 'run') return await this.#run(signal);
     this.#problem = undefined;
     if (duty.kind === 'rest') return await this.#wait('resting', signal);
@@ -156,7 +151,7 @@ export class Keeper {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { surroundings, pangu } = this.#options;
+    const { context, pangu } = this.#options;
     const { version, isReplicated } = this.#database;
     this.#state = 'copying';
     const build = await this.#ensureData(signal).finally(() => (this.#state = 'starting'));
@@ -167,7 +162,7 @@ export class Keeper {
     const store = storeOf(this.#database, pangu);
     const onProblem = (problem: string | undefined): void => void (this.#problem = problem);
     this.running = new RunningInstance({
-      surroundings,
+      context,
       database,
       store,
       primary,
@@ -177,7 +172,7 @@ export class Keeper {
       keepersAlive: async () => (await this.#options.keepers.of(this.#database)).size,
       instances: () => this.#options.keepers.instances(this.#database),
       onInventory: (inventory) => this.#builds.record(inventory),
-      trySettings: () => this.#trySettings({ ...surroundings, bin: build.bin, directory: String(version), signal }, true),
+      trySettings: () => this.#trySettings({ ...context, bin: build.bin, directory: String(version), signal }, true),
       onProblem,
       signal,
     });
@@ -186,8 +181,8 @@ export class Keeper {
 
   /** A standby gets its data from Patroni. Lost data is never replaced by an empty database. @returns the build to run the data with */
   async #ensureData(signal: AbortSignal): Promise<PostgresBuild> {
-    const { surroundings, pangu } = this.#options;
-    const { home, node, key } = surroundings;
+    const { context, pangu } = this.#options;
+    const { home, node, key } = context;
     const database = this.#database;
     const { version, state, nodes, origin, isReplicated } = database;
     if (await hasData(home, version)) return await this.#prepareStart(signal);
@@ -199,7 +194,7 @@ export class Keeper {
       );
     }
     await claimStore(storeOf(database, pangu), database);
-    await writeOwn(home, RULES_FILE, accessRules(true));
+    await writePrivateFile(home, RULES_FILE, accessRules(true));
     const store = origin && storeOf(origin, pangu);
     const source = store && {
       store,
@@ -209,17 +204,17 @@ export class Keeper {
     };
     const build = await this.#builds.choose(version, isReplicated, source?.build);
     const settings = { ...settingsOf(database), archive_mode: 'off' };
-    await makeData({ ...surroundings, bin: build.bin, signal }, database, { source, settings, key });
+    await makeData({ ...context, bin: build.bin, signal }, database, { source, settings, key });
     return build;
   }
 
   /** Pauses subscriptions, which would write before the indexes are known to match the build. They are resumed after that check. */
   async #prepareStart(signal: AbortSignal): Promise<PostgresBuild> {
-    const { surroundings } = this.#options;
+    const { context } = this.#options;
     const { version, nodes, isReplicated } = this.#database;
     const build = await this.#builds.choose(version, isReplicated);
-    const isAlone = nodes.length === 1 && !existsSync(surroundings.home.at(`${version}/standby.signal`));
-    const files = { ...surroundings, bin: build.bin, directory: String(version), signal };
+    const isAlone = nodes.length === 1 && !existsSync(context.home.at(`${version}/standby.signal`));
+    const files = { ...context, bin: build.bin, directory: String(version), signal };
     await this.#trySettings(files);
     if (isAlone && (await this.#builds.inventory())?.subscriptions.length !== 0)
       await withPrivatePostgres(files, settingsOf(this.#database), pauseSubscriptions);
@@ -227,21 +222,21 @@ export class Keeper {
   }
 
   /** Errors are only logged, because a full disk fails the test, and must not keep Postgres down. */
-  async #trySettings(files: Files, isRunning = false): Promise<void> {
+  async #trySettings(files: DataDirectory, isRunning = false): Promise<void> {
     try {
       this.#revertedSettings.push(...(await revertUnstartable(files, settingsOf(this.#database), isRunning)));
     } catch (error) {
-      this.#options.surroundings.log.warn({ error: reasonOf(error) }, 'settings.not_tried');
+      this.#options.context.log.warn({ error: reasonOf(error) }, 'settings.not_tried');
     }
   }
 
   /** Waits for a primary, which Patroni polls for only every 10 s. Then removes the remains of an interrupted copy, which would stall Patroni. */
   async #prepareCopy(signal: AbortSignal): Promise<PostgresBuild> {
     const { version } = this.#database;
-    const { home, output } = this.#options.surroundings;
+    const { home, output } = this.#options.context;
     this.#state = 'starting';
     output.write(`its files are not in ${home.real}, so it waits for a primary to copy them from`);
-    for (; ; await pause(LOOK_FOR_PRIMARY_MS, signal)) {
+    for (; ; await pause(PRIMARY_POLL_MS, signal)) {
       signal.throwIfAborted();
       const primary = await this.#primary();
       if (!primary) continue;

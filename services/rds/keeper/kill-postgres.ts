@@ -16,7 +16,7 @@ export const postgresProcesses = ({ real, sockets }: Pick<Home, 'real' | 'socket
   process.platform === 'linux' ? workingIn([real, sockets]) : fromPidFiles(real);
 
 function workingIn(directories: readonly string[]): number[] {
-  const isThere = (pid: string): boolean => {
+  const isPostgresInside = (pid: string): boolean => {
     try {
       if (!PROGRAMS.test(readFileSync(`/proc/${pid}/comm`, 'utf8'))) return false;
       const cwd = `${readlinkSync(`/proc/${pid}/cwd`)}/`;
@@ -26,7 +26,7 @@ function workingIn(directories: readonly string[]): number[] {
     }
   };
   return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name) && isThere(name))
+    .filter((name) => /^\d+$/.test(name) && isPostgresInside(name))
     .map(Number);
 }
 

@@ -6,7 +6,7 @@ import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
-import { takesPlaceOf } from '../core/new-database.ts';
+import { replacesSource } from '../core/new-database.ts';
 import type { Settings } from '../core/postgres-settings.ts';
 import { isCarried, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
 import type { BuildRecord } from '../keeper-contract.ts';
@@ -16,13 +16,13 @@ import { discard } from './home.ts';
 import { inventoryOf } from './inventory.ts';
 import { writeNotes } from './notes.ts';
 import { applyRoles, renameCopy } from './owner.ts';
-import { type Files, withPrivatePostgres } from './private-postgres.ts';
+import { type DataDirectory, withPrivatePostgres } from './private-postgres.ts';
 import { revertUnstartable } from './startable-settings.ts';
 import { detachSubscriptions } from './subscriptions.ts';
 import { markSynced, readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
 /** Runs initdb, with a locale whose sort order depends on no system library, so that it is the same on all nodes and in all builds. */
-export async function initialize(files: Files, version: number): Promise<void> {
+export async function initialize(files: DataDirectory, version: number): Promise<void> {
   const { home, bin, directory, signal } = files;
   const command = [
     ...[`${bin}/initdb`, '--pgdata', home.at(directory), '--username', ADMIN, '--auth=reject', '--encoding=UTF8', '--data-checksums'],
@@ -46,10 +46,10 @@ const NO_LIBRARY = /^Postgres has ended: FATAL: +could not (access file|load lib
 
 /** Restores a backup, and runs `use` on a private Postgres. `use` also gets the base backup's `alter system` settings, which are not applied. */
 export async function restoreInto<T>(
-  files: Files,
+  files: DataDirectory,
   source: Source,
   settings: Settings,
-  use: (socket: Socket, ofBase: SystemSetting[]) => Promise<T>,
+  use: (socket: Socket, baseSettings: SystemSetting[]) => Promise<T>,
 ): Promise<T> {
   const { home, directory } = files;
   const [dataDir, { runAs }] = [home.at(directory), home];
@@ -57,13 +57,13 @@ export async function restoreInto<T>(
   // `tar` refuses to write through a link, such as the one in /proc.
   await unpackBase(source.store, source.span, `${home.real}/${directory}`, runAs);
   await discard(home, `${directory}/patroni.dynamic.json`);
-  const ofBase = await readSystemSettings(home, directory);
+  const baseSettings = await readSystemSettings(home, directory);
   await writeSystemSettings(home, directory, []);
   // Extensions may have tables or indexes whose WAL only their library can replay.
-  const libraries = ofBase.filter(({ name }) => name === 'shared_preload_libraries').map(({ name, value }) => [name, value]);
+  const libraries = baseSettings.filter(({ name }) => name === 'shared_preload_libraries').map(({ name, value }) => [name, value]);
   return await replayLog({ ...source, dataDir, runAs }, (recovery) => {
     const replay = (more: Settings): Promise<T> =>
-      withPrivatePostgres(files, { ...settings, ...more, ...recovery }, (socket) => use(socket, ofBase));
+      withPrivatePostgres(files, { ...settings, ...more, ...recovery }, (socket) => use(socket, baseSettings));
     // Retry without the libraries, which the source may never have loaded. If the WAL does need one, the replay fails.
     return replay(Object.fromEntries(libraries)).catch((error) => {
       if (libraries.length === 0 || !hasCode(error, 'PostgresFailed') || !NO_LIBRARY.test(error.reason)) throw error;
@@ -74,16 +74,16 @@ export async function restoreInto<T>(
 
 /** `source` is set for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
 export async function makeData(
-  files: Omit<Files, 'directory'>,
+  files: Omit<DataDirectory, 'directory'>,
   database: Database,
   { source, settings, key }: { source: Source | undefined; settings: Settings; key: string },
 ): Promise<void> {
   const { name, version } = database;
   const made = { ...files, directory: `${version}.new` };
   if (source) {
-    const notes = await restoreInto(made, source, settings, async (socket, ofBase) => {
-      const restored = (await storedSystemSettings(socket)) ?? ofBase.filter(isCarried);
-      const notes = [...(await adoptCopy(socket, database, source, key)), ...notesOnLeftOut(ofBase)];
+    const notes = await restoreInto(made, source, settings, async (socket, baseSettings) => {
+      const restored = (await storedSystemSettings(socket)) ?? baseSettings.filter(isCarried);
+      const notes = [...(await adoptCopy(socket, database, source, key)), ...notesOnLeftOut(baseSettings)];
       await writeSystemSettings(made.home, made.directory, restored);
       await markSynced(made.home, restored);
       return notes;
@@ -99,11 +99,11 @@ export async function makeData(
       await applyRoles(socket, database, key);
     });
   }
-  await putInPlace(made, version);
+  await commitDataDirectory(made, version);
 }
 
 /** Adapts restored data to this build and to the new database. @returns notes for the user */
-async function adoptCopy(socket: Socket, database: Database, { moment, build }: Source, key: string): Promise<string[]> {
+async function adoptCopy(socket: Socket, database: Database, { moment: pointInTime, build }: Source, key: string): Promise<string[]> {
   const { name, version, origin } = database;
   const missing = (await inventoryOf(socket)).missingExtensions.join(', ');
   if (missing)
@@ -116,13 +116,13 @@ async function adoptCopy(socket: Socket, database: Database, { moment, build }: 
   return [
     ...notesOnRebuild(await adoptCollations(inDatabaseAt(socket))),
     ...(await renameCopy(socket, database, origin!.name, key)),
-    ...(await detachSubscriptions(socket, takesPlaceOf(name, origin!) && moment === 'latest')),
+    ...(await detachSubscriptions(socket, replacesSource(name, origin!) && pointInTime === 'latest')),
     ...(unlogged ? [`Backups lack the rows of unlogged tables, so these are empty: ${unlogged}`] : []),
     ...(slots ? [`Backups have no replication slots, so it lacks these: ${slots}`] : []),
   ];
 }
 
-export async function putInPlace({ home, directory }: Files, version: number): Promise<void> {
+export async function commitDataDirectory({ home, directory }: DataDirectory, version: number): Promise<void> {
   await rename(home.at(directory), home.at(version));
   await syncDirectory(home.real);
 }

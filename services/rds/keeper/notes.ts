@@ -1,11 +1,11 @@
 /** Notes for the user about a restore or an upgrade. The workflow fetches them, and adds them to its result. */
 import { readFile } from 'node:fs/promises';
-import { type Home, writeOwn } from './home.ts';
+import { type Home, writePrivateFile } from './home.ts';
 
 const fileOf = (version: number): string => `notes-${version}.json`;
 
 export const writeNotes = (home: Home, version: number, notes: readonly string[]): Promise<void> =>
-  writeOwn(home, fileOf(version), JSON.stringify(notes));
+  writePrivateFile(home, fileOf(version), JSON.stringify(notes));
 
 export const readNotes = async (home: Home, version: number): Promise<string[]> =>
   JSON.parse(await readFile(home.at(fileOf(version)), 'utf8').catch(() => '[]'));

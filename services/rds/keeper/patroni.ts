@@ -7,12 +7,12 @@ import { hasCode } from '../../base/errors.ts';
 import { admitGuest } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
-import { type PatroniPlace, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
+import { type PatroniInstance, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { startChild } from './child.ts';
-import { type Engine, type EngineView, SETTINGS_FILE, type Surroundings } from './engine.ts';
-import { hasData, writeOwn } from './home.ts';
+import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
+import { hasData, writePrivateFile } from './home.ts';
 import { RULES_FILE } from './private-postgres.ts';
 
 /**
@@ -35,25 +35,25 @@ const REPLICATION_OPTIONS = '-c tcp_user_timeout=20000';
 const FILE = 'patroni.yml';
 const PATRONI = 'feitian_patroni';
 
-export async function startPatroni(surroundings: Surroundings, database: Database, bin: string): Promise<Engine> {
-  const { home, node, nuwa, programs } = surroundings;
+export async function startPatroni(context: KeeperContext, database: Database, bin: string): Promise<Engine> {
+  const { home, node, nuwa, programs } = context;
   const { python, packages } = await programs.patroni();
-  const place = await placeOf(surroundings, database, bin);
-  await admitGuest(nuwa, scopeOf(database), place.zookeeper.login);
-  await writeOwn(home, 'launch.py', LAUNCHER);
-  let file = JSON.stringify(patroniFile(database, place));
-  await writeOwn(home, FILE, file);
-  const child = startChild(surroundings, [python, '-sB', home.at('launch.py'), home.at(FILE)], {
+  const instance = await patroniInstanceOf(context, database, bin);
+  await admitGuest(nuwa, scopeOf(database), instance.zookeeper.login);
+  await writePrivateFile(home, 'launch.py', LAUNCHER);
+  let file = JSON.stringify(patroniFile(database, instance));
+  await writePrivateFile(home, FILE, file);
+  const child = startChild(context, [python, '-sB', home.at('launch.py'), home.at(FILE)], {
     PYTHONPATH: packages,
     PYTHONUTF8: '1',
     PGOPTIONS: REPLICATION_OPTIONS,
   });
-  const call = caller(place);
+  const call = createApiClient(instance);
   const over = new AbortController();
   let successor: string | undefined;
   const followSuccessor = async (): Promise<void> => {
-    for await (const news of nuwa.follow(`${GUESTS_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
-      const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
+    for await (const update of nuwa.follow(`${GUESTS_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
+      const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
       const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
         leader?: string;
         sync_standby?: string;
@@ -61,15 +61,15 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
       successor = leader === node ? sync_standby : undefined;
     }
   };
-  followSuccessor().catch((error) => surroundings.log.warn({ error }, 'patroni.not_followed'));
+  followSuccessor().catch((error) => context.log.warn({ error }, 'patroni.not_followed'));
   void child.ended.then(() => over.abort());
-  const order = async (method: string, path: string, body: object): Promise<void> => {
+  const command = async (method: string, path: string, body: object): Promise<void> => {
     const { status, answer } = await call(method, path, body);
     if (status !== 200) throw new RdsError('NotPossible', `Patroni says: ${answer}`);
   };
   return {
     ended: child.ended.then(() => child.failure('Patroni has ended')),
-    async look(): Promise<EngineView> {
+    async poll(): Promise<EngineStatus> {
       // Patroni's API answers from separate threads, even when its main loop hangs.
       if ((await call('GET', '/liveness')).status !== 200) throw new Error('Patroni hangs');
       const { status, answer } = await call('GET', '/primary');
@@ -84,19 +84,20 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
       };
     },
     async apply(now, isPrimary) {
-      const next = JSON.stringify(patroniFile(now, place));
+      const next = JSON.stringify(patroniFile(now, instance));
       if (next !== file) {
-        await writeOwn(home, FILE, next);
+        await writePrivateFile(home, FILE, next);
         await call('POST', '/reload', {});
         file = next;
       }
       if (!isPrimary) return;
       const { status, answer } = await call('GET', '/config');
-      if (status !== 200 || !isDeepStrictEqual(JSON.parse(answer), sharedSettings(now))) await order('PUT', '/config', sharedSettings(now));
+      if (status !== 200 || !isDeepStrictEqual(JSON.parse(answer), sharedSettings(now)))
+        await command('PUT', '/config', sharedSettings(now));
     },
-    restart: () => order('POST', '/restart', {}),
-    switchover: (to) => order('POST', '/switchover', { leader: node, candidate: to }),
-    copyAgain: () => order('POST', '/reinitialize', { force: true }),
+    restart: () => command('POST', '/restart', {}),
+    switchover: (to) => command('POST', '/switchover', { leader: node, candidate: to }),
+    copyAgain: () => command('POST', '/reinitialize', { force: true }),
     async stop() {
       child.signal('SIGTERM');
       await child.ended;
@@ -118,7 +119,11 @@ export async function startPatroni(surroundings: Surroundings, database: Databas
   };
 }
 
-async function placeOf({ home, node, host, ports, key, zookeeper }: Surroundings, database: Database, bin: string): Promise<PatroniPlace> {
+async function patroniInstanceOf(
+  { home, node, host, ports, key, zookeeper }: KeeperContext,
+  database: Database,
+  bin: string,
+): Promise<PatroniInstance> {
   const at = (port: number) => ({ listen: `${host.listen}:${port}`, connect_address: `${host.reachable}:${port}` });
   const password = (user: string): string => passwordOf(key, database, user);
   return {
@@ -135,7 +140,7 @@ async function placeOf({ home, node, host, ports, key, zookeeper }: Surroundings
   };
 }
 
-function caller({ api, passwords }: PatroniPlace) {
+function createApiClient({ api, passwords }: PatroniInstance) {
   return (method: string, path: string, body?: object): Promise<{ status: number; answer: string }> =>
     new Promise((resolve, reject) => {
       const options = { method, agent: false, auth: `patroni:${passwords.patroni}` };

@@ -2,16 +2,16 @@ import { ADMIN, type Database } from '../contract.ts';
 import { settingsOf } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { type Child, startChild } from './child.ts';
-import type { Surroundings } from './engine.ts';
-import { writeOwn } from './home.ts';
+import type { KeeperContext } from './engine.ts';
+import { writePrivateFile } from './home.ts';
 
 const CLIENTS_MAX = 5_000;
 /** Connections reserved for the keeper, Patroni and backups. */
 const RESERVED_CONNECTIONS = 10;
 
 /** Starts PgBouncer for this instance. A client holds a server connection only during a transaction. */
-export async function startPooler(surroundings: Surroundings, database: Database): Promise<Child> {
-  const { home, host, ports, key, programs } = surroundings;
+export async function startPooler(context: KeeperContext, database: Database): Promise<Child> {
+  const { home, host, ports, key, programs } = context;
   const connections = Math.max(2, Number(settingsOf(database).max_connections) - RESERVED_CONNECTIONS);
   const settings = {
     listen_addr: host.listen,
@@ -34,11 +34,11 @@ export async function startPooler(surroundings: Surroundings, database: Database
     log_stats: 0,
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name} = ${value}`);
-  await writeOwn(home, 'pool-users', `"${ADMIN}" "${passwordOf(key, database, ADMIN)}"\n`);
-  await writeOwn(
+  await writePrivateFile(home, 'pool-users', `"${ADMIN}" "${passwordOf(key, database, ADMIN)}"\n`);
+  await writePrivateFile(
     home,
     'pool.ini',
     ['[databases]', `* = host=${home.sockets} port=${ports.postgres}`, '[pgbouncer]', ...lines, ''].join('\n'),
   );
-  return startChild(surroundings, [await programs.pgbouncer(), home.at('pool.ini')]);
+  return startChild(context, [await programs.pgbouncer(), home.at('pool.ini')]);
 }

@@ -1,14 +1,14 @@
 /** A Postgres that only the keeper can reach, for a data directory that is being created or checked. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Settings, settingsText } from '../core/postgres-settings.ts';
-import { type Child, type Starter, startChild } from './child.ts';
+import { type Child, type ChildContext, startChild } from './child.ts';
 import type { Socket } from './connect.ts';
-import { writeOwn } from './home.ts';
+import { writePrivateFile } from './home.ts';
 import { stateOf } from './postmaster-file.ts';
 
 export const RULES_FILE = 'hba.conf';
 
-export interface Files extends Starter {
+export interface DataDirectory extends ChildContext {
   bin: string;
   /** The name of the data directory in the instance's home. */
   directory: string;
@@ -17,13 +17,13 @@ export interface Files extends Starter {
 
 /** These ports only name the unix socket. No instance has such a low port. */
 const PORTS = { trial: 5_431, other: 5_432 };
-export const privateSocket = ({ home, directory }: Pick<Files, 'home' | 'directory'>): Socket => ({
+export const privateSocket = ({ home, directory }: Pick<DataDirectory, 'home' | 'directory'>): Socket => ({
   sockets: home.sockets,
   port: directory === 'trial' ? PORTS.trial : PORTS.other,
 });
 
 /** These go on the command line, because `alter system` overrides the configuration file. */
-function ownSettings(files: Files): Settings {
+function ownSettings(files: DataDirectory): Settings {
   const { sockets, port } = privateSocket(files);
   return {
     listen_addresses: '',
@@ -37,8 +37,8 @@ function ownSettings(files: Files): Settings {
 }
 
 /** If `settings` enable archiving without an `archive_command`, Postgres keeps its WAL for the next server to archive. */
-export async function writePrivateSettings(files: Files, settings: Settings): Promise<void> {
-  await writeOwn(
+export async function writePrivateSettings(files: DataDirectory, settings: Settings): Promise<void> {
+  await writePrivateFile(
     files.home,
     `${files.directory}/postgresql.conf`,
     settingsText({ archive_mode: 'off', ...settings, ...ownSettings(files) }),
@@ -46,7 +46,7 @@ export async function writePrivateSettings(files: Files, settings: Settings): Pr
 }
 
 /** Starts a private Postgres, waits for its recovery without a timeout, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
-export async function withPrivatePostgres<T>(files: Files, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
+export async function withPrivatePostgres<T>(files: DataDirectory, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
   const { home, bin, directory, signal } = files;
   await writePrivateSettings(files, settings);
   signal.throwIfAborted();
@@ -75,7 +75,7 @@ export async function withPrivatePostgres<T>(files: Files, settings: Settings, u
   }
 }
 
-async function isReady({ home, directory }: Files, { pid }: Child): Promise<boolean> {
-  const said = await stateOf(home.at(directory));
-  return said?.pid === pid && said?.state === 'ready';
+async function isReady({ home, directory }: DataDirectory, { pid }: Child): Promise<boolean> {
+  const postmaster = await stateOf(home.at(directory));
+  return postmaster?.pid === pid && postmaster?.state === 'ready';
 }

@@ -1,4 +1,4 @@
-import { createMetrics, type Sample, tellWhenAsked } from '../../base/metrics.ts';
+import { collectOnScrape, createMetrics, type Sample } from '../../base/metrics.ts';
 import type { LogEvent } from '../core/log-reader.ts';
 import { DISK_LEVELS } from '../keeper-contract.ts';
 import { KEEPER_METRICS } from '../metrics.ts';
@@ -27,10 +27,10 @@ export function reportMetrics(keeper: Keeper): (event: LogEvent) => void {
     connectionsShare: of('connections', ({ open, max }) => open / max),
     backupSeconds: of('backups', ({ baseAtMs }) => baseAtMs && (Date.now() - baseAtMs) / 1_000),
     backupFailing: of('backups', ({ problem, check }) => problem !== undefined || check?.problem !== undefined),
-    transactions: () => one(keeper.running?.look?.transactions),
+    transactions: () => one(keeper.running?.sample?.transactions),
   };
-  for (const [name, tell] of Object.entries(gauges)) tellWhenAsked(metrics[name as keyof typeof gauges], tell);
-  tellWhenAsked(metrics.lagBytes, () =>
+  for (const [name, collect] of Object.entries(gauges)) collectOnScrape(metrics[name as keyof typeof gauges], collect);
+  collectOnScrape(metrics.lagBytes, () =>
     (keeper.status.standbys ?? []).map(({ node, lagBytes }) => ({ labels: { database, standby: node }, value: lagBytes })),
   );
   const counters = { slowStatement: metrics.slowStatements, cancelledWait: metrics.cancelledWaits };

@@ -4,7 +4,7 @@ import { serviceName } from '../../dayu/contract.ts';
 import type { ServiceInfo } from '../../nuwa/contract.ts';
 import { applicationOf } from '../contract.ts';
 import { ROUTES } from '../core/service.ts';
-import type { Surroundings } from './engine.ts';
+import type { KeeperContext } from './engine.ts';
 
 type Role = (typeof ROUTES)[keyof typeof ROUTES];
 
@@ -13,7 +13,7 @@ export class InstanceRoutes {
   #wanted: readonly Role[] = [];
 
   /** `port`: where clients connect on this node. */
-  constructor({ nuwa, node, host, log }: Surroundings, name: string, port: number, closing: AbortSignal) {
+  constructor({ nuwa, node, host, log }: KeeperContext, name: string, port: number, closing: AbortSignal) {
     const application = applicationOf(name);
     this.#routes = Object.values(ROUTES).map((role) => ({
       role,
@@ -29,8 +29,8 @@ export class InstanceRoutes {
   }
 
   /** Whether Nuwa has the registrations that were set last. */
-  get isIn(): boolean {
-    return this.#routes.every(({ role, entry }) => !this.#wanted.includes(role) || entry.isIn);
+  get isRegistered(): boolean {
+    return this.#routes.every(({ role, entry }) => !this.#wanted.includes(role) || entry.isRegistered);
   }
 
   /** Registers for exactly these roles, without waiting for Nuwa. */

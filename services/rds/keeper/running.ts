@@ -21,10 +21,9 @@ import { BuildGuard, type GuardOptions, type Role } from './build-guard.ts';
 import type { Child } from './child.ts';
 import { type Socket, withSql } from './connect.ts';
 import { DiskUse, probeDisk } from './disk.ts';
-import { type Engine, type EngineView, SETTINGS_FILE } from './engine.ts';
-import { keepVersions, writeOwn } from './home.ts';
+import { type Engine, type EngineStatus, SETTINGS_FILE } from './engine.ts';
+import { keepVersions, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
-import { type Look, lookAt } from './look.ts';
 import { applyRoles } from './owner.ts';
 import { startPatroni } from './patroni.ts';
 import { startPlain } from './plain.ts';
@@ -34,10 +33,11 @@ import { stateOf } from './postmaster-file.ts';
 import { RULES_FILE } from './private-postgres.ts';
 import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
+import { type PostgresSample, samplePostgres } from './sample.ts';
 import { Watchdog } from './watchdog.ts';
 
 /** Polls are more frequent while there is no primary, because clients are waiting. */
-const LOOK_EVERY_MS = { running: 1_000, waiting: 250 };
+const POLL_MS = { running: 1_000, waiting: 250 };
 /** A standby that has lost its primary serves reads for as long as a failover may take. After that, its data would be silently stale. */
 const READS_WITHOUT_PRIMARY_MS = 30_000;
 
@@ -45,14 +45,14 @@ const CHECKPOINT_EVERY_MS = 10_000;
 const ASK_STANDBYS_EVERY_MS = 3_000;
 
 /** The keeper has killed the instance, so that another one can take over. */
-export class GaveUp extends Error {
+export class InstanceKilled extends Error {
   constructor(why: string) {
     super(`the instance was killed, because ${why}`);
   }
 }
 
 export interface RunningOptions
-  extends Pick<BackupsOptions, 'surroundings' | 'database' | 'store' | 'primary' | 'signal'>,
+  extends Pick<BackupsOptions, 'context' | 'database' | 'store' | 'primary' | 'signal'>,
     Pick<GuardOptions, 'onInventory' | 'trySettings'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
@@ -72,20 +72,20 @@ export class RunningInstance {
   readonly guard: BuildGuard;
   engine: Engine | undefined;
   /** The last result of the health query; undefined while Postgres accepts no connections. */
-  look: Look | undefined;
+  sample: PostgresSample | undefined;
   readonly #options: RunningOptions;
   readonly #watchdog: Watchdog;
   readonly #disk = new DiskUse();
   readonly #isolated = new AbortController();
   #replies: Replies | undefined;
-  #view: EngineView = { isLeader: false };
+  #engineStatus: EngineStatus = { isLeader: false };
   /** The settings and `pg_hba` rules that were last written, and those that Postgres last reloaded. */
   #written = '';
   #loaded = '';
   #checkpointAtMs = Number.NEGATIVE_INFINITY;
   #applied = { revision: 0, isPrimary: false };
   #streamedAtMs = Number.NEGATIVE_INFINITY;
-  #lookedAtMs = 0;
+  #sampledAtMs = 0;
   #problem: string | undefined;
   #copying: Promise<void> | undefined;
   /** Nodes whose standby serves no reads, because its build does not match its data. */
@@ -93,7 +93,7 @@ export class RunningInstance {
 
   constructor(options: RunningOptions) {
     this.#options = options;
-    const { home, ports } = options.surroundings;
+    const { home, ports } = options.context;
     this.socket = { sockets: home.sockets, port: ports.postgres };
     this.#watchdog = new Watchdog({
       isAlone: () => options.database().nodes.length === 1,
@@ -109,7 +109,7 @@ export class RunningInstance {
   }
 
   get status(): Omit<DatabaseInstance, 'node'> {
-    const { look, backups, guard } = this;
+    const { sample, backups, guard } = this;
     const problem = this.#watchdog.problem ?? guard.problem ?? this.#problem;
     const known = {
       revision: this.#applied.revision,
@@ -118,12 +118,13 @@ export class RunningInstance {
       disk: this.#disk.now,
       problem,
     };
-    if (!look || (!look.isStandby && !this.#isPrimary)) return { ...known, state: this.#view.isCopying ? 'copying' : 'starting' };
-    const { connections, lostSlots } = look;
-    const running = { ...known, connections, needsRestart: look.needsRestart || this.#view.needsRestart };
-    if (look.isStandby) return { ...running, state: 'standby' };
+    if (!sample || (!sample.isStandby && !this.#isPrimary))
+      return { ...known, state: this.#engineStatus.isCopying ? 'copying' : 'starting' };
+    const { connections, lostSlots } = sample;
+    const running = { ...known, connections, needsRestart: sample.needsRestart || this.#engineStatus.needsRestart };
+    if (sample.isStandby) return { ...running, state: 'standby' };
     if (guard.isClosed) return { ...running, state: 'upgrading' };
-    const isRouted = this.#applied.isPrimary && this.#options.routes.isIn;
+    const isRouted = this.#applied.isPrimary && this.#options.routes.isRegistered;
     return {
       ...running,
       state: 'primary',
@@ -136,19 +137,19 @@ export class RunningInstance {
     };
   }
 
-  get #standbys(): Look['standbys'] {
-    return (this.look?.standbys ?? []).map((each) => ({
+  get #standbys(): PostgresSample['standbys'] {
+    return (this.sample?.standbys ?? []).map((each) => ({
       ...each,
-      isSynchronous: each.isSynchronous && each.node === this.#view.successor,
+      isSynchronous: each.isSynchronous && each.node === this.#engineStatus.successor,
     }));
   }
 
   get #isPrimary(): boolean {
-    return this.look?.isStandby === false && this.#view.isLeader;
+    return this.sample?.isStandby === false && this.#engineStatus.isLeader;
   }
 
   get #role(): Role | undefined {
-    return this.#isPrimary ? 'primary' : this.look?.isStandby ? 'standby' : undefined;
+    return this.#isPrimary ? 'primary' : this.sample?.isStandby ? 'standby' : undefined;
   }
 
   /** Undefined while Postgres does not run. */
@@ -178,7 +179,7 @@ export class RunningInstance {
 
   /** Reinitializes a standby that needs WAL which the primary has removed. */
   copyAgain(): void {
-    const { log } = this.#options.surroundings;
+    const { log } = this.#options.context;
     this.#copying ??= (async () => {
       // Until there is a primary, this standby may have the only copy of the last commits.
       if (!(await this.#options.primary())) return;
@@ -191,21 +192,21 @@ export class RunningInstance {
 
   /** Runs until the signal aborts. Fails if a process exits or hangs. No process is left running afterwards. */
   async run(): Promise<void> {
-    const { surroundings, database, build, routes, pool, signal } = this.#options;
+    const { context, database, build, routes, pool, signal } = this.#options;
     const over = new AbortController();
     let pooler: Child | undefined;
     try {
-      await this.#disk.measure(surroundings.home, database().version, database().diskBytes);
+      await this.#disk.measure(context.home, database().version, database().diskBytes);
       await this.#writeSettings(database());
-      const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(surroundings, database(), build.bin));
-      pooler = pool ? await startPooler(surroundings, database()) : undefined;
+      const engine = (this.engine = await (database().isReplicated ? startPatroni : startPlain)(context, database(), build.bin));
+      pooler = pool ? await startPooler(context, database()) : undefined;
       this.#startLoops(engine, over.signal);
       const unhealthy = this.#watchdog.untilFailed(AbortSignal.any([signal, over.signal]));
       const failure = await Promise.race([
         engine.ended,
-        once(this.#isolated.signal, 'abort').then(() => new GaveUp('it could not reach its standbys')),
+        once(this.#isolated.signal, 'abort').then(() => new InstanceKilled('it could not reach its standbys')),
         ...(pooler ? [pooler.ended.then(() => pooler!.failure('PgBouncer has ended'))] : []),
-        unhealthy.then((why) => why && new GaveUp(why)),
+        unhealthy.then((why) => why && new InstanceKilled(why)),
       ]);
       if (failure) throw failure;
       over.abort();
@@ -213,97 +214,100 @@ export class RunningInstance {
       await Promise.race([engine.stop(), delay(STOP_MS_MAX, undefined, { ref: false })]);
     } finally {
       over.abort();
-      this.look = undefined;
+      this.sample = undefined;
       await this.#killAll(pooler);
     }
   }
 
   /** Does no disk I/O before it has released the leader lock, because the disk may hang. */
   async #killAll(pooler: Child | undefined): Promise<void> {
-    const { surroundings, routes } = this.#options;
+    const { context, routes } = this.#options;
     this.engine?.kill();
     pooler?.signal('SIGKILL');
-    killPostgres(surroundings.home);
+    killPostgres(context.home);
     routes.set([]);
     // If Nuwa is unavailable, the lock expires by itself.
-    await this.engine?.resign().catch((error) => surroundings.log.warn({ error }, 'lock.not_released'));
+    await this.engine?.resign().catch((error) => context.log.warn({ error }, 'lock.not_released'));
     await this.backups.stop();
   }
 
   #startLoops(engine: Engine, signal: AbortSignal): void {
-    const { surroundings, database } = this.#options;
-    const { home, log } = surroundings;
+    const { context, database } = this.#options;
+    const { home, log } = context;
     const every = (name: string, intervalMs: number, round: LoopOptions['round']): Loop =>
       startLoop({ name, intervalMs, firstMs: 0, signal, clock: systemClock, log, round });
-    const nextMs = (): number => LOOK_EVERY_MS[this.#isPrimary || this.look?.isStreaming ? 'running' : 'waiting'];
-    const applying = every('apply', LOOK_EVERY_MS.running, (): Promise<void> => this.#apply(engine, signal));
-    every('look', LOOK_EVERY_MS.running, async (): Promise<number> => {
-      const [look, view] = await Promise.all([this.#watchdog.watch(lookAt(this.socket)), engine.look().catch(() => undefined)]);
+    const nextMs = (): number => POLL_MS[this.#isPrimary || this.sample?.isStreaming ? 'running' : 'waiting'];
+    const applying = every('apply', POLL_MS.running, (): Promise<void> => this.#apply(engine, signal));
+    every('look', POLL_MS.running, async (): Promise<number> => {
+      const [sample, engineStatus] = await Promise.all([
+        this.#watchdog.watch(samplePostgres(this.socket)),
+        engine.poll().catch(() => undefined),
+      ]);
       if (signal.aborted) return nextMs();
-      if (view) this.#watchdog.heard('Patroni');
-      [this.look, this.#view] = [look, view ?? this.#view];
-      if (look || view?.isCopying) this.#options.onProblem(undefined);
-      else if (view?.problem) this.#options.onProblem(view.problem);
-      this.#replies = look && noteReplies(this.#replies, look.replies, performance.now());
-      this.#lookedAtMs = performance.now();
+      if (engineStatus) this.#watchdog.heartbeat('Patroni');
+      [this.sample, this.#engineStatus] = [sample, engineStatus ?? this.#engineStatus];
+      if (sample || engineStatus?.isCopying) this.#options.onProblem(undefined);
+      else if (engineStatus?.problem) this.#options.onProblem(engineStatus.problem);
+      this.#replies = sample && noteReplies(this.#replies, sample.replies, performance.now());
+      this.#sampledAtMs = performance.now();
       this.#route();
       applying.wake();
       return nextMs();
     });
     const grant = keepReadersGranted(this.socket);
-    every('readers', LOOK_EVERY_MS.running, async (): Promise<void> => {
-      if (this.#isPrimary && this.#applied.revision === database().revision) await grant(database(), this.look!.databases);
+    every('readers', POLL_MS.running, async (): Promise<void> => {
+      if (this.#isPrimary && this.#applied.revision === database().revision) await grant(database(), this.sample!.databases);
     });
-    every('disk', LOOK_EVERY_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
+    every('disk', POLL_MS.running, () => this.#disk.measure(home, database().version, database().diskBytes));
     // The remaining checks only trigger failovers, which need standbys.
     if (!database().isReplicated) return;
-    every('isolation', LOOK_EVERY_MS.running, () => this.#lookWhetherIsolated());
+    every('isolation', POLL_MS.running, () => this.#checkIsolation());
     every('standbys', ASK_STANDBYS_EVERY_MS, async (): Promise<void> => {
       const instances = this.#isPrimary ? await this.#options.instances().catch(() => undefined) : [];
       if (instances) this.#unfitNodes = instances.filter(({ build }) => !servesReads(build?.inventory)).map(({ node }) => node);
     });
-    this.#watchdog.heard('the disk');
-    every('probe', 2 * LOOK_EVERY_MS.running, async (): Promise<void> => {
+    this.#watchdog.heartbeat('the disk');
+    every('probe', 2 * POLL_MS.running, async (): Promise<void> => {
       await probeDisk(home);
-      this.#watchdog.heard('the disk');
+      this.#watchdog.heartbeat('the disk');
     });
   }
 
-  async #lookWhetherIsolated(): Promise<void> {
+  async #checkIsolation(): Promise<void> {
     const { instances } = this.#options.database();
-    if (!this.#isPrimary || !isIsolated(this.#replies!, this.#standbys, instances, this.#lookedAtMs)) return;
+    if (!this.#isPrimary || !isIsolated(this.#replies!, this.#standbys, instances, this.#sampledAtMs)) return;
     // Give up only if the standbys are alive and can take over.
     if ((await this.#options.keepersAlive()) >= instances) this.#isolated.abort();
   }
 
   #route(): void {
-    const { look } = this;
-    if (look?.isStreaming) this.#streamedAtMs = performance.now();
+    const { sample } = this;
+    if (sample?.isStreaming) this.#streamedAtMs = performance.now();
     const isFresh = performance.now() - this.#streamedAtMs < READS_WITHOUT_PRIMARY_MS;
-    const hasReaders = look?.standbys.some(({ node, lagBytes }) => lagBytes <= LAG_BYTES_MAX && !this.#unfitNodes.includes(node));
+    const hasReaders = sample?.standbys.some(({ node, lagBytes }) => lagBytes <= LAG_BYTES_MAX && !this.#unfitNodes.includes(node));
     if (!this.#role || !this.guard.admits(this.#role)) this.#options.routes.set([]);
     else if (this.#isPrimary) this.#options.routes.set(hasReaders ? [ROUTES.port] : [ROUTES.port, ROUTES.readPort]);
-    else this.#options.routes.set(look?.isStandby && isFresh && look.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
+    else this.#options.routes.set(sample?.isStandby && isFresh && sample.lagBytes <= LAG_BYTES_MAX ? [ROUTES.readPort] : []);
   }
 
   async #apply(engine: Engine, signal: AbortSignal): Promise<void> {
-    const { surroundings } = this.#options;
-    const [database, look, isPrimary] = [this.#options.database(), this.look, this.#isPrimary];
+    const { context } = this.#options;
+    const [database, sample, isPrimary] = [this.#options.database(), this.sample, this.#isPrimary];
     const role = this.#role;
     if (role) await this.guard.checkIfDue(role);
     await this.#writeSettings(database);
-    if (!look || signal.aborted) return;
+    if (!sample || signal.aborted) return;
     this.#route();
     this.backups.follow(!isPrimary);
-    await this.#enforce(database, look);
+    await this.#enforce(database, sample);
     if (isPrimary && !(await this.guard.prepare(database))) return;
     if (isPrimary) void this.backups.storeBuild(this.guard.record!);
     if (database.revision === this.#applied.revision && isPrimary === this.#applied.isPrimary) return;
     try {
-      if (isPrimary) await applyRoles(this.socket, database, surroundings.key);
-      if (look.isStreaming && database.nextPrimary === surroundings.node) await this.guard.copySettings();
+      if (isPrimary) await applyRoles(this.socket, database, context.key);
+      if (sample.isStreaming && database.nextPrimary === context.node) await this.guard.copySettings();
       await engine.apply(database, isPrimary);
-      await keepVersions(surroundings.home, [database.version, database.oldVersion, database.upgrade?.to]);
+      await keepVersions(context.home, [database.version, database.oldVersion, database.upgrade?.to]);
       this.#problem = undefined;
     } catch (error) {
       this.#problem = `the last change can't be applied: ${messageOf(error)}`;
@@ -313,13 +317,13 @@ export class RunningInstance {
   }
 
   async #writeSettings(database: Database): Promise<void> {
-    const { home } = this.#options.surroundings;
+    const { home } = this.#options.context;
     const level = this.#disk.now?.level ?? 'ok';
     const own = { archive_command: archiveCommand(REQUESTS), default_transaction_read_only: refusesWrites(level) ? 'on' : 'off' };
     const [settings, rules] = [settingsText({ ...settingsOf(database), ...own }), accessRules(this.#isClosed(database))];
     if (settings + rules === this.#written) return;
-    await writeOwn(home, SETTINGS_FILE, settings);
-    await writeOwn(home, RULES_FILE, rules);
+    await writePrivateFile(home, SETTINGS_FILE, settings);
+    await writePrivateFile(home, RULES_FILE, rules);
     this.#written = settings + rules;
   }
 
@@ -327,11 +331,11 @@ export class RunningInstance {
     return state !== 'open' || this.#disk.now?.level === 'closed' || this.guard.isClosed;
   }
 
-  async #enforce(database: Database, look: Look): Promise<void> {
-    const isFull = !look.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
+  async #enforce(database: Database, sample: PostgresSample): Promise<void> {
+    const isFull = !sample.isStandby && refusesWrites(this.#disk.now?.level ?? 'ok');
     const isClosed = this.#isClosed(database);
     // Checks `isStreaming`, because Patroni starts a primary as a standby too, but without an upstream.
-    const hasOldSlots = look.isStreaming && look.logicalSlots > 0;
+    const hasOldSlots = sample.isStreaming && sample.logicalSlots > 0;
     if (this.#loaded === this.#written && !isFull && !isClosed && !hasOldSlots) return;
     await withSql(this.socket, async (sql) => {
       const isNew = this.#loaded !== this.#written;

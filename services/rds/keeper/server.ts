@@ -7,9 +7,9 @@ import { messageOf } from '../../base/errors.ts';
 import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { reachableHost } from '../../base/reachable-host.ts';
-import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { RdsError } from '../contract.ts';
 import type { LogEvent } from '../core/log-reader.ts';
 import { LONE_KEEPER_SILENT_MS_MAX } from '../core/service.ts';
@@ -19,9 +19,9 @@ import { readKey } from '../passwords.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
 import { parseRecord, Records, recordPath } from '../records.ts';
 import { zookeeperAddresses } from '../zookeeper.ts';
-import type { Surroundings } from './engine.ts';
+import type { KeeperContext } from './engine.ts';
 import { keeperCalls } from './handlers.ts';
-import { openHome, writeOwn } from './home.ts';
+import { openHome, writePrivateFile } from './home.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
 
@@ -49,7 +49,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       const home = await openHome(join(env.VOLUME_DATA!, id), await programs.runAs());
       const listen = new URL(config.listen).hostname;
       let onEvent = (_event: LogEvent): void => {};
-      const surroundings: Surroundings = {
+      const context: KeeperContext = {
         ...{ home, node, programs, nuwa, log },
         output: { write, onEvent: (event) => onEvent(event) },
         host: { listen, reachable: reachableHost(listen) },
@@ -61,11 +61,11 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
             config.nuwa,
             JSON.parse(await readFile(home.at(ZOOKEEPER_FILE), 'utf8').catch(() => '{}')),
           );
-          await writeOwn(home, ZOOKEEPER_FILE, JSON.stringify(found));
+          await writePrivateFile(home, ZOOKEEPER_FILE, JSON.stringify(found));
           return Object.values(found);
         },
       };
-      const keeper = new Keeper({ surroundings, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
+      const keeper = new Keeper({ context, pangu: await openPangu(), keepers: new Keepers({ nuwa, kuafu }) }, database);
       closing(() => keeper.stop());
       // Postgres gets this signal too, and must not be restarted while the rest of this process stops.
       process.once('SIGTERM', () => void keeper.stop());
@@ -78,8 +78,8 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       const following = new AbortController();
       closing(() => following.abort());
       const follow = async (): Promise<void> => {
-        for await (const news of nuwa.follow(recordPath(name), { signal: following.signal })) {
-          const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
+        for await (const update of nuwa.follow(recordPath(name), { signal: following.signal })) {
+          const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
           const now = value && parseRecord(value);
           keeper.follow(now?.id === id ? now : undefined);
         }
@@ -89,7 +89,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       );
 
       return {
-        implementations: [keeperCalls(keeper, surroundings)],
+        implementations: [keeperCalls(keeper, context)],
         async begin() {
           // Health endpoint: Dayu's agent kills a keeper that does not answer here.
           const health = createServer((_request, response) => {

@@ -4,8 +4,8 @@ import { ADMIN } from '../contract.ts';
 import type { Settings } from '../core/postgres-settings.ts';
 import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
 import { runTool } from './child.ts';
-import { discard, writeOwn } from './home.ts';
-import { type Files, withPrivatePostgres } from './private-postgres.ts';
+import { discard, writePrivateFile } from './home.ts';
+import { type DataDirectory, withPrivatePostgres } from './private-postgres.ts';
 import { readSystemSettings, readText, writeSystemSettings } from './system-settings.ts';
 
 /** The last settings with which Postgres was found to start. */
@@ -16,7 +16,7 @@ const PROBE = 'settings-trial';
 const isTried = (setting: SystemSetting): boolean => isCarried(setting) && !setting.name.startsWith('ssl');
 
 /** Reverts the new settings with which Postgres would not start. @returns a note for each */
-export async function revertUnstartable(files: Files, settings: Settings, isRunning = false): Promise<string[]> {
+export async function revertUnstartable(files: DataDirectory, settings: Settings, isRunning = false): Promise<string[]> {
   const { home, directory } = files;
   const all = await readSystemSettings(home, directory);
   const before = parseSystemSettings((await readText(home, TRIED_FILE)) ?? '');
@@ -46,13 +46,13 @@ export async function revertUnstartable(files: Files, settings: Settings, isRunn
   if (systemSettingsText(await readSystemSettings(home, directory)) !== systemSettingsText(all))
     return revertUnstartable(files, settings, isRunning);
   if (notes.length > 0) await writeSystemSettings(home, directory, [...all.filter((each) => !isTried(each)), ...kept]);
-  await writeOwn(home, TRIED_FILE, systemSettingsText(kept));
+  await writePrivateFile(home, TRIED_FILE, systemSettingsText(kept));
   return notes;
 }
 
 type FailureWith = (tried: readonly SystemSetting[]) => Promise<string | undefined>;
 
-async function withProbe<T>(given: Files, settings: Settings, use: (failureWith: FailureWith) => Promise<T>): Promise<T> {
+async function withProbe<T>(given: DataDirectory, settings: Settings, use: (failureWith: FailureWith) => Promise<T>): Promise<T> {
   const files = { ...given, directory: PROBE };
   const { home, bin, signal } = files;
   await discard(home, PROBE);

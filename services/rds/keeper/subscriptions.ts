@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { RdsError } from '../contract.ts';
 import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
-import { deleteKept, readKept, writeKept } from './kept-values.ts';
+import { deleteStoredValue, readStoredValue, writeStoredValue } from './stored-values.ts';
 
 interface Subscription {
   database: string;
@@ -21,7 +21,7 @@ export const subscriptionsOf = (sql: Sql): Promise<readonly Subscription[]> =>
     from pg_subscription join pg_database d on d.oid = subdbid order by 1, 2`;
 
 const keyOf = ({ database, name }: Subscription): string => `${quoteName(database)}.${quoteName(name)}`;
-const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readKept(sql, 'paused subscriptions')) ?? '[]');
+const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readStoredValue(sql, 'paused subscriptions')) ?? '[]');
 const alter = (socket: Socket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
   withSql(socket, (sql) => sql.unsafe(`alter subscription ${quoteName(name)} ${action}`), database);
 
@@ -30,7 +30,7 @@ export function pauseSubscriptions(socket: Socket): Promise<string[]> {
   return withSql(socket, async (sql) => {
     const enabled = (await subscriptionsOf(sql)).filter(({ isEnabled }) => isEnabled);
     if (enabled.length === 0) return [];
-    await writeKept(sql, 'paused subscriptions', JSON.stringify([...new Set([...(await pausedIn(sql)), ...enabled.map(keyOf)])]));
+    await writeStoredValue(sql, 'paused subscriptions', JSON.stringify([...new Set([...(await pausedIn(sql)), ...enabled.map(keyOf)])]));
     for (const each of enabled) await alter(socket, each, 'disable');
     // Terminates the workers, because one that is still connecting to its publisher would not notice.
     while ((await sql`select pg_terminate_backend(pid) from pg_stat_subscription where pid is not null`).length > 0)
@@ -44,7 +44,7 @@ export function resumeSubscriptions(socket: Socket): Promise<void> {
     const paused = await pausedIn(sql);
     if (paused.length === 0) return;
     for (const each of await subscriptionsOf(sql)) if (each.hasSlot && paused.includes(keyOf(each))) await alter(socket, each, 'enable');
-    await deleteKept(sql, 'paused subscriptions');
+    await deleteStoredValue(sql, 'paused subscriptions');
   });
 }
 
@@ -56,7 +56,7 @@ export function detachSubscriptions(socket: Socket, keepsSlots: boolean): Promis
   return withSql(socket, async (sql) => {
     const names = (await subscriptionsOf(sql)).map(({ name }) => name);
     await sql`update pg_subscription set subenabled = false, subslotname = case when ${keepsSlots} then subslotname end`;
-    await deleteKept(sql, 'paused subscriptions');
+    await deleteStoredValue(sql, 'paused subscriptions');
     const how = keepsSlots
       ? 'If the backups have every commit, continue them with "alter subscription … enable"'
       : 'They have no slot, so they take nothing from the original';

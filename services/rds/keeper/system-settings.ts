@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { hasErrno } from '../../base/errno.ts';
 import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
 import { type Socket, type Sql, withSql } from './connect.ts';
-import { type Home, writeOwn } from './home.ts';
-import { readKept, writeKept } from './kept-values.ts';
+import { type Home, writePrivateFile } from './home.ts';
+import { readStoredValue, writeStoredValue } from './stored-values.ts';
 
 /** The stored settings as of this instance's last sync. Comparing with them shows which side has changed. */
 const SYNCED_FILE = 'system-settings.conf';
@@ -19,29 +19,29 @@ export const readSystemSettings = async (home: Home, directory: string | number)
   parseSystemSettings((await readText(home, fileIn(directory))) ?? '');
 
 export const writeSystemSettings = (home: Home, directory: string | number, settings: readonly SystemSetting[]): Promise<void> =>
-  writeOwn(home, fileIn(directory), systemSettingsText(settings));
+  writePrivateFile(home, fileIn(directory), systemSettingsText(settings));
 
 /** Undefined if the database has never stored any. */
 export async function storedSystemSettings(socket: Socket): Promise<SystemSetting[] | undefined> {
-  const text = await withSql(socket, (sql) => readKept(sql, 'system settings'));
+  const text = await withSql(socket, (sql) => readStoredValue(sql, 'system settings'));
   return text === undefined ? undefined : parseSystemSettings(text);
 }
 
 /** Marks the stored settings as seen, so that a restored copy that starts with other settings overwrites them instead of adopting them. */
 export const markSynced = (home: Home, stored: readonly SystemSetting[]): Promise<void> =>
-  writeOwn(home, SYNCED_FILE, systemSettingsText(stored));
+  writePrivateFile(home, SYNCED_FILE, systemSettingsText(stored));
 
 /** Adopts the stored settings if they have changed. Otherwise a primary stores its own. */
 export function syncSystemSettings(home: Home, version: number, socket: Socket, isPrimary: boolean): Promise<void> {
   return withSql(socket, async (sql) => {
-    const stored = await readKept(sql, 'system settings');
+    const stored = await readStoredValue(sql, 'system settings');
     const own = systemSettingsText((await readSystemSettings(home, version)).filter(isCarried));
     if (stored !== undefined && stored !== (await readText(home, SYNCED_FILE))) {
-      await take(home, version, sql, parseSystemSettings(stored));
-      await writeOwn(home, SYNCED_FILE, stored);
+      await adoptSettings(home, version, sql, parseSystemSettings(stored));
+      await writePrivateFile(home, SYNCED_FILE, stored);
     } else if (isPrimary && own !== (stored ?? '')) {
-      await writeKept(sql, 'system settings', own);
-      await writeOwn(home, SYNCED_FILE, own);
+      await writeStoredValue(sql, 'system settings', own);
+      await writePrivateFile(home, SYNCED_FILE, own);
     }
   });
 }
@@ -49,18 +49,18 @@ export function syncSystemSettings(home: Home, version: number, socket: Socket, 
 /** Standby only: copies the settings from a primary that stores none, because its keeper runs an earlier release. */
 export function copySystemSettings(home: Home, version: number, socket: Socket, password: string): Promise<void> {
   return withSql(socket, async (sql) => {
-    if ((await readKept(sql, 'system settings')) !== undefined) return;
+    if ((await readStoredValue(sql, 'system settings')) !== undefined) return;
     const [primary] = await sql`select sender_host, sender_port from pg_stat_wal_receiver where status = 'streaming'`;
     if (!primary) return;
     const [file] = await withSql(
       { sockets: primary.sender_host, port: primary.sender_port, password },
       (remote) => remote`select pg_read_file('postgresql.auto.conf') as text`,
     );
-    await take(home, version, sql, parseSystemSettings(file!.text).filter(isCarried));
+    await adoptSettings(home, version, sql, parseSystemSettings(file!.text).filter(isCarried));
   });
 }
 
-async function take(home: Home, version: number, sql: Sql, carried: readonly SystemSetting[]): Promise<void> {
+async function adoptSettings(home: Home, version: number, sql: Sql, carried: readonly SystemSetting[]): Promise<void> {
   const present = await readSystemSettings(home, version);
   if (systemSettingsText(present.filter(isCarried)) === systemSettingsText(carried)) return;
   await writeSystemSettings(home, version, [...present.filter((each) => !isCarried(each)), ...carried]);

@@ -1,7 +1,7 @@
 /** Creates the data directory of a new major version with pg_upgrade. It runs in copy mode, so the old directory stays intact. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { liftLimits } from '../../archive/client.ts';
+import { disableTimeouts } from '../../archive/client.ts';
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
@@ -10,19 +10,19 @@ import type { Settings } from '../core/postgres-settings.ts';
 import { isCarried, notesOnLeftOut } from '../core/system-settings.ts';
 import { explainUpgradeFailure } from '../core/upgrade-failure.ts';
 import { rejectedParameters } from '../rejected-parameters.ts';
-import { runTool, type Starter } from './child.ts';
+import { type ChildContext, runTool } from './child.ts';
 import { inEachDatabase, type Socket } from './connect.ts';
-import { assertRoomForCopy } from './disk.ts';
+import { assertSpaceForCopy } from './disk.ts';
 import { discard } from './home.ts';
-import { initialize, putInPlace } from './make-data.ts';
+import { commitDataDirectory, initialize } from './make-data.ts';
 import { writeNotes } from './notes.ts';
-import { type Files, withPrivatePostgres, writePrivateSettings } from './private-postgres.ts';
+import { type DataDirectory, withPrivatePostgres, writePrivateSettings } from './private-postgres.ts';
 import { KEEPS_REPLICATION_FROM, prepareSlots } from './slots.ts';
 import { readSubscriptionStates, writeSubscriptionStates } from './subscriptions.ts';
 import { readSystemSettings, writeSystemSettings } from './system-settings.ts';
 import { adoptTextRules, readTextRules } from './text-rules.ts';
 
-export interface Upgrade extends Starter, Pick<Database, 'name' | 'parameters'> {
+export interface Upgrade extends ChildContext, Pick<Database, 'name' | 'parameters'> {
   from: { version: number; bin: string };
   to: { version: number; bin: string };
   settings: Settings;
@@ -32,12 +32,12 @@ export interface Upgrade extends Starter, Pick<Database, 'name' | 'parameters'> 
 /** Early releases of version 17 don't start under pg_upgrade if this setting has a limit. */
 const DURING_UPGRADE = { max_slot_wal_keep_size: '-1' };
 
-const oldFiles = ({ from, ...rest }: Upgrade): Files => ({ ...rest, bin: from.bin, directory: String(from.version) });
-const newFiles = ({ to, ...rest }: Upgrade): Files => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
+const oldFiles = ({ from, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: from.bin, directory: String(from.version) });
+const newFiles = ({ to, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
 /** `socket` leads to the old Postgres, which keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
 export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<void> {
-  await assertRoomForCopy(upgrade.home, upgrade.from.version);
+  await assertSpaceForCopy(upgrade.home, upgrade.from.version);
   await assertKnownParameters(upgrade);
   await prepareSlots(socket, upgrade.from.version, false);
   await readSubscriptionStates(socket);
@@ -70,24 +70,27 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
     if (from.version < KEEPS_REPLICATION_FROM) await writeSubscriptionStates(socket, before.subscriptions);
     const indexes = await adoptTextRules(socket, before.text);
     // pg_upgrade leaves out statistics, without which the first queries would be slow.
-    await inEachDatabase(socket, (sql) => liftLimits(sql).then(() => sql`analyze`));
+    await inEachDatabase(socket, (sql) => disableTimeouts(sql).then(() => sql`analyze`));
     return indexes;
   });
   await writeNotes(home, to.version, [...notesOnRebuild(rebuilt), ...notesOnLeftOut(await readSystemSettings(home, from.version))]);
-  await putInPlace(newFiles(upgrade), to.version);
+  await commitDataDirectory(newFiles(upgrade), to.version);
 }
 
 async function assertKnownParameters({ home, from, to, name, parameters }: Upgrade): Promise<void> {
   const system = (await readSystemSettings(home, from.version)).filter(isCarried).map((each) => [each.name, each.value]);
-  const [ofRecord, ofSystem] = [
+  const [rejectedInRecord, rejectedInSystem] = [
     await rejectedParameters(to.bin, parameters, home.runAs),
     await rejectedParameters(to.bin, Object.fromEntries(system), home.runAs),
   ];
-  const resets = [...ofRecord.map((each) => `feitian rds set ${name} ${each}-`), ...ofSystem.map((each) => `alter system reset ${each}`)];
+  const resets = [
+    ...rejectedInRecord.map((each) => `feitian rds set ${name} ${each}-`),
+    ...rejectedInSystem.map((each) => `alter system reset ${each}`),
+  ];
   if (resets.length > 0)
     throw new RdsError(
       'InvalidParameter',
-      `Postgres ${to.version} does not accept the setting of ${[...ofRecord, ...ofSystem].join(', ')}. Reset it first: ${resets.join('; ')}`,
+      `Postgres ${to.version} does not accept the setting of ${[...rejectedInRecord, ...rejectedInSystem].join(', ')}. Reset it first: ${resets.join('; ')}`,
     );
 }
 
@@ -97,9 +100,9 @@ async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise
   await initialize(made, to.version);
   await writePrivateSettings(made, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
   await writeSystemSettings(home, made.directory, (await readSystemSettings(home, from.version)).filter(isCarried));
-  const places = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(made.directory), '--socketdir', home.sockets];
+  const paths = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(made.directory), '--socketdir', home.sockets];
   try {
-    await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...places, '--username', ADMIN, ...options], signal);
+    await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...paths, '--username', ADMIN, ...options], signal);
   } catch (cause) {
     if (!hasCode(cause, 'PostgresFailed')) throw cause;
     const reports = home.at(`${made.directory}/pg_upgrade_output.d`);

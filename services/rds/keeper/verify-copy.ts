@@ -1,5 +1,5 @@
 /** Verifies the data of a test restore. */
-import { collationsInUse, hasChanged, liftLimits } from '../../archive/client.ts';
+import { collationsInUse, disableTimeouts, hasChanged } from '../../archive/client.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';
 import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
@@ -13,7 +13,7 @@ export async function verifyCopy(socket: Socket): Promise<void> {
       `the database ${invalid.datname} is invalid, because "drop database" had begun and not ended. Drop it, or restore an earlier time to get it back`,
     );
   await inEachDatabase(socket, async (sql, database) => {
-    await liftLimits(sql);
+    await disableTimeouts(sql);
     await readAllTables(sql);
     await checkTextIndexes(sql, database);
   });

@@ -21,7 +21,7 @@ const IN_TRANSITION = /^(57P0[123]|ENOENT|ECONNREFUSED|ECONNRESET|EPIPE|CONNECTI
 /** SQLSTATE class 53: no connection slot, memory or disk space is left. */
 const OUT_OF_RESOURCES = /^53/;
 
-type Part = 'Postgres' | 'Patroni' | 'the disk';
+type Component = 'Postgres' | 'Patroni' | 'the disk';
 
 export interface WatchdogOptions {
   /** Whether the database has no other instance. */
@@ -34,7 +34,7 @@ export interface WatchdogOptions {
 
 export class Watchdog {
   readonly #options: WatchdogOptions;
-  readonly #silentMs = new Map<Part, number>();
+  readonly #silentMs = new Map<Component, number>();
   /** How long a component has been silent while Postgres was not busy. */
   #stalledMs = 0;
   /** The error with which the health query keeps failing. */
@@ -54,7 +54,7 @@ export class Watchdog {
   }
 
   /** Records a sign of life. A component is watched from its first one on. */
-  heard(part: Part): void {
+  heartbeat(part: Component): void {
     this.#silentMs.set(part, 0);
   }
 
@@ -62,13 +62,13 @@ export class Watchdog {
   async watch<T>(query: Promise<T>): Promise<T | undefined> {
     try {
       const result = await query;
-      this.heard('Postgres');
+      this.heartbeat('Postgres');
       [this.#hasAnswered, this.#refusal] = [true, undefined];
       return result;
     } catch (error) {
       const code = String((error as { code?: unknown }).code);
       if (NO_ANSWER.test(code)) return undefined;
-      this.heard('Postgres');
+      this.heartbeat('Postgres');
       // A restart would not cure an error that was there from the start.
       const isCurable = this.#hasAnswered && !OUT_OF_RESOURCES.test(code);
       const ms = this.#refusal?.isCurable === isCurable ? this.#refusal.ms : 0;
@@ -100,7 +100,7 @@ export class Watchdog {
     return this.#stalledMs >= STALLED_MS_MAX ? `${this.problem}, although it was not busy` : undefined;
   }
 
-  get #silent(): { part: Part; ms: number }[] {
+  get #silent(): { part: Component; ms: number }[] {
     return [...this.#silentMs].filter(([, ms]) => ms >= SILENT_MS_MAX).map(([part, ms]) => ({ part, ms }));
   }
 }

@@ -4,7 +4,7 @@ import { parseAddress } from '../../kuafu/client.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import { type Followed, type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
 import type { Registered, Services } from '../core/services.ts';
-import { frontIn } from '../core/table-fronts.ts';
+import { frontendIn } from '../core/table-frontends.ts';
 
 /** Nuwa directory of an application's `web` role: `<application>-web`. */
 const WEB_DIRECTORY = /^(.+)-(web)$/;
@@ -31,10 +31,11 @@ export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following
 function take(services: Services, news: Followed): boolean {
   if (news.kind === 'event') return note(services, news.event.path, news.event.value);
   const present = new Set(news.nodes.map(({ path }) => path));
-  const gone = services.paths().filter((path) => !present.has(path));
-  return [...gone.map((path) => services.set(path, undefined)), ...news.nodes.map(({ path, value }) => note(services, path, value))].some(
-    Boolean,
-  );
+  const removed = services.paths().filter((path) => !present.has(path));
+  return [
+    ...removed.map((path) => services.set(path, undefined)),
+    ...news.nodes.map(({ path, value }) => note(services, path, value)),
+  ].some(Boolean);
 }
 
 function note(services: Services, path: string, value?: Uint8Array): boolean {
@@ -51,7 +52,7 @@ function registeredIn(value: Uint8Array): Registered | undefined {
   try {
     const { address, pid, attributes } = parseServiceInfo(value);
     const { application, role, version = '' } = attributes;
-    if (typeof application !== 'string' || typeof role !== 'string') return frontIn(attributes, pid, hostname());
+    if (typeof application !== 'string' || typeof role !== 'string') return frontendIn(attributes, pid, hostname());
     const parsed = parseAddress(address);
     if (parsed.scheme !== 'tcp') return undefined;
     const { host, port } = parsed;

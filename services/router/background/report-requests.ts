@@ -1,6 +1,6 @@
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
-import { REQUESTS_PATH, requestsOf } from '../../dayu/requests-contract.ts';
+import { REQUESTS_PATH, requestsPrefixOf } from '../../dayu/requests-contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Instance } from '../core/services.ts';
 
@@ -12,7 +12,7 @@ export async function reportRequests(
 ): Promise<void> {
   const { application, host, port } = instance;
   try {
-    const presence = await nuwa.present(`${REQUESTS_PATH}/${requestsOf(instance)}${newId()}`, new Uint8Array());
+    const presence = await nuwa.present(`${REQUESTS_PATH}/${requestsPrefixOf(instance)}${newId()}`, new Uint8Array());
     await answered;
     await presence.unregister();
   } catch (error) {

@@ -1,7 +1,7 @@
 /** Which headers the router forwards in each direction (RFC 9110, section 7.6.1). */
 
 /** Hop-by-hop headers. The HTTP client and server write their own. */
-const OF_CONNECTION: ReadonlySet<string> = new Set([
+const HOP_BY_HOP: ReadonlySet<string> = new Set([
   'connection',
   'http2-settings',
   'keep-alive',
@@ -21,7 +21,7 @@ const FORWARDED_FOR = 'x-forwarded-for';
  * Headers that the router rewrites or drops: HTTP/2 may split cookies, and a client could spoof its origin. gunicorn believes each of the others,
  * because apps trust the router.
  */
-const OWN: ReadonlySet<string> = new Set([
+const REWRITTEN: ReadonlySet<string> = new Set([
   'host',
   EXPECT,
   COOKIE,
@@ -35,7 +35,7 @@ const OWN: ReadonlySet<string> = new Set([
 ]);
 
 /** Response headers that Node's HTTP/2 accepts only once. */
-const SINGLE: ReadonlySet<string> = new Set([
+const SINGLE_VALUED: ReadonlySet<string> = new Set([
   'access-control-allow-credentials',
   'access-control-max-age',
   'age',
@@ -69,7 +69,7 @@ export function requestHeaders(raw: readonly string[], { address, protocol, host
   for (let i = 0; i < raw.length; i += 2) {
     const name = raw[i]!.toLowerCase();
     // Names with a colon are HTTP/2 pseudo-headers, such as `:path`.
-    if (OF_CONNECTION.has(name) || OWN.has(name) || dropped?.has(name) || name.startsWith(':')) continue;
+    if (HOP_BY_HOP.has(name) || REWRITTEN.has(name) || dropped?.has(name) || name.startsWith(':')) continue;
     headers.push(raw[i]!, raw[i + 1]!);
   }
   // HTTP/1.1 services read only one Cookie header (RFC 9113, section 8.2.3).
@@ -85,7 +85,7 @@ export function responseHeaders<Value>(headers: Readonly<Record<string, Value>>)
   const { connection = 'keep-alive' } = headers;
   const dropped = connection === 'keep-alive' ? undefined : namedBy([connection].flat().map(String));
   const kept: Record<string, Value> = {};
-  for (const name in headers) if (!OF_CONNECTION.has(name) && !dropped?.has(name)) kept[name] = headers[name]!;
+  for (const name in headers) if (!HOP_BY_HOP.has(name) && !dropped?.has(name)) kept[name] = headers[name]!;
   return kept;
 }
 
@@ -94,7 +94,7 @@ export function withoutRepeats(
   headers: Readonly<Record<string, string | string[] | undefined>>,
 ): Record<string, string | string[] | undefined> {
   return Object.fromEntries(
-    Object.entries(headers).map(([name, value]) => [name, Array.isArray(value) && SINGLE.has(name) ? value.at(-1) : value]),
+    Object.entries(headers).map(([name, value]) => [name, Array.isArray(value) && SINGLE_VALUED.has(name) ? value.at(-1) : value]),
   );
 }
 

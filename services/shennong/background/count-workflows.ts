@@ -23,7 +23,7 @@ export function countWorkflows(options: {
 }): { samples(): Sample<'type' | 'status'>[]; ended: Promise<void> } {
   const { workflows, clock, log, signal, intervalMs = COUNT_MS } = options;
   let samples: Sample<'type' | 'status'>[] = [];
-  let away = false;
+  let isUnreachable = false;
 
   const count = async (): Promise<void> => {
     try {
@@ -31,11 +31,11 @@ export function countWorkflows(options: {
       samples = counts.flatMap(([type, byStatus]) =>
         [...new Set([...STATUSES, ...byStatus.keys()])].map((status) => ({ labels: { type, status }, value: byStatus.get(status) ?? 0 })),
       );
-      away = false;
+      isUnreachable = false;
     } catch (error) {
       samples = [];
-      if (!away && !signal.aborted) log.warn({ error: messageOf(error) }, 'workflows.uncounted');
-      away = true;
+      if (!isUnreachable && !signal.aborted) log.warn({ error: messageOf(error) }, 'workflows.uncounted');
+      isUnreachable = true;
     }
   };
   const { ended } = startLoop({ name: 'workflows.count', intervalMs, firstMs: 0, clock, log, signal, round: count });

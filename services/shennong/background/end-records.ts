@@ -5,11 +5,11 @@ import type { Anomaly } from '../contract.ts';
 import { rulesSchema, withoutAlert } from '../core/ended-alerts.ts';
 import type { AnomalyStore } from '../store.ts';
 
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 /** Short, because a stopping Shennong waits for the request. */
-const ANSWER_MS = 3_000;
+const REQUEST_TIMEOUT_MS = 3_000;
 /** How long an alert must be absent. A Prometheus that has just started has no data for a few seconds. */
-const GONE_MS = 30_000;
+const ABSENT_MS = 30_000;
 
 export interface EndOptions {
   prometheus: string;
@@ -23,21 +23,21 @@ const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} 
 
 /** Resolves the records of alerts that Prometheus no longer has. A restarted Alertmanager forgets alerts and never reports their end. */
 export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
-  let goneSinceMs = new Map<string, number>();
+  let absentSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {
-    const before = goneSinceMs;
-    goneSinceMs = new Map();
+    const before = absentSinceMs;
+    absentSinceMs = new Map();
     const firing = await store.firing();
     if (firing.length === 0) return;
     const url = `${prometheus.replace(/\/+$/, '')}/api/v1/rules?type=alert`;
-    const response = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS) });
+    const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     if (!response.ok) throw new Error(`Prometheus answered ${response.status}`);
-    const gone = withoutAlert(firing, rulesSchema.parse(await response.json()));
+    const absent = withoutAlert(firing, rulesSchema.parse(await response.json()));
     const nowMs = clock.nowMs();
-    goneSinceMs = new Map(gone.map((each) => [keyOf(each), before.get(keyOf(each)) ?? nowMs]));
-    const ended = gone.map((each) => ({ ...each, state: 'resolved' as const, endsAtMs: goneSinceMs.get(keyOf(each))! }));
-    for (const { alert, node, summary } of await store.record(ended.filter(({ endsAtMs }) => nowMs - endsAtMs >= GONE_MS)))
+    absentSinceMs = new Map(absent.map((each) => [keyOf(each), before.get(keyOf(each)) ?? nowMs]));
+    const ended = absent.map((each) => ({ ...each, state: 'resolved' as const, endsAtMs: absentSinceMs.get(keyOf(each))! }));
+    for (const { alert, node, summary } of await store.record(ended.filter(({ endsAtMs }) => nowMs - endsAtMs >= ABSENT_MS)))
       log.info({ alert, node, summary }, 'alert.resolved');
   };
-  return startLoop({ name: 'events.end', intervalMs: LOOK_MS, signal, clock, log, round }).ended;
+  return startLoop({ name: 'events.end', intervalMs: POLL_MS, signal, clock, log, round }).ended;
 }

@@ -5,7 +5,7 @@ import type { AnomalyStore } from '../store.ts';
 
 /** Half a year, so that one quarter can be compared with the previous one. */
 const KEEP_MS = 180 * 24 * 3_600_000;
-const LOOK_MS = 3_600_000;
+const INTERVAL_MS = 3_600_000;
 
 export interface ForgetOptions {
   store: AnomalyStore;
@@ -20,5 +20,5 @@ export function forgetOld({ store, log, ...options }: ForgetOptions): Promise<vo
     const forgotten = await store.forget(KEEP_MS);
     if (forgotten > 0) log.info({ forgotten }, 'events.forgotten');
   };
-  return startLoop({ name: 'events.forget', intervalMs: LOOK_MS, firstMs: 0, log, ...options, round }).ended;
+  return startLoop({ name: 'events.forget', intervalMs: INTERVAL_MS, firstMs: 0, log, ...options, round }).ended;
 }

@@ -4,7 +4,7 @@
  */
 import { sql } from 'drizzle-orm';
 import type { Clock } from '../../base/clock.ts';
-import { type Database, isDatabaseAway, rows } from '../../base/database.ts';
+import { type Database, isDatabaseUnavailable, rows } from '../../base/database.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
@@ -12,7 +12,7 @@ import { type JobMessage, shownTarget } from '../core/job-message.ts';
 import type { Team } from '../jobs-contract.ts';
 import { sendMessage } from '../send-message.ts';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /** The wait after a failure doubles from 5 s up to this. */
 const RETRY_SECONDS_MAX = 600;
 /** Undelivered messages are dropped after this time. A mail server can be down for a weekend. */
@@ -23,7 +23,7 @@ export function sendMessages({ db, log, ...timing }: { db: Database; log: Logger
     await db.execute(sql`delete from shennong.messages where created_at < now() - make_interval(days => ${KEPT_DAYS})`);
     while (!signal.aborted && (await sendNext(db, log)));
   };
-  return startLoop({ name: 'messages.send', intervalMs: LOOK_MS, firstMs: 0, isPassing: isDatabaseAway, log, ...timing, round });
+  return startLoop({ name: 'messages.send', intervalMs: POLL_MS, firstMs: 0, isPassing: isDatabaseUnavailable, log, ...timing, round });
 }
 
 /** @returns whether a message was due */

@@ -12,7 +12,7 @@ import type { LedgerRun } from '../jobs-contract.ts';
 
 type Parameters = Readonly<Record<string, string>>;
 
-export interface Question {
+export interface SpanQuery {
   /** A date prefix, such as `2026-03` or `2026-03-14`. */
   span: string;
   /** Runs with other values for these parameters do not count. */
@@ -24,7 +24,7 @@ export interface Question {
 }
 
 /** Either a successful run, or the reason why the span has not succeeded. */
-export type Answer = { run: Pick<LedgerRun, 'workflowId' | 'runId'> } | { why?: string };
+export type SpanVerdict = { run: Pick<LedgerRun, 'workflowId' | 'runId'> } | { why?: string };
 
 const MONTH = 'yyyy-MM'.length;
 const DAY = 'yyyy-MM-dd'.length;
@@ -34,7 +34,7 @@ const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && o
 const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
 /** @param all the runs of one job of one group whose date is on the days of the span */
-export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: Question): Answer {
+export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {
   const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
   const ended = runs.filter(hasEnded);
   const periods = periodsOf(span, ended, ended.find((run) => run.schedule)?.schedule ?? schedule);

@@ -22,9 +22,9 @@ const FREE_SHARE_MIN = 0.2;
 export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
   switch (trouble.alert) {
     case 'NodeSick':
-      return ofSickNode(trouble.node, facts);
+      return remedyForSickNode(trouble.node, facts);
     case 'DiskSlow':
-      return ofSlowDisk(trouble.node, trouble.disk, facts);
+      return remedyForSlowDisk(trouble.node, trouble.disk, facts);
     case 'DiskAlmostFull':
       return { action: { kind: 'cleanLogs', node: trouble.node }, text: `delete the logs on ${trouble.node} that are older than a day` };
     case 'ProcessHangs': {
@@ -37,7 +37,7 @@ export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
 
 const nothing = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
 
-function ofSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
+function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
   const own = nodes.find(({ id }) => id === node);
   if (!own) return nothing(`${node} is not up`);
   if (own.problem?.startsWith('drained:')) return nothing(`${node} is drained already`);
@@ -47,7 +47,7 @@ function ofSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
   return { action: { kind: 'drainJobs', node }, text: `drain ${node}, until: feitian fuxi undrain ${node}`, ...risk };
 }
 
-function ofSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
+function remedyForSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
   const own = disks.find((disk) => disk.path === path);
   if (own?.state !== 'healthy') return nothing(`the disk ${path} of ${node} takes no chunks any more`);
   const isSlow = (disk: string): boolean => firing.some((each) => each.alert === 'DiskSlow' && each.node === node && each.disk === disk);

@@ -4,7 +4,7 @@ import { messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { processRegistry } from '../../base/metrics.ts';
-import { persist } from '../../base/persist.ts';
+import { retryUntilSuccess } from '../../base/retry-until-success.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
 import { connectNuwa } from '../../nuwa/client.ts';
 import type { NuwaClient, Registration } from '../../nuwa/contract.ts';
@@ -55,7 +55,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
   let registration: Registration | undefined;
 
   const untilDone = <T>(event: string, work: () => Promise<T>): Promise<T | undefined> =>
-    persist(work, {
+    retryUntilSuccess(work, {
       signal: stopping.signal,
       ref: false,
       backoff: RETRY_BACKOFF,
@@ -66,7 +66,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
     const { listen, httpTokenFile } = options;
     http = await untilDone('metrics.unserved', async () => {
       const token = httpTokenFile === undefined ? undefined : await readHttpToken(httpTokenFile);
-      return await serveHttp(listen, { 'GET /metrics': () => tell(log) }, log, { token });
+      return await serveHttp(listen, { 'GET /metrics': () => renderMetrics(log) }, log, { token });
     });
     if (!http) return;
     log.info({ address: http.address }, 'metrics.serving');
@@ -101,7 +101,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
   return { stop: () => (stopped ??= stop()) };
 }
 
-async function tell(log: Logger): Promise<{ type: string; body: string }> {
+async function renderMetrics(log: Logger): Promise<{ type: string; body: string }> {
   const [own, foreign] = await Promise.all([
     processRegistry.metrics(),
     readForeignMetrics((error) => log.warn({ error: messageOf(error) }, 'metrics.foreign-failed')),

@@ -8,7 +8,7 @@ import { rotationDue } from '../core/authority-rotation.ts';
 /** The steps of a key rotation are a day apart, so checking every hour is enough. A key that is no longer needed is deleted within an hour. */
 const EVERY_MS = 3_600_000;
 /** Expired tokens are kept this long, so that it is possible to find out why one was rejected. */
-const REMEMBERED_MS = 7 * 24 * 3_600_000;
+const EXPIRED_TOKEN_RETENTION_MS = 7 * 24 * 3_600_000;
 
 export interface KeepAuthorityOptions {
   authority: Authority;
@@ -30,5 +30,5 @@ export async function keepOnce({ authority, store, clock, log }: Omit<KeepAuthor
     const { signsFromMs } = await authority.rotate();
     log.info({ signsFrom: new Date(signsFromMs).toISOString() }, 'authority.root-announced');
   }
-  await store.forgetExpired(nowMs - REMEMBERED_MS);
+  await store.forgetExpired(nowMs - EXPIRED_TOKEN_RETENTION_MS);
 }

@@ -2,36 +2,36 @@ import { X509Certificate } from 'node:crypto';
 import { CLOCK_SKEW_MS_MAX, ZhongkuiError } from '../contract.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
 import { fingerprintOf } from './encodings.ts';
-import { type MachineCertificate, readMachineCertificate } from './machine-certificate.ts';
+import { type HostCertificate, readHostCertificate } from './host-certificate.ts';
 import { isAnswerOf } from './proofs.ts';
 
-export interface Asked {
+export interface SentRequest {
   readonly cluster: string;
   readonly machine: string;
   readonly addresses: readonly string[];
   readonly csr: Uint8Array;
   readonly keyPem: string;
   /** SHA-256 of the root certificates that were trusted before the request. */
-  readonly believed: readonly string[];
+  readonly trustedRoots: readonly string[];
 }
 
 /** Accepts the CA's response only if an already trusted root signed it for exactly this request. Errors: CertificateRefused. */
-export function readAnswer(answer: CertificateAnswer, asked: Asked, nowMs: number): MachineCertificate {
-  const { cluster, machine, csr, keyPem, believed } = asked;
-  let received: MachineCertificate | undefined;
+export function readAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: number): HostCertificate {
+  const { cluster, machine, csr, keyPem, trustedRoots } = sent;
+  let received: HostCertificate | undefined;
   try {
     const roots = answer.roots.map((pem) => new X509Certificate(pem));
     const leaf = new X509Certificate(answer.certificate);
-    const signer = roots.find((root) => believed.includes(fingerprintOf(root.raw)) && isAnswerOf(cluster, root.publicKey, csr, answer));
+    const signer = roots.find((root) => trustedRoots.includes(fingerprintOf(root.raw)) && isAnswerOf(cluster, root.publicKey, csr, answer));
     if (!signer) throw refused('it is not signed by an authority that this host trusts');
     if (!leaf.checkIssued(signer) || !leaf.verify(signer.publicKey)) throw refused('its certificate was issued by another authority');
-    received = readMachineCertificate(answer.certificate + answer.roots.join(''), [keyPem]);
+    received = readHostCertificate(answer.certificate + answer.roots.join(''), [keyPem]);
   } catch (error) {
     if (error instanceof ZhongkuiError && error.code === 'CertificateRefused') throw error;
     throw refused('it cannot be read', error);
   }
   if (received.machine !== machine || received.cluster !== cluster) throw refused(`it is for ${received.machine}.${received.cluster}`);
-  const lacking = asked.addresses.find((address) => !received.addresses.includes(address));
+  const lacking = sent.addresses.find((address) => !received.addresses.includes(address));
   if (lacking !== undefined) throw refused(`its certificate is not for ${lacking}`);
   if (nowMs < received.notBeforeMs - CLOCK_SKEW_MS_MAX || nowMs >= received.notAfterMs)
     throw refused("its certificate is not valid by this host's clock: set the clock right");

@@ -16,8 +16,8 @@ import {
   signingRoot,
   trustedRoots,
 } from '../core/authority-rotation.ts';
-import { isLabel, machineNameOf } from '../core/machine-names.ts';
-import { assertPrivate, replaceFile, unlessGone } from './durable-file.ts';
+import { fullHostName, isLabel } from '../core/host-names.ts';
+import { assertPrivate, ignoreMissing, replaceFile } from './durable-file.ts';
 import { newPrivateKeyPem } from './encodings.ts';
 import { subjectAltName } from './request.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
@@ -78,7 +78,7 @@ export interface AuthorityOptions {
 /** Opens the authority, or creates it. Errors: KeyUnsafe, KeyMalformed, NoSuchKey. */
 export async function openAuthority({ directory, cluster: given, clock = systemClock }: AuthorityOptions): Promise<Authority> {
   const path = join(directory, 'authority.json');
-  if (given !== undefined) await found(path, given, clock);
+  if (given !== undefined) await createIfMissing(path, given, clock);
   const { cluster, roots: present } = await readAuthority(path);
   if (given !== undefined && given !== cluster)
     throw new ZhongkuiError('KeyMalformed', `${path} is the authority of ${cluster}, not of ${given}`);
@@ -103,13 +103,13 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
       const problem = rotationProblem(present, nowMs);
       if (problem) throw new ZhongkuiError('CertificateRefused', `the authority's key cannot be rotated now: ${problem}`);
       const next = await newRoot(cluster, nowMs, ANNOUNCED_MS);
-      await replaceFile(path, write([...needed(present, nowMs), next]));
+      await replaceFile(path, write([...pruneRoots(present, nowMs), next]));
       const { key: _, ...announced } = next;
       return announced;
     },
     async tidy() {
       const present = await roots();
-      const kept = needed(present, clock.nowMs());
+      const kept = pruneRoots(present, clock.nowMs());
       // If all roots have expired, keep the file, so that people can examine it.
       if (kept.length > 0 && write(kept) !== write(present)) await replaceFile(path, write(kept));
     },
@@ -124,10 +124,10 @@ const isAhead = (roots: readonly StoredRoot[], nowMs: number): boolean =>
   signingRoot(roots, nowMs) === undefined && roots.some(({ signsFromMs }) => signsFromMs > nowMs);
 
 /** Creates the authority's file, unless it exists. */
-async function found(path: string, cluster: string, clock: Clock): Promise<void> {
+async function createIfMissing(path: string, cluster: string, clock: Clock): Promise<void> {
   if (!isLabel(cluster)) throw new ZhongkuiError('CertificateRefused', `${cluster} is not a valid name for a cluster with certificates`);
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  if (await stat(path).catch(unlessGone)) return;
+  if (await stat(path).catch(ignoreMissing)) return;
   // Another process may do the same concurrently. Only one file is created, and both processes use it.
   await createFile(path, textOf(cluster, [await newRoot(cluster, clock.nowMs(), 0)]));
 }
@@ -135,7 +135,7 @@ async function found(path: string, cluster: string, clock: Clock): Promise<void>
 const textOf = (cluster: string, roots: readonly StoredRoot[]): string => `${JSON.stringify({ version: 1, cluster, roots }, null, 2)}\n`;
 
 async function readAuthority(path: string): Promise<z.infer<typeof fileSchema>> {
-  const text = await readFile(path, 'utf8').catch(unlessGone);
+  const text = await readFile(path, 'utf8').catch(ignoreMissing);
   if (text === undefined) throw new ZhongkuiError('NoSuchKey', `there is no authority in ${dirname(path)}`);
   await assertPrivate(path);
   const parsed = fileSchema.safeParse(jsonOf(text));
@@ -143,7 +143,7 @@ async function readAuthority(path: string): Promise<z.infer<typeof fileSchema>> 
   return parsed.data;
 }
 
-function needed(roots: readonly StoredRoot[], nowMs: number): StoredRoot[] {
+function pruneRoots(roots: readonly StoredRoot[], nowMs: number): StoredRoot[] {
   return trustedRoots(roots, nowMs).map((root) => (needsKey(roots, root, nowMs) ? root : { ...root, key: undefined }));
 }
 
@@ -196,7 +196,7 @@ async function issue(
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
-      subjectAltName(machineNameOf(machine, cluster), addresses),
+      subjectAltName(fullHostName(machine, cluster), addresses),
     ],
   });
   return { certificate: `${certificate.toString('pem')}\n`, serial, notAfterMs };

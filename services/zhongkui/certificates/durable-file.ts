@@ -20,7 +20,7 @@ export async function assertPrivate(path: string): Promise<void> {
 }
 
 /** A handler for `catch`. Returns undefined if the file does not exist. */
-export function unlessGone(error: NodeJS.ErrnoException): undefined {
+export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error;
   return undefined;
 }

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { createFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
-import type { MachineRecord, TokenRecord, TokenUse } from '../core/admission.ts';
+import type { HostRecord, TokenRecord, TokenUse } from '../core/admission.ts';
+import { isLabel } from '../core/host-names.ts';
 import { isTokenId } from '../core/join-token.ts';
-import { isLabel } from '../core/machine-names.ts';
-import { replaceFile, unlessGone } from './durable-file.ts';
+import { ignoreMissing, replaceFile } from './durable-file.ts';
 
 /**
  * The certificate authority's records of join tokens and hosts (called `machine` in stored fields). They contain no secrets: only the public key of a
@@ -20,9 +20,9 @@ export interface JoinStore {
   useOf(id: string): Promise<TokenUse | undefined>;
   /** Records this use of the token, unless it was used before. @returns the first use. */
   claim(id: string, use: TokenUse): Promise<TokenUse>;
-  machines(): Promise<MachineRecord[]>;
+  hosts(): Promise<HostRecord[]>;
   /** Replaces the record of the host. */
-  putMachine(record: MachineRecord): Promise<void>;
+  putHost(record: HostRecord): Promise<void>;
   tokens(): Promise<{ token: TokenRecord; use: TokenUse | undefined }[]>;
   /** Deletes tokens that expired before this time. */
   forgetExpired(beforeMs: number): Promise<void>;
@@ -37,7 +37,7 @@ const tokenSchema = z.object({
   expiresAtMs: z.number(),
 });
 const useSchema = z.object({ key: z.string(), machine: z.string(), atMs: z.number() });
-const machineSchema = z.object({
+const hostSchema = z.object({
   machine: z.string(),
   addresses: z.array(z.string()),
   token: z.string(),
@@ -52,9 +52,9 @@ const machineSchema = z.object({
  */
 export async function openJoinStore(directory: string): Promise<JoinStore> {
   const tokens = join(directory, 'tokens');
-  const machines = join(directory, 'machines');
+  const hostsDirectory = join(directory, 'machines');
   await mkdir(tokens, { recursive: true, mode: 0o700 });
-  await mkdir(machines, { recursive: true, mode: 0o700 });
+  await mkdir(hostsDirectory, { recursive: true, mode: 0o700 });
   const tokenFile = (id: string): string => join(tokens, `${checked(id, isTokenId)}.json`);
   const useFile = (id: string): string => join(tokens, `${checked(id, isTokenId)}.used.json`);
   const idsOfTokens = async (): Promise<string[]> =>
@@ -72,12 +72,12 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
       if (!first) throw new ZhongkuiError('JoinRefused', 'the token has expired');
       return first;
     },
-    async machines() {
-      const names = (await readdir(machines)).map((name) => name.replace(/\.json$/, '')).filter(isLabel);
-      const records = await Promise.all(names.map((name) => read(join(machines, `${name}.json`), machineSchema)));
+    async hosts() {
+      const names = (await readdir(hostsDirectory)).map((name) => name.replace(/\.json$/, '')).filter(isLabel);
+      const records = await Promise.all(names.map((name) => read(join(hostsDirectory, `${name}.json`), hostSchema)));
       return records.flatMap((record) => record ?? []);
     },
-    putMachine: (record) => replaceFile(join(machines, `${checked(record.machine, isLabel)}.json`), textOf(record)),
+    putHost: (record) => replaceFile(join(hostsDirectory, `${checked(record.machine, isLabel)}.json`), textOf(record)),
     async tokens() {
       const all = await Promise.all((await idsOfTokens()).map(async (id) => ({ token: await store.find(id), use: await store.useOf(id) })));
       return all.flatMap(({ token, use }) => (token ? [{ token, use }] : []));
@@ -95,15 +95,15 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
 }
 
 /** Checks a name before it becomes a file name. Callers have already checked it; this protects against mistakes. */
-function checked(name: string, isOne: (name: string) => boolean): string {
-  if (!isOne(name)) throw new ZhongkuiError('JoinRefused', 'this is not a valid name of a token or a host');
+function checked(name: string, isValid: (name: string) => boolean): string {
+  if (!isValid(name)) throw new ZhongkuiError('JoinRefused', 'this is not a valid name of a token or a host');
   return name;
 }
 
 const textOf = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
 async function read<T>(path: string, schema: z.ZodType<T>): Promise<T | undefined> {
-  const text = await readFile(path, 'utf8').catch(unlessGone);
+  const text = await readFile(path, 'utf8').catch(ignoreMissing);
   if (text === undefined) return undefined;
   return schema.parse(JSON.parse(text));
 }

@@ -17,10 +17,10 @@ import { pause } from '../../base/pause.ts';
 import { type Random, systemRandom } from '../../base/random.ts';
 import type { TlsMaterial } from '../../kuafu/tls-contract.ts';
 import { renewalPlan } from '../core/certificate-renewal.ts';
-import { certifiedNameOf } from '../core/machine-names.ts';
-import type { AskAuthority } from './join-machine.ts';
-import type { MachineCertificate } from './machine-certificate.ts';
-import { loadMachine, type MachineFiles } from './machine-files.ts';
+import { certifiedNameOf } from '../core/host-names.ts';
+import type { HostCertificate } from './host-certificate.ts';
+import { type HostFiles, loadHostCertificate } from './host-files.ts';
+import type { AuthorityClient } from './join-host.ts';
 
 /**
  * Provides a process with its host's certificate: reads it, passes it to Kuafu, and renews it in time. It also notices when another process on the
@@ -30,40 +30,40 @@ import { loadMachine, type MachineFiles } from './machine-files.ts';
 export interface CertificateKeeper extends TlsMaterial {
   clientOptions(host: string): ConnectionOptions;
   serverOptions(): TlsOptions;
-  readonly current: MachineCertificate;
+  readonly current: HostCertificate;
   /** Renews the certificate now, even if that is not due. Errors: CertificateRefused, Unavailable. */
   renewNow(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface KeeperOptions {
-  files: MachineFiles;
+  files: HostFiles;
   /** How to reach the authority. @default the process does not renew the certificate, and only follows changes of the files */
-  ask?: Pick<AskAuthority, 'renew'>;
+  ask?: Pick<AuthorityClient, 'renew'>;
   clock?: Clock;
   random?: Random;
   log?: Logger;
 }
 
 /** Interval for polling the files, because not all file systems report changes. */
-const LOOK_MS = 30_000;
+const POLL_MS = 30_000;
 
 /** Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
 export async function openCertificateKeeper(options: KeeperOptions): Promise<CertificateKeeper> {
-  const keeper = new Keeper(options, await loadMachine(options.files));
+  const keeper = new Keeper(options, await loadHostCertificate(options.files));
   keeper.start();
   return keeper;
 }
 
 class Keeper implements CertificateKeeper {
-  readonly #files: MachineFiles;
-  readonly #ask: Pick<AskAuthority, 'renew'> | undefined;
+  readonly #files: HostFiles;
+  readonly #ask: Pick<AuthorityClient, 'renew'> | undefined;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #log: Logger;
   readonly #closing = new AbortController();
   readonly #listeners = new Set<() => void>();
-  #current: MachineCertificate;
+  #current: HostCertificate;
   #context: SecureContext;
   #jitter: number;
   #failedAtMs: number | undefined;
@@ -73,7 +73,7 @@ class Keeper implements CertificateKeeper {
   /** Ends the pause of the renewal loop. */
   #wake = new AbortController();
 
-  constructor({ files, ask, clock = systemClock, random = systemRandom, log = silentLogger }: KeeperOptions, current: MachineCertificate) {
+  constructor({ files, ask, clock = systemClock, random = systemRandom, log = silentLogger }: KeeperOptions, current: HostCertificate) {
     this.#files = files;
     this.#ask = ask;
     this.#clock = clock;
@@ -97,7 +97,7 @@ class Keeper implements CertificateKeeper {
     this.#ended = this.#keep();
   }
 
-  get current(): MachineCertificate {
+  get current(): HostCertificate {
     return this.#current;
   }
 
@@ -126,8 +126,8 @@ class Keeper implements CertificateKeeper {
   async renewNow(): Promise<void> {
     if (!this.#ask) throw new Error('this keeper was not told how to renew');
     // This module is slow to load and needed only once a day.
-    const { renewMachine } = await import('./join-machine.ts');
-    this.#switchTo(await renewMachine(this.#files, this.#current, this.#ask, () => this.#clock.nowMs()));
+    const { renewHostCertificate } = await import('./join-host.ts');
+    this.#switchTo(await renewHostCertificate(this.#files, this.#current, this.#ask, () => this.#clock.nowMs()));
   }
 
   async close(): Promise<void> {
@@ -143,7 +143,7 @@ class Keeper implements CertificateKeeper {
       const nowMs = this.#clock.nowMs();
       const { urgency, waitMs } = renewalPlan(this.#current, nowMs, this.#failedAtMs, this.#jitter);
       if (waitMs > 0 || !this.#ask) {
-        await this.#pause(this.#ask ? Math.min(waitMs, LOOK_MS) : LOOK_MS);
+        await this.#pause(this.#ask ? Math.min(waitMs, POLL_MS) : POLL_MS);
         await this.#reload();
         continue;
       }
@@ -176,14 +176,14 @@ class Keeper implements CertificateKeeper {
 
   async #read(): Promise<void> {
     try {
-      const found = await loadMachine(this.#files);
+      const found = await loadHostCertificate(this.#files);
       if (!this.#closing.signal.aborted && found.serial !== this.#current.serial) this.#switchTo(found);
     } catch (error) {
       this.#log.error({ reason: messageOf(error) }, 'certificate.unreadable');
     }
   }
 
-  #switchTo(found: MachineCertificate): void {
+  #switchTo(found: HostCertificate): void {
     if (found.serial === this.#current.serial) return;
     this.#context = createSecureContext(contextOf(found));
     this.#current = found;
@@ -201,7 +201,7 @@ class Keeper implements CertificateKeeper {
 /**
  * Uses only TLS 1.3, without session resumption: a resumed session would not check the peer's certificate again, which may have expired in the meantime.
  */
-function contextOf({ certificate, keyPem, roots }: MachineCertificate): SecureContextOptions {
+function contextOf({ certificate, keyPem, roots }: HostCertificate): SecureContextOptions {
   return {
     cert: certificate,
     key: keyPem,

@@ -3,7 +3,7 @@ import { messageOf } from '../../base/errors.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { type Requested, requestProblem } from '../core/admission.ts';
 import { isDer } from '../core/der.ts';
-import { machineNameOf } from '../core/machine-names.ts';
+import { fullHostName } from '../core/host-names.ts';
 import { CSR_BYTES_MAX } from '../join-contract.ts';
 import { canonicalAddress, fingerprintOf, isP256 } from './encodings.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
@@ -17,7 +17,7 @@ export async function createRequest(
     name: `CN=${machine}`,
     keys: await cryptoKeysOf(privateKeyPem),
     signingAlgorithm: ALGORITHM,
-    extensions: [subjectAltName(machineNameOf(machine, cluster), addresses)],
+    extensions: [subjectAltName(fullHostName(machine, cluster), addresses)],
   });
   return Buffer.from(request.rawData);
 }

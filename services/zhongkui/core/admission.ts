@@ -7,7 +7,7 @@
  *   - An address belongs to the host that has a valid certificate for it, unless the token lists it. Any host may have loopback addresses.
  *   - A renewal may not ask for more than the current certificate contains.
  */
-import { addressProblem, isLabel, isLoopback, machineNameOf } from './machine-names.ts';
+import { addressProblem, fullHostName, isLabel, isLoopback } from './host-names.ts';
 
 /** The authority's record of a join token. */
 export interface TokenRecord {
@@ -30,7 +30,7 @@ export interface TokenUse {
 }
 
 /** The authority's record of a host and its latest certificate. */
-export interface MachineRecord {
+export interface HostRecord {
   readonly machine: string;
   readonly addresses: readonly string[];
   /** Id of the token with which the host joined. */
@@ -58,7 +58,7 @@ export const ADDRESSES_MAX = 16;
 export function requestProblem(requested: Requested, cluster: string): string | undefined {
   const { machine, names, addresses } = requested;
   if (!isLabel(machine)) return 'the subject must be CN=<host>, in lower-case letters, digits and dashes';
-  const own = machineNameOf(machine, cluster);
+  const own = fullHostName(machine, cluster);
   if (names.length !== 1 || names[0] !== own) return `its only name must be ${own}`;
   if (addresses.length > ADDRESSES_MAX) return `it has more than ${ADDRESSES_MAX} addresses`;
   if (new Set(addresses).size < addresses.length) return 'it contains an address twice';
@@ -78,15 +78,10 @@ export function tokenProblem(token: TokenRecord, use: TokenUse | undefined, requ
 }
 
 /** Checks whether a token is valid for this host name and its addresses. */
-export function placeProblem(
-  token: TokenRecord,
-  requested: Requested,
-  machines: Iterable<MachineRecord>,
-  nowMs: number,
-): string | undefined {
+export function hostProblem(token: TokenRecord, requested: Requested, hosts: Iterable<HostRecord>, nowMs: number): string | undefined {
   const { machine, addresses } = requested;
   if (token.machine !== undefined && token.machine !== machine) return `the token is for ${token.machine}, not for ${machine}`;
-  for (const known of machines) {
+  for (const known of hosts) {
     if (known.machine === machine) {
       if (known.barred !== undefined && token.machine !== machine) return `${machine} is barred: ${known.barred}`;
       if (token.machine === undefined && known.token !== token.id)
@@ -97,19 +92,19 @@ export function placeProblem(
     }
   }
   if (token.addresses === undefined) return undefined;
-  const strange = addresses.find((address) => !token.addresses!.includes(address) && !isLoopback(address));
-  return strange === undefined ? undefined : `the token does not allow ${strange}`;
+  const disallowed = addresses.find((address) => !token.addresses!.includes(address) && !isLoopback(address));
+  return disallowed === undefined ? undefined : `the token does not allow ${disallowed}`;
 }
 
 /** Checks whether a certificate may be renewed with the requested contents. */
 export function renewalProblem(
   current: Pick<Requested, 'machine' | 'addresses'>,
   requested: Requested,
-  known: MachineRecord | undefined,
+  known: HostRecord | undefined,
 ): string | undefined {
   const { machine } = current;
   if (requested.machine !== machine) return `the certificate belongs to ${machine}, not to ${requested.machine}`;
   if (known?.barred !== undefined) return `${machine} is barred: ${known.barred}`;
-  const strange = requested.addresses.find((address) => !current.addresses.includes(address));
-  return strange === undefined ? undefined : `the certificate is not for ${strange}: join again with a token to change addresses`;
+  const disallowed = requested.addresses.find((address) => !current.addresses.includes(address));
+  return disallowed === undefined ? undefined : `the certificate is not for ${disallowed}: join again with a token to change addresses`;
 }

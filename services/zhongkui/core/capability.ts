@@ -1,6 +1,6 @@
 import { type Capability, OPERATIONS, type Operation, ZhongkuiError } from '../contract.ts';
 import { formatLimits, isWithinLimits, limitsProblem, parseLimits } from './limits.ts';
-import { covers, cut, resourceProblem } from './resource.ts';
+import { covers, resourceProblem, truncate } from './resource.ts';
 
 /**
  * Capabilities add up: a holder may do everything that any of them allows, and none restricts another. So whether a set of capabilities is *narrower* must be
@@ -39,11 +39,11 @@ export function capabilitiesProblem(capabilities: readonly Capability[]): string
   if (capabilities.length > CAPABILITIES_MAX) return `a token has at most ${CAPABILITIES_MAX} capabilities`;
   for (const { resource, operations, limits } of capabilities) {
     const problem = resourceProblem(resource) ?? limitsProblem(limits);
-    if (problem !== undefined) return `${JSON.stringify(cut(String(resource)))} ${problem}`;
-    if (operations.length === 0) return `${cut(resource)} has no operation`;
-    if (new Set(operations).size < operations.length) return `${cut(resource)} lists an operation twice`;
+    if (problem !== undefined) return `${JSON.stringify(truncate(String(resource)))} ${problem}`;
+    if (operations.length === 0) return `${truncate(resource)} has no operation`;
+    if (new Set(operations).size < operations.length) return `${truncate(resource)} lists an operation twice`;
     const unknown = operations.find((operation) => !OPERATIONS.includes(operation));
-    if (unknown !== undefined) return `${JSON.stringify(cut(String(unknown)))} is not one of ${OPERATIONS.join(', ')}`;
+    if (unknown !== undefined) return `${JSON.stringify(truncate(String(unknown)))} is not one of ${OPERATIONS.join(', ')}`;
   }
   return undefined;
 }
@@ -59,10 +59,10 @@ export function parseCapability(text: string): Capability {
   const colon = text.lastIndexOf(':');
   const resource = text.slice(0, colon);
   if (colon < 0 || text.startsWith('//', colon + 1))
-    throw new ZhongkuiError('InvalidCapability', `${JSON.stringify(cut(text))} is not <resource>:<operation>,<operation>`);
+    throw new ZhongkuiError('InvalidCapability', `${JSON.stringify(truncate(text))} is not <resource>:<operation>,<operation>`);
   const [operations, ...rest] = text.slice(colon + 1).split(';');
   const limits = parseLimits(rest);
-  if (typeof limits === 'string') throw new ZhongkuiError('InvalidCapability', `${JSON.stringify(cut(text))}: ${limits}`);
+  if (typeof limits === 'string') throw new ZhongkuiError('InvalidCapability', `${JSON.stringify(truncate(text))}: ${limits}`);
   const capability: Capability = { resource, operations: operations!.split(',') as Operation[], ...(limits && { limits }) };
   checkCapabilities([capability]);
   return capability;

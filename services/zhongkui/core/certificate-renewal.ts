@@ -12,7 +12,7 @@
  *   2. after a failure before the end, the next attempt comes before the end, if more than a second is left;
  *   3. the urgency never decreases over time.
  */
-export interface Life {
+export interface Validity {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
 }
@@ -39,18 +39,18 @@ export const PAUSE_MS_MAX = 600_000;
 /** An expired certificate can't be renewed. New files are noticed at once, so this only limits the log messages. */
 export const PAUSE_EXPIRED_MS = 60_000;
 
-export function renewalDueMs({ notBeforeMs, notAfterMs }: Life, jitter: number): number {
+export function renewalDueMs({ notBeforeMs, notAfterMs }: Validity, jitter: number): number {
   return notBeforeMs + (notAfterMs - notBeforeMs) * (DUE_SHARE - JITTER_SHARE * jitter);
 }
 
 /** `failedAtMs`: time of the last failed attempt, if any. `jitter`: in [0, 1), chosen once per certificate. */
-export function renewalPlan(life: Life, nowMs: number, failedAtMs: number | undefined, jitter: number): RenewalPlan {
-  const dueMs = renewalDueMs(life, jitter);
-  const tryMs = failedAtMs === undefined ? dueMs : Math.max(dueMs, failedAtMs + pauseMs(life.notAfterMs - failedAtMs, jitter));
-  return { urgency: urgencyAt(life, nowMs, dueMs), waitMs: Math.max(0, tryMs - nowMs) };
+export function renewalPlan(validity: Validity, nowMs: number, failedAtMs: number | undefined, jitter: number): RenewalPlan {
+  const dueMs = renewalDueMs(validity, jitter);
+  const tryMs = failedAtMs === undefined ? dueMs : Math.max(dueMs, failedAtMs + pauseMs(validity.notAfterMs - failedAtMs, jitter));
+  return { urgency: urgencyAt(validity, nowMs, dueMs), waitMs: Math.max(0, tryMs - nowMs) };
 }
 
-function urgencyAt({ notAfterMs }: Life, nowMs: number, dueMs: number): Urgency {
+function urgencyAt({ notAfterMs }: Validity, nowMs: number, dueMs: number): Urgency {
   if (nowMs >= notAfterMs) return 'expired';
   if (nowMs < dueMs) return 'fresh';
   return nowMs < (dueMs + notAfterMs) / 2 ? 'due' : 'late';

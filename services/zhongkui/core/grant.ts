@@ -54,7 +54,7 @@ function checkDelegation(parent: ChainLink, child: ChainLink): void {
  * When a token stops being accepted. Clocks may differ by up to CLOCK_SKEW_MS_MAX, so tokens get that much leeway at both ends: a new token is valid
  * everywhere at once, and an expired one is invalid everywhere a minute later.
  */
-export const countsUntilMs = (expiresAtMs: number): number => expiresAtMs + CLOCK_SKEW_MS_MAX;
+export const acceptedUntilMs = (expiresAtMs: number): number => expiresAtMs + CLOCK_SKEW_MS_MAX;
 
 export interface Refusal {
   readonly code: ZhongkuiCode;
@@ -62,7 +62,7 @@ export interface Refusal {
 }
 
 export function timeRefusal({ notBeforeMs, expiresAtMs }: Pick<Grant, 'notBeforeMs' | 'expiresAtMs'>, nowMs: number): Refusal | undefined {
-  if (nowMs >= countsUntilMs(expiresAtMs)) return { code: 'TokenExpired', reason: `the token expired at ${isoTime(expiresAtMs)}` };
+  if (nowMs >= acceptedUntilMs(expiresAtMs)) return { code: 'TokenExpired', reason: `the token expired at ${isoTime(expiresAtMs)}` };
   if (nowMs < notBeforeMs - CLOCK_SKEW_MS_MAX)
     return { code: 'TokenNotYetValid', reason: `the token is valid from ${isoTime(notBeforeMs)}` };
   if (notBeforeMs >= expiresAtMs) return { code: 'TokenExpired', reason: 'the token expires before it becomes valid' };

@@ -1,5 +1,5 @@
 import { CERTIFICATE_LIFE_MS } from './authority-rotation.ts';
-import { isLabel } from './machine-names.ts';
+import { isLabel } from './host-names.ts';
 
 /**
  * A *join token* lets one new host join the cluster, once. Its text is:

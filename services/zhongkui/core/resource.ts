@@ -35,7 +35,8 @@ const FORBIDDEN = /[\\]|\p{Cc}|\p{Zl}|\p{Zp}|[\u061c\u200e\u200f\u202a-\u202e\u2
 
 export function parseResource(text: string): Resource {
   const problem = resourceProblem(text);
-  if (problem !== undefined) throw new ZhongkuiError('InvalidResource', `${quote(text)} ${problem}`, { details: { resource: cut(text) } });
+  if (problem !== undefined)
+    throw new ZhongkuiError('InvalidResource', `${quote(text)} ${problem}`, { details: { resource: truncate(text) } });
   const at = text.indexOf('://');
   const path = text.indexOf('/', at + 3);
   const rest = text.slice(path + 1);
@@ -81,7 +82,7 @@ function segmentProblem(segment: string, ascii: boolean): string | undefined {
   if (segment.includes('%')) {
     const name = unescapeSegment(segment);
     if (name === undefined || name.includes('\0'))
-      return `has the segment ${JSON.stringify(cut(segment))}: escape only where necessary, with capital letters, and write % as %25`;
+      return `has the segment ${JSON.stringify(truncate(segment))}: escape only where necessary, with capital letters, and write % as %25`;
   }
   if (bytesOf(segment, ascii) > SEGMENT_BYTES_MAX) return `has a segment longer than ${SEGMENT_BYTES_MAX} bytes`;
   return undefined;
@@ -123,7 +124,7 @@ function utf8Bytes(text: string): number {
   return bytes;
 }
 
-const CUT_CHARACTERS = 200;
+const TRUNCATE_CHARACTERS = 200;
 /** Shortens text from untrusted sources for messages. `quote` also escapes characters that a terminal would interpret. */
-export const cut = (text: string): string => (text.length > CUT_CHARACTERS ? `${text.slice(0, CUT_CHARACTERS)}…` : text);
-const quote = (text: unknown): string => (typeof text === 'string' ? JSON.stringify(cut(text)) : 'a resource');
+export const truncate = (text: string): string => (text.length > TRUNCATE_CHARACTERS ? `${text.slice(0, TRUNCATE_CHARACTERS)}…` : text);
+const quote = (text: unknown): string => (typeof text === 'string' ? JSON.stringify(truncate(text)) : 'a resource');

@@ -3,23 +3,23 @@ import { stat } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 
 /** Interval for polling the file, because change events can be lost, and some file systems do not send any. */
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 /** Reread a file that seems unchanged every this many polls, in case the last read failed. */
 const READ_EVERY = 12;
 /** Debounce time for change events, because one change usually causes several. */
-const SETTLE_MS = 20;
+const DEBOUNCE_MS = 20;
 
 /**
  * Calls `onChange` soon after a file may have changed. Watches the directory, because an atomic rename replaces the file's inode. Does not keep the
  * process alive. @returns a function that stops watching
  */
-export function watchFile(path: string, look: () => void): () => void {
-  let settling: NodeJS.Timeout | undefined;
-  const soon = (): void => {
-    settling ??= setTimeout(() => {
-      settling = undefined;
-      look();
-    }, SETTLE_MS).unref();
+export function watchFile(path: string, onChange: () => void): () => void {
+  let debounceTimer: NodeJS.Timeout | undefined;
+  const debounce = (): void => {
+    debounceTimer ??= setTimeout(() => {
+      debounceTimer = undefined;
+      onChange();
+    }, DEBOUNCE_MS).unref();
   };
   let last = { version: '', checks: 0 };
   const check = async (): Promise<void> => {
@@ -27,15 +27,15 @@ export function watchFile(path: string, look: () => void): () => void {
     const version = found ? `${found.ino} ${found.size} ${found.mtimeMs} ${found.ctimeMs}` : 'none';
     if (version === last.version && ++last.checks < READ_EVERY) return;
     last = { version, checks: 0 };
-    look();
+    onChange();
   };
-  const timer = setInterval(check, LOOK_MS).unref();
+  const timer = setInterval(check, POLL_MS).unref();
   const name = basename(path);
   let watcher: FSWatcher | undefined;
   try {
     // In a mounted directory, such as one of Kubernetes, a symbolic link changes (`..data`) instead of the file itself.
     watcher = watch(dirname(path), { persistent: false }, (_, changed) => {
-      if (changed === null || changed === name || changed.startsWith('..')) soon();
+      if (changed === null || changed === name || changed.startsWith('..')) debounce();
     });
     watcher.on('error', () => watcher?.close());
   } catch {
@@ -43,7 +43,7 @@ export function watchFile(path: string, look: () => void): () => void {
   }
   return () => {
     clearInterval(timer);
-    clearTimeout(settling);
+    clearTimeout(debounceTimer);
     watcher?.close();
   };
 }

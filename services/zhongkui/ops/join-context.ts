@@ -4,7 +4,7 @@ import type { Authority, SigningRoot } from '../certificates/authority.ts';
 import type { JoinStore } from '../certificates/join-store.ts';
 import { signAnswer } from '../certificates/proofs.ts';
 import type { ReadRequest } from '../certificates/request.ts';
-import type { MachineRecord } from '../core/admission.ts';
+import type { HostRecord } from '../core/admission.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
 
 /** Shared by both operations that issue certificates. */
@@ -34,12 +34,12 @@ export async function certify(
   { authority, store }: JoinContext,
   request: ReadRequest,
   csr: Uint8Array,
-  token: MachineRecord['token'],
+  token: HostRecord['token'],
 ): Promise<CertificateAnswer & { serial: string }> {
   const { machine, addresses, spki } = request;
   const root: SigningRoot = await authority.signing();
   const { certificate, serial, notAfterMs } = await authority.issue(root, { machine, addresses, spki });
-  await store.putMachine({ machine, addresses, token, serial, notAfterMs });
+  await store.putHost({ machine, addresses, token, serial, notAfterMs });
   const answer = { certificate, roots: (await authority.trusted()).map((each) => each.certificate) };
   return { ...answer, signature: signAnswer(authority.cluster, root.key, csr, answer), serial };
 }

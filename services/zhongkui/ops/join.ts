@@ -1,7 +1,7 @@
 import { provesJoin } from '../certificates/proofs.ts';
 import { readRequest } from '../certificates/request.ts';
 import { ZhongkuiError } from '../contract.ts';
-import { placeProblem, tokenProblem } from '../core/admission.ts';
+import { hostProblem, tokenProblem } from '../core/admission.ts';
 import { isTokenId } from '../core/join-token.ts';
 import type { CertificateAnswer, JoinRequest } from '../join-contract.ts';
 import { certify, type JoinContext } from './join-context.ts';
@@ -25,9 +25,9 @@ export function join(context: JoinContext) {
         const requested = await readRequest(csr, authority.cluster);
         const nowMs = clock.nowMs();
         const known = await store.useOf(id);
-        const unfit = tokenProblem(token, known, requested, nowMs);
-        if (unfit) throw refused(unfit, known !== undefined);
-        const problem = placeProblem(token, requested, await store.machines(), nowMs);
+        const rejection = tokenProblem(token, known, requested, nowMs);
+        if (rejection) throw refused(rejection, known !== undefined);
+        const problem = hostProblem(token, requested, await store.hosts(), nowMs);
         if (problem) throw refused(problem);
         // Another process with the same files may have claimed the token in the meantime.
         const use = await store.claim(id, { key: requested.key, machine: requested.machine, atMs: nowMs });
@@ -46,6 +46,6 @@ export function join(context: JoinContext) {
 
 /** `used` marks a token that was already used. The caller may be the host that used it, and can then give a better explanation. */
 function refused(reason: string, used = false): ZhongkuiError {
-  const told = `${reason}: create a new one on the authority's host with "feitian key join-token"`;
-  return new ZhongkuiError('JoinRefused', told, used ? { details: { used } } : undefined);
+  const message = `${reason}: create a new one on the authority's host with "feitian key join-token"`;
+  return new ZhongkuiError('JoinRefused', message, used ? { details: { used } } : undefined);
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { issuerOf } from '../certificates/authority.ts';
 import { isP256 } from '../certificates/encodings.ts';
-import { subjectOf } from '../certificates/machine-certificate.ts';
+import { subjectOf } from '../certificates/host-certificate.ts';
 import { provesRenewal } from '../certificates/proofs.ts';
 import { readRequest } from '../certificates/request.ts';
 import { CLOCK_SKEW_MS_MAX, ZhongkuiError } from '../contract.ts';
@@ -23,7 +23,7 @@ export function renew(context: JoinContext) {
       throw refused('the request is not signed by its key');
     return await context.inTurn(async () => {
       const requested = await readRequest(request.csr, cluster);
-      const known = (await store.machines()).find(({ machine }) => machine === current.machine);
+      const known = (await store.hosts()).find(({ machine }) => machine === current.machine);
       const problem = renewalProblem(current, requested, known);
       if (problem) {
         log.warn({ machine: current.machine, reason: problem }, 'renewal.refused');

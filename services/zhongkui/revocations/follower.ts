@@ -23,8 +23,8 @@ export interface FollowerOptions {
 }
 
 /** Confirm three times within the freshness window, so that two requests may be lost. */
-const ASK_MS = REVOCATION_FRESH_MS / 3;
-const ASK_AGAIN_MS = 1_000;
+const CONFIRM_EVERY_MS = REVOCATION_FRESH_MS / 3;
+const CONFIRM_RETRY_MS = 1_000;
 
 export interface RevocationFollower extends RevocationView {
   /** Resolves when the copy is fresh for the first time. Rejects with the signal's reason, or if this process may not read the revocations. */
@@ -34,23 +34,23 @@ export interface RevocationFollower extends RevocationView {
 }
 
 export function followRevocations({ nuwa, log, signal, clock = systemClock }: FollowerOptions): RevocationFollower {
-  const picture = new Picture(clock);
+  const copy = new LocalCopy(clock);
   let refuse: (why: unknown) => void = () => {};
   const follow = async (): Promise<void> => {
-    for await (const news of nuwa.follow(REVOCATIONS_PATH, { signal })) picture.take(news);
+    for await (const update of nuwa.follow(REVOCATIONS_PATH, { signal })) copy.take(update);
   };
-  const ask = async (): Promise<void> => {
+  const confirmLoop = async (): Promise<void> => {
     while (!signal.aborted) {
       const askedAtMs = clock.monotonicMs();
-      let waitMs = ASK_MS;
+      let waitMs = CONFIRM_EVERY_MS;
       try {
-        picture.confirm(await touchedAt(nuwa), askedAtMs);
+        copy.confirm(await lastRevocationRevision(nuwa), askedAtMs);
       } catch (error) {
-        waitMs = ASK_AGAIN_MS;
+        waitMs = CONFIRM_RETRY_MS;
         if (!signal.aborted)
-          log.warn({ problem: messageOf(error), freshForMs: picture.freshUntilMs - askedAtMs }, 'zhongkui.revocations.unconfirmed');
+          log.warn({ problem: messageOf(error), freshForMs: copy.freshUntilMs - askedAtMs }, 'zhongkui.revocations.unconfirmed');
       }
-      picture.forgetEnded();
+      copy.forgetEnded();
       await pause(waitMs, signal, { clock, ref: false });
     }
   };
@@ -60,7 +60,7 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
     refuse(error);
   });
   const fresh = new Promise<void>((resolve, reject) => {
-    picture.onFresh = resolve;
+    copy.onFresh = resolve;
     refuse = reject;
     const abort = (): void => reject(signal.reason);
     if (signal.aborted) abort();
@@ -69,21 +69,21 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
   fresh.catch(() => {});
   return {
     get version() {
-      return picture.version;
+      return copy.version;
     },
     get revocations() {
-      return picture.revocations;
+      return copy.revocations;
     },
     get freshUntilMs() {
-      return picture.freshUntilMs;
+      return copy.freshUntilMs;
     },
     fresh,
-    ended: Promise.all([following, ask()]).then(() => {}),
+    ended: Promise.all([following, confirmLoop()]).then(() => {}),
   };
 }
 
 /** The revision of the last revocation; 0 if there was none. */
-async function touchedAt(nuwa: Pick<NuwaClient, 'get'>): Promise<number> {
+async function lastRevocationRevision(nuwa: Pick<NuwaClient, 'get'>): Promise<number> {
   try {
     return (await nuwa.get(REVOCATIONS_PATH)).modifyRevision;
   } catch (error) {
@@ -92,7 +92,7 @@ async function touchedAt(nuwa: Pick<NuwaClient, 'get'>): Promise<number> {
   }
 }
 
-class Picture implements RevocationView {
+class LocalCopy implements RevocationView {
   version = 1;
   freshUntilMs = Number.NEGATIVE_INFINITY;
   onFresh: () => void = () => {};
@@ -111,13 +111,13 @@ class Picture implements RevocationView {
     return this.#entries;
   }
 
-  take(news: Followed): void {
-    if (news.kind === 'snapshot') {
+  take(update: Followed): void {
+    if (update.kind === 'snapshot') {
       this.#entries.clear();
-      for (const { path, value } of news.nodes) this.#put(path, value);
-      this.#advance(news.revision);
+      for (const { path, value } of update.nodes) this.#put(path, value);
+      this.#advance(update.revision);
     } else {
-      const { kind, path, value, revision } = news.event;
+      const { kind, path, value, revision } = update.event;
       if (kind === 'deleted') this.#entries.delete(nameOf(path));
       else this.#put(path, value ?? new Uint8Array());
       this.#advance(revision);

@@ -9,7 +9,7 @@ import { createReportBackup } from '../../../activities/backup/report-backup.ts'
 import { createSaveParts } from '../../../activities/backup/save-parts.ts';
 import type { PartTarget } from '../../../activities/backup/services.ts';
 import { findSets, openStore } from '../../../services/backup/client.ts';
-import { type BackupStore, MENDABLE, SAVE_STEPS, type SaveStep } from '../../../services/backup/contract.ts';
+import { type BackupStore, FIXABLE, SAVE_STEPS, type SaveStep } from '../../../services/backup/contract.ts';
 import { setName } from '../../../services/backup/core/sets.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
 import { NuwaError } from '../../../services/nuwa/contract.ts';
@@ -185,13 +185,13 @@ describe('a directory that backups cannot use', () => {
       const store = openStore(directory);
       const failureOf = (work: Promise<unknown>) => work.catch((error) => explainBackup(error));
       expect(await failureOf(store.put('large', bytes()))).toMatchObject({
-        type: MENDABLE,
+        type: FIXABLE,
         message: expect.stringContaining('the disk is full'),
       });
       expect(await namesIn(store)).toEqual([]);
       await runProgram('mount', ['-o', 'remount,ro', directory], { timeoutMs: 10_000 });
       expect(await failureOf(store.put('small', textPieces('x')))).toMatchObject({
-        type: MENDABLE,
+        type: FIXABLE,
         message: expect.stringContaining('the disk is read-only'),
       });
       await runProgram('mount', ['-o', 'remount,rw,size=8m', directory], { timeoutMs: 10_000 });

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { checkSubmitter } from '../../../activities/fuxi/check-submitter.ts';
 import { type Job, parseJob } from '../../../services/fuxi/core/document.ts';
-import { touchedBy } from '../../../services/fuxi/core/submission.ts';
+import { fileAccessesOf } from '../../../services/fuxi/core/submission.ts';
 import { jobChallenge } from '../../../services/fuxi/sign-job.ts';
 import {
   createGuard,
@@ -144,5 +144,5 @@ test.each([
     tasks: { map: { run: { command: ['cat'] } } },
     pipes: [{ source: { filePattern }, destination: { accessPoint: 'map:input' } }, out],
   });
-  expect(touchedBy(job).filter(({ operation }) => operation === 'read')).toEqual([{ operation: 'read', path }]);
+  expect(fileAccessesOf(job).filter(({ operation }) => operation === 'read')).toEqual([{ operation: 'read', path }]);
 });

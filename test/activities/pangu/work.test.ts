@@ -102,7 +102,7 @@ describe('balance while replicas are missing', () => {
 
 describe('repair and drain', () => {
   beforeAll(async () => {
-    await openCluster({ control: { watchMs: 100, mendMs: 100 } });
+    await openCluster({ control: { watchMs: 100, repairMs: 100 } });
     // The control loop would be quicker.
     await master.claimRepair({ holder: 'test', forMs: 3_600_000 });
   });

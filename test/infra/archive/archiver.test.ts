@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { restoreMoment } from '../../../infra/backup/archive/restore.ts';
+import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
 import { writeArchiveSettings } from '../../../infra/backup/archive/settings.ts';
 import { readArchiveStatus } from '../../../infra/backup/archive/status.ts';
 import type { ArchiverOptions } from '../../../services/archive/archiver.ts';
@@ -45,7 +45,7 @@ function interrupted(store: BackupStore, name: RegExp, meanwhile: () => Promise<
     }
   }
   return {
-    place: store.place,
+    location: store.location,
     put: (file, content) => store.put(file, until(file, content)),
     get: (file, start) => store.get(file, start),
     has: (file) => store.has(file),
@@ -92,7 +92,7 @@ test('a base backup that fails is told, also while the log is stored', async () 
   const store = interrupted(database.store, /files\.tar\.gz$/, async () => {
     throw new Error('there is no room for it');
   });
-  await database.startArchiver({ store, baseEveryMs: 0, lookEveryMs: 600_000 });
+  await database.startArchiver({ store, baseEveryMs: 0, pollEveryMs: 600_000 });
   await database.until(({ problem }) => problem?.isBase === true);
   await database.archivedTo(await write('while there is no base backup'));
   expect(database.status.problem).toMatchObject({ message: 'there is no room for it', isBase: true });
@@ -178,7 +178,7 @@ test('with standbys, other bytes in a segment of an abandoned timeline begin no 
   await writeFile(copy, 'only its beginning');
   const options = { cluster, databaseUrl: database.url, dataDir, store, runAs: undefined, log: silentLogger };
   const promoted = new Archiver({ ...options, keepMs: () => 1e9, followsTimelines: true, onStatus: () => {} });
-  expect(await promoted.take(last, copy)).toBe('ok');
+  expect(await promoted.archiveFile(last, copy)).toBe('ok');
   await Promise.all([promoted.stop(), rm(history), rm(copy)]);
   expect((await readSeries(store)).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
 });
@@ -202,7 +202,7 @@ test('after all that the archive brings back everything', async () => {
   const { clusterDir, store } = database;
   await database.startArchiver();
   await database.stopAll();
-  await restoreMoment({ clusterDir, store, moment: 'latest' });
+  await restoreToPointInTime({ clusterDir, store, moment: 'latest' });
   await database.startServer({});
   expect(await database.notes()).toEqual(notes);
 });

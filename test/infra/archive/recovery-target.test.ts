@@ -1,6 +1,6 @@
 import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { restoreMoment } from '../../../infra/backup/archive/restore.ts';
+import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
 import { seededRandom } from '../../../services/base/random.ts';
 import { ArchivedDatabase } from './archived-database.ts';
 
@@ -23,7 +23,7 @@ async function backUp(): Promise<number> {
 
 async function restore(moment: number): Promise<void> {
   await database.stopAll();
-  await restoreMoment({ clusterDir: database.clusterDir, store: database.store, moment });
+  await restoreToPointInTime({ clusterDir: database.clusterDir, store: database.store, moment });
   await database.startServer({});
 }
 

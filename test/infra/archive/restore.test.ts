@@ -1,8 +1,8 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { restoreMoment } from '../../../infra/backup/archive/restore.ts';
-import { removePlacedData } from '../../../infra/cluster/postgres-place.ts';
+import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
+import { removeLinkedData } from '../../../infra/cluster/postgres-data-directory.ts';
 import { nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { ArchivedDatabase } from './archived-database.ts';
@@ -24,7 +24,7 @@ afterAll(() => database.remove());
 /** Restores and reads what is there. */
 async function notesAt(moment: number | 'latest'): Promise<string[]> {
   const { clusterDir, store } = database;
-  const { lastTransactionMs } = await restoreMoment({ clusterDir, store, moment });
+  const { lastTransactionMs } = await restoreToPointInTime({ clusterDir, store, moment });
   if (moment !== 'latest') expect(lastTransactionMs).toBeLessThanOrEqual(moment);
   await database.startServer({});
   const notes = await database.notes();
@@ -38,14 +38,14 @@ test('a moment between two commits brings back the first', async () => {
 });
 
 test('a moment after the last commit brings back all, also where the database is lost', async () => {
-  await removePlacedData(join(database.clusterDir, 'postgres'));
+  await removeLinkedData(join(database.clusterDir, 'postgres'));
   await rm(join(database.clusterDir, 'postgres'), { recursive: true });
   expect(await notesAt(third)).toEqual(['first', 'second', 'third']);
 });
 
 test('the database that was there is kept', async () => {
   const { clusterDir, store } = database;
-  const { before } = await restoreMoment({ clusterDir, store, moment: 'latest' });
+  const { before } = await restoreToPointInTime({ clusterDir, store, moment: 'latest' });
   expect(await readdir(before!)).toContain('PG_VERSION');
 });
 
@@ -53,10 +53,12 @@ test('a moment that the archive does not have is refused before anything changes
   const { clusterDir, store } = database;
   const names = await readdir(clusterDir);
   for (const moment of [first - 3_600_000, third + 3_600_000])
-    await expect(restoreMoment({ clusterDir, store, moment })).rejects.toThrow(/^NoMoment: .* cannot be restored\. The archive has 20/);
+    await expect(restoreToPointInTime({ clusterDir, store, moment })).rejects.toThrow(
+      /^NoMoment: .* cannot be restored\. The archive has 20/,
+    );
   const [series] = await readSeries(store);
   const { lastSegment } = series!.bases[0]!;
   await store.remove(series!.log.get(nextSegment(lastSegment, SEGMENT_BYTES))!.name);
-  await expect(restoreMoment({ clusterDir, store, moment: third })).rejects.toThrow(/^NoMoment: .* is missing/);
+  await expect(restoreToPointInTime({ clusterDir, store, moment: third })).rejects.toThrow(/^NoMoment: .* is missing/);
   expect(await readdir(clusterDir)).toEqual(names);
 });

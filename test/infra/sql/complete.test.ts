@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { namesFor, typedIn } from '../../../infra/cli/odps/complete.ts';
-import { type PathServices, pathsFor } from '../../../infra/cli/odps/paths.ts';
+import { completeNames, partialWordOf } from '../../../infra/cli/odps/complete.ts';
+import { completePaths, type PathServices } from '../../../infra/cli/odps/paths.ts';
 
 const TABLES = [
   { name: 'cities', columns: ['city', 'net price'] },
@@ -21,7 +21,7 @@ test.each([
   ['select c.am', ['amount']],
   ["select 'from' f", ['false', 'filter', 'from', 'full', 'function', 'functions']],
 ])('%s: goes on with words, tables and columns', (before, found) => {
-  expect(namesFor(typedIn(before), TABLES)).toEqual(found);
+  expect(completeNames(partialWordOf(before), TABLES)).toEqual(found);
 });
 
 test.each([
@@ -29,7 +29,7 @@ test.each([
   ["select 1;\nfrom 'a b", { kind: 'path', text: 'a b' }],
   [' \\d', { kind: 'command', text: '\\d' }],
 ])('%s: is known by what stands around it', (before, typed) => {
-  expect(typedIn(before)).toEqual(typed);
+  expect(partialWordOf(before)).toEqual(typed);
 });
 
 test('paths are those of the cluster and of this machine', async () => {
@@ -50,9 +50,9 @@ test('paths are those of the cluster and of this machine', async () => {
       },
     }),
   };
-  expect(await pathsFor('pangu://local/s', services)).toEqual(['pangu://local/sales.csv', 'pangu://local/sums/']);
-  expect(await pathsFor('oss://', services)).toEqual(['oss://photos/']);
-  expect(await pathsFor('pan', services)).toEqual(['pangu://local/']);
-  expect(await pathsFor(`${directory}/`, services)).toEqual([`${directory}/data/`, `${directory}/day.csv`]);
+  expect(await completePaths('pangu://local/s', services)).toEqual(['pangu://local/sales.csv', 'pangu://local/sums/']);
+  expect(await completePaths('oss://', services)).toEqual(['oss://photos/']);
+  expect(await completePaths('pan', services)).toEqual(['pangu://local/']);
+  expect(await completePaths(`${directory}/`, services)).toEqual([`${directory}/data/`, `${directory}/day.csv`]);
   await rm(directory, { recursive: true });
 });

@@ -60,7 +60,7 @@ test('files are sent once, said, and lent until the end', async () => {
   expect((await files.lend(`from '${directory}/*.csv'`)).map(({ text }) => text)).toEqual(["'pangu://local/.odps/lent/2/*'"]);
   expect(lent).toEqual([{ 'a.csv': 'x\na.csv\n' }, { 'a.csv': 'x\na.csv\n', 'b.csv': 'x\nb.csv\n', 'x_c.csv': 'x\n_c.csv\n' }]);
   expect(told).toEqual([`sent ${directory}/a.csv (8 B) for this query`, 'sent 3 files (25 B) for this query']);
-  expect(files.named('what stands above the table in /.odps/lent/1/a.csv is left out')).toContain(`in ${directory}/a.csv is`);
+  expect(files.withLocalPaths('what stands above the table in /.odps/lent/1/a.csv is left out')).toContain(`in ${directory}/a.csv is`);
   expect(open()).toBe(2);
   files.end();
   expect(open()).toBe(0);

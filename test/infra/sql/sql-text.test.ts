@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withPlace } from '../../../infra/cli/odps/print-answer.ts';
+import { describeSqlError } from '../../../infra/cli/odps/print-answer.ts';
 import { splitSql } from '../../../infra/cli/odps/split-sql.ts';
 import { SqlError } from '../../../services/odps/contract.ts';
 
@@ -20,5 +20,5 @@ test.each([
 
 test('a mistake is shown with its place', () => {
   const error = new SqlError('InvalidSql', 'there is no column y', { details: { position: 15, hint: 'There is x.' } });
-  expect(withPlace("select\n '中文', y\nfrom t", error)).toBe("there is no column y\n   '中文', y\n           ^\nThere is x.");
+  expect(describeSqlError("select\n '中文', y\nfrom t", error)).toBe("there is no column y\n   '中文', y\n           ^\nThere is x.");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Series, spansOf } from '../../../services/archive/moments.ts';
+import { type Series, spansOf } from '../../../services/archive/spans.ts';
 import { parseHistory } from '../../../services/archive/timelines.ts';
 
 const SEGMENT_BYTES = 16 * 1_048_576;

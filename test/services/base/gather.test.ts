@@ -9,11 +9,11 @@ function gatherByHand({ atOnce, most }: { atOnce: number; most: number }) {
       new Promise((resolve, reject) => {
         begun.push({ items, end: () => resolve(items.map((item) => `done ${item}`)), fail: reject });
       }),
-    alone: async (item, error) => `${item} alone: ${(error as Error).message}`,
-    atOnce,
-    most,
+    onItemFailed: async (item, error) => `${item} alone: ${(error as Error).message}`,
+    concurrency: atOnce,
+    batchSizeMax: most,
   });
-  return { gather, begun, ask: (...items: number[]) => Promise.all(items.map((item) => gather.ask(item))) };
+  return { gather, begun, ask: (...items: number[]) => Promise.all(items.map((item) => gather.add(item))) };
 }
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));

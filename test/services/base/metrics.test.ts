@@ -1,6 +1,6 @@
 import { Registry } from 'prom-client';
 import { describe, expect, test } from 'vitest';
-import { createMetrics, tellWhenAsked } from '../../../services/base/metrics.ts';
+import { collectOnScrape, createMetrics } from '../../../services/base/metrics.ts';
 
 const SPECS = {
   made: { kind: 'counter', name: 'feitian_test_made_total', help: 'Made', labels: ['kind'] },
@@ -16,7 +16,7 @@ describe('metrics told when asked', () => {
   test('are what is so at that moment', async () => {
     const registry = new Registry();
     let there = 1;
-    tellWhenAsked(createMetrics(SPECS, registry).there, () => [{ value: there }]);
+    collectOnScrape(createMetrics(SPECS, registry).there, () => [{ value: there }]);
     expect(await linesOf(registry)).toEqual(['feitian_test_there 1']);
     there = 5;
     expect(await linesOf(registry)).toEqual(['feitian_test_there 5']);
@@ -25,11 +25,11 @@ describe('metrics told when asked', () => {
   test('of several tellers add up by their labels, until one stops', async () => {
     const registry = new Registry();
     const { made } = createMetrics(SPECS, registry);
-    tellWhenAsked(made, () => [
+    collectOnScrape(made, () => [
       { labels: { kind: 'a' }, value: 1 },
       { labels: { kind: 'b' }, value: 2 },
     ]);
-    const stop = tellWhenAsked(createMetrics(SPECS, registry).made, async () => [{ labels: { kind: 'a' }, value: 10 }]);
+    const stop = collectOnScrape(createMetrics(SPECS, registry).made, async () => [{ labels: { kind: 'a' }, value: 10 }]);
     expect(await linesOf(registry)).toContain('feitian_test_made_total{kind="a"} 11');
     stop();
     const lines = await linesOf(registry);
@@ -39,7 +39,7 @@ describe('metrics told when asked', () => {
 
   test('may be whole histograms', async () => {
     const registry = new Registry();
-    tellWhenAsked(createMetrics(SPECS, registry).seconds, () => [
+    collectOnScrape(createMetrics(SPECS, registry).seconds, () => [
       { suffix: '_bucket', labels: { kind: 'a', le: '+Inf' } as object, value: 2 },
       { suffix: '_sum', labels: { kind: 'a' }, value: 0.5 },
       { suffix: '_count', labels: { kind: 'a' }, value: 2 },

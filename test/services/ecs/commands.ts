@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { type MachineStatus, statusOf } from '../../../infra/cli/ecs/status.ts';
-import { Keepers, Machines } from '../../../services/ecs/client.ts';
+import { type GuestStatus, statusOf } from '../../../infra/cli/ecs/status.ts';
+import { Guests, Keepers } from '../../../services/ecs/client.ts';
 import type { KeeperStatus } from '../../../services/ecs/keeper-contract.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
 import { feitian, startFeitian } from '../../infra/feitian.ts';
-import { until } from '../rds/machines.ts';
+import { until } from '../rds/hosts.ts';
 
 /** Counts in a file, and prints each number once it is synced. */
 const COUNT = `perl -MIO::Handle -e '$| = 1; open F, ">", "/root/count"; system "sync -f /"; for (1 .. 1e9) { syswrite F, "$_\\n"; F->sync or die; print "$_\\n" }'`;
@@ -19,7 +19,7 @@ export function commandsOf(cluster: () => TestCluster) {
     expect(code, stderr).toBe(0);
     return stdout.trim();
   };
-  const record = (name: string) => new Machines(cluster().nuwa).get(name);
+  const record = (name: string) => new Guests(cluster().nuwa).get(name);
   const keeper = async (name: string): Promise<KeeperStatus | undefined> => await new Keepers(cluster()).status(await record(name));
   return {
     feitian: succeed,
@@ -33,7 +33,7 @@ export function commandsOf(cluster: () => TestCluster) {
     },
     record,
     keeper,
-    status: async (name: string): Promise<MachineStatus> =>
+    status: async (name: string): Promise<GuestStatus> =>
       await statusOf({ ...cluster(), cluster: cluster().cluster.info }, await record(name), cluster().dir),
     bootOf: async (name: string): Promise<string> => (await until(`the keeper of ${name}`, () => keeper(name))).boot!.id,
     /** Waits until a later boot than this one accepts a login. */

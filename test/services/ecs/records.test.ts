@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { MACHINES_PATH } from '../../../services/ecs/contract.ts';
+import { GUEST_RECORDS_PATH } from '../../../services/ecs/contract.ts';
 import { freeAddress } from '../../../services/ecs/core/addresses.ts';
-import { Machines } from '../../../services/ecs/records.ts';
+import { Guests } from '../../../services/ecs/records.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { machineOf } from './core/records.ts';
 
 let cluster: PanguCluster;
-let machines: Machines;
+let machines: Guests;
 beforeAll(async () => {
   cluster = await startPanguCluster({ nodes: [{ id: 'n1', rack: 'r1' }] });
-  machines = new Machines(cluster.cluster.nuwa);
+  machines = new Guests(cluster.cluster.nuwa);
 });
 beforeEach(() => cluster.cluster.nuwa.delete('/dayu/ecs', { recursive: true }).catch(() => {}));
 afterAll(() => cluster.stop());
@@ -32,7 +32,7 @@ test('changes at the same time are all kept', async () => {
 
 test('a change keeps the fields of later versions', async () => {
   const machine = { ...machineOf('dev'), gpu: 1 };
-  await cluster.cluster.nuwa.create(`${MACHINES_PATH}/dev`, Buffer.from(JSON.stringify(machine)), { parents: true });
+  await cluster.cluster.nuwa.create(`${GUEST_RECORDS_PATH}/dev`, Buffer.from(JSON.stringify(machine)), { parents: true });
   await machines.update(machine, () => ({ owner: 'x' }));
   expect(await machines.get('dev')).toMatchObject({ gpu: 1, owner: 'x' });
 });

@@ -108,7 +108,7 @@ test('where it is asked who calls, nobody may send more than 64 KiB, and whoever
   await untilAnswers(2);
   expect(answers[1]).toEqual([
     FRAME_KINDS.error,
-    expect.objectContaining({ code: 'Unauthenticated', reason: expect.stringMatching(/nobody may send/) }),
+    expect.objectContaining({ code: 'Unauthenticated', reason: expect.stringMatching(/an unauthenticated caller may not send/) }),
   ]);
 });
 
@@ -129,6 +129,6 @@ test('a frame that stands still ends its connection, and one that goes on slowly
     for (let i = 0; i < 20; i++) await new Promise<void>((resolve) => setImmediate(resolve));
   }
   await ended;
-  expect(stuck.answers.at(-1)).toEqual([FRAME_KINDS.goAway, { reason: 'a frame that does not go on' }]);
+  expect(stuck.answers.at(-1)).toEqual([FRAME_KINDS.goAway, { reason: 'an incomplete frame has stalled' }]);
   expect(slow.socket.destroyed).toBe(false);
 });

@@ -102,7 +102,7 @@ test.each([
   [
     'a request as somebody, where nobody is asked',
     Buffer.concat([HELLO, frame(FRAME_KINDS.request, 1, encodeBody(['echo', 'who', 1_000, {}]), undefined, 5)]),
-    /asked for nobody/,
+    /a request with credentials/,
   ],
   ...[Number.NaN, Number.POSITIVE_INFINITY].map((ms): [string, Buffer, RegExp] => [
     `a request with ${ms} ms left`,

@@ -1,5 +1,5 @@
 import type { Random } from '../../../services/base/random.ts';
-import type { Fate, Faults } from '../../../services/kuafu/transports/memory.ts';
+import type { DeliveryDelays, Faults } from '../../../services/kuafu/transports/memory.ts';
 
 export interface FaultOptions {
   /** Probability that a frame is lost. @default 0 */
@@ -25,7 +25,7 @@ export class SeededFaults implements Faults {
     this.options = options;
   }
 
-  fate(from: string, to: string): Fate {
+  fate(from: string, to: string): DeliveryDelays {
     if (!this.reachable(from, to)) return [];
     const { drop = 0, duplicate = 0 } = this.options;
     if (this.#random.next() < drop) return [];

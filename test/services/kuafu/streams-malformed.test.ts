@@ -82,7 +82,7 @@ test.each([
   [
     'an end that does not count what came',
     [open('deaf', { name: 'a' }), frame(data, 1, { i: 1 }), frame(end, 1, undefined)],
-    /another number/,
+    /wrong message count/,
   ],
   ['credit that is none', [open('deaf', { name: 'a' }), frame(credit, 1, -5)], /no number of bytes/],
   ['credit that is text', [open('deaf', { name: 'a' }), frame(credit, 1, 'much')], /no number of bytes/],

@@ -101,7 +101,7 @@ test('callers read only what their key may read, and files that they lend until 
   const { directory } = (await loan[Symbol.asyncIterator]().next()).value!.body;
   expect((await ask(odps, `select sum(x)::int from '${directory}/*.csv'`)).rows).toEqual([[6]]);
   await expect(ask(odps, "from 'pangu://test/.odps/lent/*/a.csv'")).rejects.toMatchObject({ code: 'PermissionDenied' });
-  await expect(ask(odps, `create view lent as from '${directory}/a.csv'`)).rejects.toThrow("a view can't read a file of your machine");
+  await expect(ask(odps, `create view lent as from '${directory}/a.csv'`)).rejects.toThrow("a view can't read a file on your computer");
   loan.cancel();
   await eventually(async () => expect(await cluster.pangu.glob('/.odps/lent/**')).toEqual([]));
 });

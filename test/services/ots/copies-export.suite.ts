@@ -9,7 +9,7 @@ import { answerCall } from '../../../services/ots/ops/calls.ts';
 import { SNAPSHOTS_MAX } from '../../../services/ots/store/snapshots.ts';
 import { findTask, updateTask } from '../../../services/ots/store/tasks.ts';
 import { stagingOf } from '../../../services/ots/work/export.ts';
-import { IDLE_MS_MAX } from '../../../services/ots/work/hold-moment.ts';
+import { IDLE_MS_MAX } from '../../../services/ots/work/export-snapshot.ts';
 import { BUCKET, type Copies, type Row } from './copies-under-test.ts';
 
 const accounts = (count: number): Row[] => Array.from({ length: count }, (_, i) => ({ id: { S: `a${i}` }, amount: { N: '100' } }));

@@ -4,7 +4,7 @@ import { newId } from '../../../services/base/ids.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { filesHandlers } from '../../../services/oss/files/handlers.ts';
 import { tableArn } from '../../../services/ots/core/describe.ts';
-import type { Front } from '../../../services/ots/front.ts';
+import type { Frontend } from '../../../services/ots/frontend.ts';
 import { serveTables } from '../../../services/ots/http/server.ts';
 import { listObjects, type Objects, readObject } from '../../../services/ots/objects.ts';
 import { exportTable } from '../../../services/ots/work/export.ts';
@@ -12,7 +12,7 @@ import { workHandlers } from '../../../services/ots/work/handlers.ts';
 import { importTable } from '../../../services/ots/work/import.ts';
 import { parseCapability } from '../../../services/zhongkui/client.ts';
 import { withStore } from '../oss/store/store-under-test.ts';
-import { clientsOf, openFront, SECRET } from './front-under-test.ts';
+import { clientsOf, openFront, SECRET } from './frontend-under-test.ts';
 import { plainClient } from './plain-client.ts';
 
 export type Row = Record<string, AttributeValue>;
@@ -36,10 +36,10 @@ export async function withCopies() {
   const parts = { kuafu: { service: () => objects } as unknown as KuafuClient, pangu: async () => pangu };
   const capabilities = ['ots', 'oss'].map((scheme) => parseCapability(`${scheme}://local/:read,write,admin`));
   /** Its client has rights on objects too. */
-  async function anotherFront(more: Partial<Front> = {}) {
+  async function anotherFront(more: Partial<Frontend> = {}) {
     const { front, work, close } = await openFront(databaseUrl, { ...parts, ...more });
     const served = await serveTables({
-      front,
+      frontend: front,
       findKey: async (accessKeyId) => ({ accessKeyId, name: 'test', secret: SECRET, capabilities }),
     });
     const { client } = clientsOf(served.url);
@@ -95,7 +95,7 @@ export async function withCopies() {
       kind: 'export' | 'import',
       task: string,
       items: number,
-      { front = opened.front, cursor }: { front?: Front; cursor?: string } = {},
+      { front = opened.front, cursor }: { front?: Frontend; cursor?: string } = {},
     ) {
       const pace = { objects: 0, bytes: 0, hasTime: false, atOnce: () => items };
       const did = async (more: number, bytes: number): Promise<void> => {

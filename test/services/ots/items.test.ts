@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { clientsOf, openFront, withFront } from './front-under-test.ts';
+import { clientsOf, openFront, withFront } from './frontend-under-test.ts';
 import { type Json, plainClient } from './plain-client.ts';
 import { allItems, allPages, indexOf, putAll, tableOf, times } from './tables-for-tests.ts';
 

@@ -1,6 +1,6 @@
 import { afterAll, expect, it } from 'vitest';
 import { eventually } from '../../helpers/eventually.ts';
-import { withFrontProcesses } from './front-processes.ts';
+import { withFrontProcesses } from './frontend-processes.ts';
 import type { Json } from './plain-client.ts';
 import { allItems, indexOf, tableOf, times, WITH_STREAM } from './tables-for-tests.ts';
 

@@ -2,13 +2,13 @@ import { sql } from 'drizzle-orm';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
+import { type FrontendMetrics, reportMetrics } from '../../../services/ots/report-metrics.ts';
 import { insertTask } from '../../../services/ots/store/tasks.ts';
-import { type WatchedFront, watchFront } from '../../../services/ots/watch-front.ts';
-import { type FrontUnderTest, withFront } from './front-under-test.ts';
+import { type FrontUnderTest, withFront } from './frontend-under-test.ts';
 
 const registry = new Registry();
 let ots: FrontUnderTest;
-let watched: WatchedFront;
+let watched: FrontendMetrics;
 
 const TableName = 'carts';
 const nowS = Math.floor(Date.now() / 1_000);
@@ -16,7 +16,7 @@ const scrape = async (): Promise<string[]> => (await registry.metrics()).split('
 
 beforeAll(async () => {
   ots = await withFront();
-  watched = watchFront(ots.front.store, silentLogger, registry);
+  watched = reportMetrics(ots.front.store, silentLogger, registry);
   for (const name of [TableName, 'empty'])
     await ots.client.createTable({
       TableName: name,

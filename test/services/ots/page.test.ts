@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { lacks } from '../../helpers/requirements.ts';
-import { SECRET, withFront } from './front-under-test.ts';
+import { SECRET, withFront } from './frontend-under-test.ts';
 import { tableOf } from './tables-for-tests.ts';
 
 const front = await withFront();

@@ -6,7 +6,7 @@ import { paginateScan, type RestoreTableToPointInTimeInput } from '@aws-sdk/clie
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { writeArchiveSettings } from '../../../infra/backup/archive/settings.ts';
 import { migrateDatabase } from '../../../infra/database.ts';
-import { otsMachine } from '../../../infra/roles/ots.ts';
+import { otsHost } from '../../../infra/roles/ots.ts';
 import { publicDirectory } from '../../../infra/setup/postgres.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { sendSignal } from '../../../services/base/process.ts';
@@ -17,7 +17,7 @@ import { Replays } from '../../../services/ots/restore/replays.ts';
 import { workHandlers } from '../../../services/ots/work/handlers.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { ArchivedDatabase } from '../../infra/archive/archived-database.ts';
-import { clientsOf, openFront } from './front-under-test.ts';
+import { clientsOf, openFront } from './frontend-under-test.ts';
 
 type Opened = Awaited<ReturnType<typeof open>>;
 let database: ArchivedDatabase;
@@ -29,7 +29,7 @@ let then: Date;
 let items: object[];
 
 async function open(nowMs = Date.now) {
-  const machine = otsMachine(dataDir, database.clusterDir);
+  const machine = otsHost(dataDir, database.clusterDir);
   const replays = new Replays(machine, silentLogger);
   const archive = async () =>
     isArchived ? ownArchive(machine, { cluster: 'local', url: database.url, db: opened.front.store.db }) : undefined;

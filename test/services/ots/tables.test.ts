@@ -9,7 +9,7 @@ import { RequestLimits } from '../../../services/ots/request-limits.ts';
 import { sweep } from '../../../services/ots/store/sweep.ts';
 import { insertTask, listTasks, updateTask } from '../../../services/ots/store/tasks.ts';
 import { eventually } from '../../helpers/eventually.ts';
-import { clientsOf, openFront, withFront } from './front-under-test.ts';
+import { clientsOf, openFront, withFront } from './frontend-under-test.ts';
 import { typesOf } from './peer/random-calls.ts';
 import type { Json } from './plain-client.ts';
 import { allItems, followStream, indexOf, putAll, tableOf, times, WITH_STREAM } from './tables-for-tests.ts';

@@ -21,7 +21,7 @@ let master: ServiceClient<MasterContract>;
 let sql: postgres.Sql;
 
 async function openCluster(options: Parameters<typeof startPanguCluster>[0] = {}): Promise<void> {
-  cluster = await startPanguCluster({ control: { watchMs: 100, mendMs: 100 }, ...options });
+  cluster = await startPanguCluster({ control: { watchMs: 100, repairMs: 100 }, ...options });
   pangu = cluster.pangu;
   master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
   sql = postgres(cluster.databaseUrl, { max: 2, onnotice: () => {} });
@@ -211,7 +211,7 @@ describe('a server that is missed', () => {
 
 describe('disks and tables', () => {
   beforeAll(async () => {
-    await openCluster({ control: { watchMs: 100, mendMs: 100, markMs: 500 } });
+    await openCluster({ control: { watchMs: 100, repairMs: 100, markMs: 500 } });
     await healing({ sweepMs: 50, orphanGraceMs: 300 });
   });
   afterAll(closeCluster);
@@ -267,7 +267,7 @@ describe('several masters', () => {
     };
     const second = await startMaster(config, {
       log: silentLogger,
-      control: { watchMs: 100, mendMs: 100 },
+      control: { watchMs: 100, repairMs: 100 },
       garbage: { graceMs: 50, pauseMs: 50 },
     });
     try {

@@ -166,7 +166,7 @@ describe('a log that nobody writes', () => {
   const replicasOf = async (path: string): Promise<string[]> => (await healed.pangu.locate(path))[0]!.nodes;
   beforeAll(async () => {
     healed = await startPanguCluster({
-      control: { watchMs: 100, mendMs: 100 },
+      control: { watchMs: 100, repairMs: 100 },
       leases: { intervalMs: 200 },
       chunkServer: { report: { firstMs: 50 } },
     });

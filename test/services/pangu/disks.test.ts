@@ -27,7 +27,7 @@ describe.skipIf(lacksMounts())('a cluster whose servers have several disks', () 
     for (const name of mounted) mountSmallDisk(disk(name), name < 'd' ? 40 : 120);
     cluster = await startPanguCluster({
       nodes: Object.entries(disks).map(([id, names]) => ({ id, rack: id, dataDir: disk(`data-${id}`), disks: names.map(disk) })),
-      control: { watchMs: 100, mendMs: 200 },
+      control: { watchMs: 100, repairMs: 200 },
       chunkServer: { calls, report: { firstMs: 100, pauseMs: 0 } },
     });
     pangu = cluster.pangu;

@@ -4,17 +4,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { migrateDatabase } from '../../../infra/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { processRegistry } from '../../../services/base/metrics.ts';
-import type { RunningRole } from '../../../services/roles/config-contract.ts';
 import { fsck } from '../../../services/pangu/client.ts';
 import { startMaster } from '../../../services/pangu/master/server.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';
+import type { RunningRole } from '../../../services/roles/config-contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { parseMetrics } from '../../helpers/scrape.ts';
 
 /** Sweeps at once and without any grace: what would take an hour takes a moment. */
 const SHORT = { sweepMs: 20, orphanGraceMs: 0 };
-const CONTROL = { watchMs: 20, mendMs: 100, markMs: 50 };
+const CONTROL = { watchMs: 20, repairMs: 100, markMs: 50 };
 
 let cluster: PanguCluster;
 const files = new Map<string, Buffer>();

@@ -8,8 +8,8 @@ import { loadDatabase } from '../../../infra/backup/load-database.ts';
 import { DirectoryStore } from '../../../services/backup/client.ts';
 import { type OpenDatabase, openDatabase, rows } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
-import { closeNodeStores, openNodeStores } from '../../../services/pangu/chunk/put-back/node-stores.ts';
-import { type PutChunksOptions, type PutOutcome, putChunks } from '../../../services/pangu/chunk/put-back/put-chunks.ts';
+import { closeNodeStores, openNodeStores } from '../../../services/pangu/chunk/restore/node-stores.ts';
+import { type PutChunksOptions, type PutOutcome, putChunks } from '../../../services/pangu/chunk/restore/put-chunks.ts';
 import { CHUNKS_TO_SAVE, type ChunkToSave, fsck, type StoredChunk, saveChunks } from '../../../services/pangu/client.ts';
 import { BLOCK_BYTES, type PanguClient, type PanguFile } from '../../../services/pangu/contract.ts';
 import { TABLE_OFFSET } from '../../../services/pangu/core/chunk-format.ts';
@@ -119,7 +119,7 @@ beforeAll(async () => {
   await settleRestored(database.db, stored);
   outcomes.push(await put({}, 5), await put(), await put());
   const nodes = NODES.map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', dataDir: join(directory, id) }));
-  restored = await startPanguCluster({ databaseUrl: postgres.url, nodes, control: { watchMs: 20, mendMs: 100, markMs: 50 } });
+  restored = await startPanguCluster({ databaseUrl: postgres.url, nodes, control: { watchMs: 20, repairMs: 100, markMs: 50 } });
 }, 120_000);
 afterAll(async () => {
   await Promise.all([restored?.stop(), original?.stop(), database?.close()]);

@@ -14,7 +14,7 @@ describe('a random file', () => {
   let cluster: PanguCluster;
   let pangu: PanguClient;
   beforeAll(async () => {
-    cluster = await startPanguCluster({ control: { watchMs: 100, mendMs: 200 } });
+    cluster = await startPanguCluster({ control: { watchMs: 100, repairMs: 200 } });
     pangu = cluster.pangu;
   });
   afterAll(() => cluster?.stop());

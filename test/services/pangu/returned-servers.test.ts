@@ -7,7 +7,7 @@ import { Nodes } from './durability/nodes.ts';
 it('repairs an older disk although nobody reads it, also if it is back before the others', async () => {
   const cluster = await startPanguCluster({
     nodes: ['n1', 'n2', 'n3'].map((id) => ({ id, rack: id })),
-    control: { mendMs: 100 },
+    control: { repairMs: 100 },
   });
   onTestFinished(() => cluster.stop());
   const [{ pangu }, nodes, { masters }] = [cluster, new Nodes(cluster), replicasOf(cluster)];

@@ -14,7 +14,7 @@ const MIB = 1024 * 1024;
 describe('scrubbing', () => {
   let cluster: PanguCluster;
   beforeAll(async () => {
-    cluster = await startPanguCluster({ control: { watchMs: 100, mendMs: 100 }, scrub: { pauseMs: 20, bytesPerSecond: 64 * MIB } });
+    cluster = await startPanguCluster({ control: { watchMs: 100, repairMs: 100 }, scrub: { pauseMs: 20, bytesPerSecond: 64 * MIB } });
   });
   afterAll(() => cluster?.stop());
 

@@ -1,9 +1,9 @@
-import { createCareRound } from '../../../infra/temporal/care-for-databases.ts';
+import { createMaintenanceRound } from '../../../infra/temporal/maintain-databases.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { joinAsAdmin, type TestCluster } from '../../helpers/cluster.ts';
 
 /** The round in which a worker looks after all databases, to be run at times that the test chooses. `member` must leave afterwards. */
 export async function openCareRound({ pangu, temporal: client, cluster }: TestCluster) {
   const member = await joinAsAdmin(cluster.info, 'test');
-  return { member, round: createCareRound({ ...member, pangu, client, log: silentLogger }) };
+  return { member, round: createMaintenanceRound({ ...member, pangu, client, log: silentLogger }) };
 }

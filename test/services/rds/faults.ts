@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { DatabaseStatus } from '../../../infra/cli/rds/status.ts';
 import { databasePrograms } from '../../../infra/setup/database-programs.ts';
 import { sendSignal } from '../../../services/base/process.ts';
-import { MACHINES, Machines, type Part, until } from './machines.ts';
+import { MACHINES, Machines, type Part, until } from './hosts.ts';
 import { query, Writers } from './writers.ts';
 
 export type Target = 'primary' | 'synchronous' | 'other';

@@ -36,8 +36,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'entries are acknowledged before they are on the disk',
     file: `${RAFT}/following.ts`,
-    find: 'if (taken) acceptAfterWrite(server, from, round, matchIndex);',
-    replace: "if (taken) server.send(from, { kind: 'appendReply', term: server.term, round, accepted: true, matchIndex });",
+    find: 'if (appended) acceptAfterWrite(server, from, round, matchIndex);',
+    replace: "if (appended) server.send(from, { kind: 'appendReply', term: server.term, round, accepted: true, matchIndex });",
   },
   {
     name: "the leader's own copy counts before it is on its disk (section 10.2.1)",
@@ -108,15 +108,15 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'keep-alives are answered by a leader that may lead no more',
     file: `${MEMBER}/member.ts`,
-    find: "this.#drive({ kind: 'read', id: askId, nowMs: this.#now.monotonicMs });",
+    find: "this.#stepRaft({ kind: 'read', id: askId, nowMs: this.#now.monotonicMs });",
     replace: 'this.#reads.answered(askId, 0, undefined);',
     from: 15,
   },
   {
     name: 'the ring of events has a gap',
     file: `${MEMBER}/tree.ts`,
-    find: 'this.#events.push(event);\n        told.push(event);',
-    replace: "if (event.kind !== 'deleted') this.#events.push(event);\n        told.push(event);",
+    find: 'this.#events.push(event);\n        emitted.push(event);',
+    replace: "if (event.kind !== 'deleted') this.#events.push(event);\n        emitted.push(event);",
   },
   {
     name: 'a vote is answered before it is on the disk (section 3.8)',

@@ -3,7 +3,7 @@ import type { WorkflowFailedError, WorkflowHandle } from '@temporalio/client';
 import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Activities } from '../../../activities/index.ts';
-import { type BackupProgress, type BackupResult, MENDABLE, RESTORED, SAVE_STEPS } from '../../../services/backup/contract.ts';
+import { type BackupProgress, type BackupResult, FIXABLE, RESTORED, SAVE_STEPS } from '../../../services/backup/contract.ts';
 import { isSetName } from '../../../services/backup/core/sets.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { openStage, type Stage } from '../../helpers/fuxi-workflows.ts';
@@ -127,7 +127,7 @@ describe('a backup', () => {
   it('tells at once why it cannot go on, and goes on when that is mended', async () => {
     let isFull = true;
     const saveChunks: Activities['saveChunks'] = async ({ position }) => {
-      if (isFull) throw ApplicationFailure.create({ nonRetryable: true, type: MENDABLE, message: 'the disk is full' });
+      if (isFull) throw ApplicationFailure.create({ nonRetryable: true, type: FIXABLE, message: 'the disk is full' });
       return { position: position + 2, chunks: 2, bytes: 5, missing: 0, chunksLeft: 0, done: true };
     };
     await play({ saveChunks }, async (calls) => {

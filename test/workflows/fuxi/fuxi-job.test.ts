@@ -4,10 +4,10 @@ import { Worker } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { silentLogger } from '../../../services/base/log.ts';
+import { typeMismatchMessage } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../services/fuxi/contract.ts';
 import type { FilesInput } from '../../../services/fuxi/core/document.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
-import { unlikeSamples } from '../../../services/datasets/core/unlike-samples.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 
@@ -104,7 +104,7 @@ describe('fuxiJob', () => {
       pipes: [{ source, destination: { accessPoint: 'sum:input' } }],
     };
     const facts = { instances: 1, bytes: [1], preferred: [[0]], nodes: ['node-1'], splits: '/x', inputBytes: 1, inputFiles: 1 };
-    const message = unlikeSamples('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { zip: 'text' }, 'input');
+    const message = typeMismatchMessage('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { zip: 'text' }, 'input');
     const tables: unknown[] = [];
     const job = () => stage.environment.client.workflow.getHandle(`job-${ids}`);
     const runBatch: RunBatch = async (request, signal) => {

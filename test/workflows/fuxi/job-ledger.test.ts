@@ -9,9 +9,9 @@ import { scheduleTable, shownSchedule } from '../../../infra/cli/fuxi/schedule-v
 import { migrateDatabase } from '../../../infra/database.ts';
 import { createJobRuns } from '../../../infra/temporal/job-runs.ts';
 import { applySchedule, findSchedule, scheduleHandle, scheduleOptions } from '../../../infra/temporal/job-schedules.ts';
-import { isBufferFull, planChange } from '../../../infra/temporal/left-out-runs.ts';
 import { runStatus } from '../../../infra/temporal/running-workflows.ts';
 import { readScheduleFields } from '../../../infra/temporal/schedule-fields.ts';
+import { isBufferFull, planChange } from '../../../infra/temporal/skipped-runs.ts';
 import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';

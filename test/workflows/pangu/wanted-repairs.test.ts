@@ -26,7 +26,7 @@ describe('a real cluster and a real Temporal', () => {
   let running: Promise<void>;
 
   beforeAll(async () => {
-    [stage, cluster] = await Promise.all([openStage([]), startPanguCluster({ control: { watchMs: 100, mendMs: 100 } })]);
+    [stage, cluster] = await Promise.all([openStage([]), startPanguCluster({ control: { watchMs: 100, repairMs: 100 } })]);
     master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
     const services = { panguMaster: master };
     worker = await Worker.create({

@@ -5,7 +5,7 @@ import { describeError } from '../../../terminal/action.ts';
 import { createCopyBar } from '../../../terminal/bars.ts';
 import { quantity } from '../../../terminal/units.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
-import { checkPlan, type Failed, type FileCopy, isOfOneFile, type Plan } from './plan.ts';
+import { checkPlan, type Failed, type FileCopy, isPerFileError, type Plan } from './plan.ts';
 
 /** Number of small files copied at once. Enough to hide the round trips of create, write and commit. */
 const SLOTS = 32;
@@ -17,7 +17,7 @@ const LARGE_BYTES = 4 * 1024 * 1024;
 const LARGE_SLOTS = 8;
 const DIRECTORIES_AT_ONCE = 16;
 
-export interface Copied {
+export interface CopyResult {
   files: number;
   directories: number;
   bytes: number;
@@ -28,10 +28,10 @@ export interface Copied {
 }
 
 /** How to compare and copy files, depending on the direction of the copy. */
-export interface Ways {
+export interface CopyStrategy {
   /** The current fingerprint of source or target, to compare with the journal; `undefined` if the file does not exist. */
-  sourcePrint(file: FileCopy): Promise<string | undefined>;
-  targetPrint(file: FileCopy): Promise<string | undefined>;
+  sourceFingerprint(file: FileCopy): Promise<string | undefined>;
+  targetFingerprint(file: FileCopy): Promise<string | undefined>;
   /** Whether the target already has the same bytes. */
   isSame(file: FileCopy): Promise<boolean>;
   copy(file: FileCopy, onBytes: (bytes: number) => void): Promise<DoneEntry & { bytes: number }>;
@@ -58,20 +58,26 @@ export async function prepare(plan: Plan, into: boolean, journal: CopyJournal, m
 }
 
 /** Copies the files of a plan in parallel. Throws errors that stop the whole copy. Errors of single files are in the result. */
-export async function copyAll(label: string, plan: Plan, ways: Ways, { journal, signal, skipSame }: CopyOptions): Promise<Copied> {
+export async function copyAll(
+  label: string,
+  plan: Plan,
+  strategy: CopyStrategy,
+  { journal, signal, skipSame }: CopyOptions,
+): Promise<CopyResult> {
   const { files, directories } = plan;
   // Each running copy adds a listener, so turn off Node's warning about too many.
   setMaxListeners(0, signal);
-  const copied: Copied = { files: 0, directories: directories.length, bytes: 0, skipped: 0, failed: [...plan.failed] };
+  const copied: CopyResult = { files: 0, directories: directories.length, bytes: 0, skipped: 0, failed: [...plan.failed] };
   const bar = createCopyBar(label, { files: files.length, bytes: files.reduce((sum, file) => sum + file.bytes, 0) });
   const slots = new Slots(SLOTS);
   const running = new Set<Promise<void>>();
-  let ended: { why: unknown } | undefined;
+  let fatal: { why: unknown } | undefined;
 
   const isDone = async (file: FileCopy): Promise<boolean> => {
     const entry = journal.done(file.to);
-    if (entry && (await ways.targetPrint(file)) === entry.target && (await ways.sourcePrint(file)) === entry.source) return true;
-    return skipSame === true && (await ways.isSame(file));
+    if (entry && (await strategy.targetFingerprint(file)) === entry.target && (await strategy.sourceFingerprint(file)) === entry.source)
+      return true;
+    return skipSame === true && (await strategy.isSame(file));
   };
   const copyOne = async (file: FileCopy): Promise<void> => {
     try {
@@ -80,15 +86,15 @@ export async function copyAll(label: string, plan: Plan, ways: Ways, { journal, 
         bar.skip(file.bytes);
         return;
       }
-      const { bytes, ...done } = await ways.copy(file, (length) => bar.add(length));
+      const { bytes, ...done } = await strategy.copy(file, (length) => bar.add(length));
       copied.files++;
       copied.bytes += bytes;
       bar.finishFile();
       await journal.addDone(file.to, done);
     } catch (error) {
       if (signal.aborted) return;
-      if (isOfOneFile(error)) copied.failed.push({ path: file.from, why: describeError(error) });
-      else ended ??= { why: error };
+      if (isPerFileError(error)) copied.failed.push({ path: file.from, why: describeError(error) });
+      else fatal ??= { why: error };
     }
   };
 
@@ -96,10 +102,10 @@ export async function copyAll(label: string, plan: Plan, ways: Ways, { journal, 
     for (const file of files) {
       const share = file.bytes < LARGE_BYTES ? 1 : LARGE_SLOTS;
       await slots.take(share);
-      if (ended || signal.aborted) break;
+      if (fatal || signal.aborted) break;
       const task = copyOne(file).finally(() => {
         running.delete(task);
-        slots.give(share);
+        slots.release(share);
       });
       running.add(task);
     }
@@ -108,12 +114,12 @@ export async function copyAll(label: string, plan: Plan, ways: Ways, { journal, 
     bar.stop();
   }
   const left = files.length - copied.files - copied.skipped;
-  const isWhole = !ended && !signal.aborted && left === 0 && copied.failed.length === 0;
-  await journal.close(isWhole || (journal.isNew && journal.isEmpty && directories.length === 0));
-  if ((ended || signal.aborted) && left < files.length)
+  const isComplete = !fatal && !signal.aborted && left === 0 && copied.failed.length === 0;
+  await journal.close(isComplete || (journal.isNew && journal.isEmpty && directories.length === 0));
+  if ((fatal || signal.aborted) && left < files.length)
     process.stderr.write(
       `feitian: ${left} of ${quantity(files.length, 'file')} ${left === 1 ? 'is' : 'are'} not copied yet; run the same command again to continue\n`,
     );
-  if (ended) throw ended.why;
+  if (fatal) throw fatal.why;
   return copied;
 }

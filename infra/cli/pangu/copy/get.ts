@@ -5,49 +5,54 @@ import type { FileStat, PanguClient } from '../../../../services/pangu/contract.
 import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { childrenOf, expand, panguStat } from '../pangu-paths.ts';
-import { type Copied, type CopyOptions, copyAll, prepare } from './copy-all.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
+import { contentFingerprint, localChecksum, localFingerprint, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
-import { emptyPlan, type FileCopy, FileTrouble, isOfOneFile, type Plan } from './plan.ts';
-import { bytesPrint, localPrint, localSum, panguPrint, statPrint } from './prints.ts';
-import { STANDARD, toStandardOutput } from './standard.ts';
+import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
+import { STDIO_NAME, toStandardOutput } from './stdio.ts';
 
 /** Record progress in the journal at this interval, which limits what an interrupted copy has to fetch again. */
-const MARK_BYTES = 32 * 1024 * 1024;
+const CHECKPOINT_BYTES = 32 * 1024 * 1024;
 
 type PlannedGet = Map<string, FileStat>;
 
 /** Copies from Pangu to this host. A file is written under a temporary name and renamed when it is complete. */
-export async function get(pangu: PanguClient, sources: readonly string[], destination: string, how: CopyOptions): Promise<Copied> {
+export async function get(
+  pangu: PanguClient,
+  sources: readonly string[],
+  destination: string,
+  copyOptions: CopyOptions,
+): Promise<CopyResult> {
   const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
-  if (destination === STANDARD) return getToStandard(pangu, found);
+  if (destination === STDIO_NAME) return getToStdout(pangu, found);
   const parent = dirname(resolve(destination));
   // As with `cp`, a missing parent is an error, so that a typo does not create directories.
   if (!(await stat(parent).catch(() => undefined))) throw new Error(`ENOENT: there is no directory ${parent} on this host`);
   const isDirectory = (await stat(destination).catch(() => undefined))?.isDirectory() ?? false;
-  const into = how.journal.into ?? (found.length > 1 || destination.endsWith('/') || isDirectory);
+  const into = copyOptions.journal.into ?? (found.length > 1 || destination.endsWith('/') || isDirectory);
   const plan = emptyPlan();
   const stats: PlannedGet = new Map();
   for (const file of found) await planGet(pangu, file, into ? join(destination, posix.basename(file.path)) : destination, plan, stats);
-  await prepare(plan, into, how.journal, async (directory) => {
+  await prepare(plan, into, copyOptions.journal, async (directory) => {
     await mkdir(directory, { recursive: true });
   });
   return copyAll(
     'get',
     plan,
     {
-      sourcePrint: async ({ from }) => statPrint(stats.get(from)!),
-      targetPrint: ({ to }) => localPrint(to),
+      sourceFingerprint: async ({ from }) => statFingerprint(stats.get(from)!),
+      targetFingerprint: ({ to }) => localFingerprint(to),
       isSame: async ({ from, to, bytes }) => {
         const here = await stat(to).catch(() => undefined);
-        return here?.isFile() === true && here.size === bytes && (await localPrint(to)) === (await panguPrint(pangu, from));
+        return here?.isFile() === true && here.size === bytes && (await localFingerprint(to)) === (await panguFingerprint(pangu, from));
       },
-      copy: (file, onBytes) => getFile(pangu, file, stats.get(file.from)!, how, onBytes),
+      copy: (file, onBytes) => getFile(pangu, file, stats.get(file.from)!, copyOptions, onBytes),
     },
-    how,
+    copyOptions,
   );
 }
 
-async function getToStandard(pangu: PanguClient, found: readonly FileStat[]): Promise<Copied> {
+async function getToStdout(pangu: PanguClient, found: readonly FileStat[]): Promise<CopyResult> {
   const directory = found.find((file) => file.type === 'directory');
   if (directory) throw new UsageError(`${directory.path} is a directory; only files can go to standard output`);
   for (const file of found) if (!(await toStandardOutput(pangu.createReadStream(file.path)))) break;
@@ -64,7 +69,7 @@ async function planGet(pangu: PanguClient, file: FileStat, to: string, plan: Pla
   try {
     for await (const entry of childrenOf(pangu, file.path)) await planGet(pangu, entry, join(to, posix.basename(entry.path)), plan, stats);
   } catch (error) {
-    if (!isOfOneFile(error)) throw error;
+    if (!isPerFileError(error)) throw error;
     plan.failed.push({ path: file.path, why: error.message });
   }
 }
@@ -77,51 +82,51 @@ async function getFile(
   onBytes: (bytes: number) => void,
 ): Promise<DoneEntry & { bytes: number }> {
   await mkdir(dirname(to), { recursive: true });
-  const source = statPrint(planned);
-  const place = await placeOf(to);
-  if (place.isSpecial) return getInto(pangu, from, place.path, source, signal, onBytes);
-  const unfinished = partPath(place.path);
-  const begun = await begunPart(journal, to, unfinished, source);
-  const part = begun?.handle ?? (await open(unfinished, 'w'));
-  let { length: at, crc: sum } = begun ?? { length: 0, crc: 0 };
-  let marked = at;
-  onBytes(at);
+  const source = statFingerprint(planned);
+  const resolved = await resolveTarget(to);
+  if (resolved.isSpecial) return getIntoSpecialFile(pangu, from, resolved.path, source, signal, onBytes);
+  const unfinished = partPath(resolved.path);
+  const resumed = await resumePart(journal, to, unfinished, source);
+  const part = resumed?.handle ?? (await open(unfinished, 'w'));
+  let { length: offset, crc: sum } = resumed ?? { length: 0, crc: 0 };
+  let checkpointed = offset;
+  onBytes(offset);
   try {
     try {
-      for await (const piece of pangu.createReadStream(from, { start: at })) {
+      for await (const piece of pangu.createReadStream(from, { start: offset })) {
         signal.throwIfAborted();
-        await writeAll(part, piece as Buffer, at);
+        await writeAll(part, piece as Buffer, offset);
         sum = crc(piece as Buffer, sum);
-        at += (piece as Buffer).length;
+        offset += (piece as Buffer).length;
         onBytes((piece as Buffer).length);
-        if (at - marked >= MARK_BYTES) await journal.addPart(to, { source, length: (marked = at), crc: sum });
+        if (offset - checkpointed >= CHECKPOINT_BYTES) await journal.addPart(to, { source, length: (checkpointed = offset), crc: sum });
       }
     } finally {
       await part.close();
     }
     // The part from the earlier run belongs to the old file. If the file was replaced meanwhile, old and new bytes must not be mixed.
-    const now = begun && (await panguStat(pangu, from));
-    if (begun && (!now || statPrint(now) !== source)) throw new FileTrouble('it was changed since the copy started');
-    await rename(unfinished, place.path);
+    const now = resumed && (await panguStat(pangu, from));
+    if (resumed && (!now || statFingerprint(now) !== source)) throw new FileCopyError('it was changed since the copy started');
+    await rename(unfinished, resolved.path);
   } catch (error) {
-    if (marked === 0 || !signal.aborted) await rm(unfinished, { force: true });
+    if (checkpointed === 0 || !signal.aborted) await rm(unfinished, { force: true });
     throw error;
   }
-  return { bytes: at - (begun?.length ?? 0), source, target: bytesPrint(at, sum) };
+  return { bytes: offset - (resumed?.length ?? 0), source, target: contentFingerprint(offset, sum) };
 }
 
 /**
  * Resolves the target as `cp` does: follows symbolic links, and flags devices and pipes (`isSpecial`), which are written directly. Errors:
  * FileCopyError for a dangling link.
  */
-async function placeOf(to: string): Promise<{ path: string; isSpecial: boolean }> {
+async function resolveTarget(to: string): Promise<{ path: string; isSpecial: boolean }> {
   const path = await realpath(to).catch(() => to);
-  if ((await lstat(path).catch(() => undefined))?.isSymbolicLink()) throw new FileTrouble('it is a symbolic link to nothing');
-  const there = await stat(path).catch(() => undefined);
-  return { path, isSpecial: there !== undefined && !there.isFile() && !there.isDirectory() };
+  if ((await lstat(path).catch(() => undefined))?.isSymbolicLink()) throw new FileCopyError('it is a symbolic link to nothing');
+  const existing = await stat(path).catch(() => undefined);
+  return { path, isSpecial: existing !== undefined && !existing.isFile() && !existing.isDirectory() };
 }
 
-async function getInto(
+async function getIntoSpecialFile(
   pangu: PanguClient,
   from: string,
   to: string,
@@ -143,7 +148,7 @@ async function getInto(
   } finally {
     await target.close();
   }
-  return { bytes, source, target: bytesPrint(bytes, sum) };
+  return { bytes, source, target: contentFingerprint(bytes, sum) };
 }
 
 /** Temporary name: short for any file name, and different for each file of a directory. */
@@ -152,12 +157,12 @@ export function partPath(to: string): string {
 }
 
 /** Opens the unfinished copy of an earlier run if it has the same source, and truncates it to the length that the journal confirms. */
-async function begunPart(journal: CopyJournal, to: string, path: string, source: string) {
+async function resumePart(journal: CopyJournal, to: string, path: string, source: string) {
   const entry = journal.part(to);
   if (entry?.source !== source) return undefined;
   const handle = await open(path, 'r+').catch(() => undefined);
   if (!handle) return undefined;
-  if ((await handle.stat()).size >= entry.length && (await localSum(handle, entry.length)) === entry.crc) {
+  if ((await handle.stat()).size >= entry.length && (await localChecksum(handle, entry.length)) === entry.crc) {
     await handle.truncate(entry.length);
     return { handle, length: entry.length, crc: entry.crc };
   }

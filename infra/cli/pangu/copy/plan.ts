@@ -39,9 +39,9 @@ export function checkPlan({ files }: Plan): void {
 }
 
 /** Fails one file and is reported at the end, while the others are still copied. Any other error (no space, no server) stops the copy. */
-export class FileTrouble extends Error {}
+export class FileCopyError extends Error {}
 
-const OF_ONE_FILE: ReadonlySet<unknown> = new Set([
+const PER_FILE_CODES: ReadonlySet<unknown> = new Set([
   'EACCES',
   'EPERM',
   'ENOENT',
@@ -58,6 +58,6 @@ const OF_ONE_FILE: ReadonlySet<unknown> = new Set([
   'PermissionDenied',
 ]);
 
-export function isOfOneFile(error: unknown): error is Error {
-  return error instanceof FileTrouble || (error instanceof Error && OF_ONE_FILE.has((error as NodeJS.ErrnoException).code));
+export function isPerFileError(error: unknown): error is Error {
+  return error instanceof FileCopyError || (error instanceof Error && PER_FILE_CODES.has((error as NodeJS.ErrnoException).code));
 }

@@ -8,13 +8,13 @@ import type { PanguClient, WriteOptions } from '../../../../services/pangu/contr
 import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { createBytesBar } from '../../../terminal/bars.ts';
+import { sanitizeLine } from '../../../terminal/sanitize.ts';
 import { childPath, closedFile, panguStat } from '../pangu-paths.ts';
-import { shownName } from '../../../terminal/shown.ts';
-import { type Copied, type CopyOptions, copyAll, prepare } from './copy-all.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
+import { contentFingerprint, localFingerprint, PIECE_BYTES, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { DoneEntry } from './journal.ts';
-import { emptyPlan, type FileCopy, FileTrouble, isOfOneFile, type Plan } from './plan.ts';
-import { bytesPrint, localPrint, PIECE_BYTES, panguPrint, statPrint } from './prints.ts';
-import { counting, STANDARD } from './standard.ts';
+import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
+import { counting, STDIO_NAME } from './stdio.ts';
 
 const TRIES = 5;
 
@@ -24,14 +24,14 @@ export async function put(
   sources: readonly string[],
   destination: string,
   options: WriteOptions,
-  how: CopyOptions,
-): Promise<Copied> {
-  if (sources.includes(STANDARD)) {
+  copyOptions: CopyOptions,
+): Promise<CopyResult> {
+  if (sources.includes(STDIO_NAME)) {
     if (sources.length > 1) throw new UsageError('- (standard input) must be the only source');
-    return putStream(pangu, process.stdin, destination, options, how.signal);
+    return putStream(pangu, process.stdin, destination, options, copyOptions.signal);
   }
-  const there = await panguStat(pangu, destination);
-  const into = how.journal.into ?? (sources.length > 1 || destination.endsWith('/') || there?.type === 'directory');
+  const existing = await panguStat(pangu, destination);
+  const into = copyOptions.journal.into ?? (sources.length > 1 || destination.endsWith('/') || existing?.type === 'directory');
   const plan = emptyPlan();
   for (const source of sources) {
     const to = into ? childPath(destination, basename(resolve(source))) : destination;
@@ -41,29 +41,31 @@ export async function put(
     });
     await planPut(source, to, plan, []);
   }
-  await prepare(plan, into, how.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
-  const copied = await copyAll('put', plan, putWays(pangu, options, how.signal), how);
-  const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !how.signal.aborted;
+  await prepare(plan, into, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
+  const copied = await copyAll('put', plan, putStrategy(pangu, options, copyOptions.signal), copyOptions);
+  const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !copyOptions.signal.aborted;
   // `put words.txt /books`: without an extension, a directory was probably meant.
-  if (isFile && !there && extname(sources[0]!) !== '' && extname(destination) === '')
-    process.stderr.write(`feitian: ${shownName(destination)} is now a file; to copy into a directory, write ${shownName(destination)}/\n`);
+  if (isFile && !existing && extname(sources[0]!) !== '' && extname(destination) === '')
+    process.stderr.write(
+      `feitian: ${sanitizeLine(destination)} is now a file; to copy into a directory, write ${sanitizeLine(destination)}/\n`,
+    );
   return copied;
 }
 
 /** @param ancestors identities of the parent directories, to detect cycles of symbolic links */
-async function planPut(from: string, to: string, plan: Plan, above: readonly string[]): Promise<void> {
+async function planPut(from: string, to: string, plan: Plan, ancestors: readonly string[]): Promise<void> {
   try {
     const found = await stat(from);
     if (found.isFile()) plan.files.push({ from, to, bytes: found.size });
     else if (found.isDirectory()) {
       const identity = `${found.dev}:${found.ino}`;
-      if (above.includes(identity)) throw new FileTrouble('ELOOP: a symbolic link to a directory that contains it');
+      if (ancestors.includes(identity)) throw new FileCopyError('ELOOP: a symbolic link to a directory that contains it');
       const names = await namesIn(from, plan);
       plan.directories.push(to);
-      for (const name of names) await planPut(join(from, name), childPath(to, name), plan, [...above, identity]);
-    } else throw new FileTrouble('neither a file nor a directory');
+      for (const name of names) await planPut(join(from, name), childPath(to, name), plan, [...ancestors, identity]);
+    } else throw new FileCopyError('neither a file nor a directory');
   } catch (error) {
-    if (!isOfOneFile(error)) throw error;
+    if (!isPerFileError(error)) throw error;
     plan.failed.push({ path: from, why: error.message });
   }
 }
@@ -79,23 +81,23 @@ async function namesIn(directory: string, plan: Plan): Promise<string[]> {
   return names.sort();
 }
 
-function putWays(pangu: PanguClient, options: WriteOptions, signal: AbortSignal): Parameters<typeof copyAll>[2] {
+function putStrategy(pangu: PanguClient, options: WriteOptions, signal: AbortSignal): Parameters<typeof copyAll>[2] {
   return {
-    sourcePrint: ({ from }) => localPrint(from),
-    targetPrint: async ({ to }) => {
+    sourceFingerprint: ({ from }) => localFingerprint(from),
+    targetFingerprint: async ({ to }) => {
       const found = await closedFile(pangu, to);
-      return found && statPrint(found);
+      return found && statFingerprint(found);
     },
     isSame: async ({ from, to, bytes }) => {
       const found = await closedFile(pangu, to);
-      return found?.size === bytes && (await localPrint(from)) === (await panguPrint(pangu, to));
+      return found?.size === bytes && (await localFingerprint(from)) === (await panguFingerprint(pangu, to));
     },
-    copy: (file, onBytes) => putAgain(pangu, file, options, onBytes, signal),
+    copy: (file, onBytes) => putWithRetries(pangu, file, options, onBytes, signal),
   };
 }
 
 /** Retries on ESTALE, which means that the master took this writer for dead after a long pause and removed its unfinished file. */
-async function putAgain(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
+async function putWithRetries(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
   for (let tries = 1; ; tries++) {
     let sent = 0;
     const count = (bytes: number): void => {
@@ -122,7 +124,7 @@ async function putFile(
   await using local = await open(from, constants.O_RDONLY | constants.O_NONBLOCK);
 
   const before = await local.stat();
-  if (!before.isFile()) throw new FileTrouble('it is no longer a file');
+  if (!before.isFile()) throw new FileCopyError('it is no longer a file');
   const file = await pangu.open(to, 'w', { ...options, parents: true });
   try {
     const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, before.size + 1));
@@ -140,8 +142,8 @@ async function putFile(
     }
     const after = await local.stat();
     if (bytes !== before.size || after.size !== before.size || after.mtimeMs !== before.mtimeMs)
-      throw new FileTrouble('it changed while it was read');
-    return { bytes, source: bytesPrint(bytes, sum), target: statPrint(await file.close()) };
+      throw new FileCopyError('it changed while it was read');
+    return { bytes, source: contentFingerprint(bytes, sum), target: statFingerprint(await file.close()) };
   } catch (error) {
     await file.abort().catch(() => {}); // the first error is more useful
     throw error;
@@ -154,7 +156,7 @@ async function putStream(
   destination: string,
   options: WriteOptions,
   signal: AbortSignal,
-): Promise<Copied> {
+): Promise<CopyResult> {
   const bar = createBytesBar('put', undefined);
   let bytes = 0;
   const count = counting((length) => {

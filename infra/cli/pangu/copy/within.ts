@@ -3,23 +3,25 @@ import { pipeline } from 'node:stream/promises';
 import { type FileStat, type PanguClient, PanguError, type WriteOptions } from '../../../../services/pangu/contract.ts';
 import { isWithin, parsePath } from '../../../../services/pangu/core/path.ts';
 import { childPath, childrenOf, closedFile, expand, panguStat } from '../pangu-paths.ts';
-import { type Copied, type CopyOptions, copyAll, prepare } from './copy-all.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
+import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
-import { panguPrint, statPrint } from './prints.ts';
-import { counting } from './standard.ts';
+import { counting } from './stdio.ts';
 
 /** Copies within Pangu; the data passes through this host. A copy has the same chunk size and number of replicas as its source. */
 export async function copyWithin(
   pangu: PanguClient,
   sources: readonly string[],
   destination: string,
-  how: CopyOptions & { recursive?: boolean | undefined },
-): Promise<Copied> {
+  copyOptions: CopyOptions & { recursive?: boolean | undefined },
+): Promise<CopyResult> {
   const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
   const directory = found.find((file) => file.type === 'directory');
-  if (directory && !how.recursive) throw new Error(`EISDIR: ${directory.path} is a directory (add -r to copy it with everything below it)`);
+  if (directory && !copyOptions.recursive)
+    throw new Error(`EISDIR: ${directory.path} is a directory (add -r to copy it with everything below it)`);
   const into =
-    how.journal.into ?? (found.length > 1 || destination.endsWith('/') || (await panguStat(pangu, destination))?.type === 'directory');
+    copyOptions.journal.into ??
+    (found.length > 1 || destination.endsWith('/') || (await panguStat(pangu, destination))?.type === 'directory');
   const plan = emptyPlan();
   const stats = new Map<string, FileStat>();
   for (const file of found) {
@@ -27,19 +29,19 @@ export async function copyWithin(
     if (isInside(to, file.path)) throw new PanguError('EINVAL', `${to} is ${to === file.path ? 'the same' : `inside ${file.path}`}`);
     await planWithin(pangu, file, to, plan, stats);
   }
-  await prepare(plan, into, how.journal, (each) => pangu.mkdir(each, { recursive: true }));
-  const printOf = async (path: string): Promise<string | undefined> => {
-    const there = await closedFile(pangu, path);
-    return there && statPrint(there);
+  await prepare(plan, into, copyOptions.journal, (each) => pangu.mkdir(each, { recursive: true }));
+  const fingerprintOf = async (path: string): Promise<string | undefined> => {
+    const existing = await closedFile(pangu, path);
+    return existing && statFingerprint(existing);
   };
   return copyAll(
     'cp',
     plan,
     {
-      sourcePrint: ({ from }) => printOf(from),
-      targetPrint: ({ to }) => printOf(to),
+      sourceFingerprint: ({ from }) => fingerprintOf(from),
+      targetFingerprint: ({ to }) => fingerprintOf(to),
       isSame: async ({ from, to, bytes }) =>
-        (await panguStat(pangu, to))?.size === bytes && (await panguPrint(pangu, from)) === (await panguPrint(pangu, to)),
+        (await panguStat(pangu, to))?.size === bytes && (await panguFingerprint(pangu, from)) === (await panguFingerprint(pangu, to)),
       copy: async ({ from, to }, onBytes) => {
         let bytes = 0;
         const count = counting((length) => {
@@ -48,11 +50,11 @@ export async function copyWithin(
         });
         const { chunkBytes, replicas } = stats.get(from)!;
         const target: WriteOptions = { chunkBytes, replicas, parents: true };
-        await pipeline(pangu.createReadStream(from), count, pangu.createWriteStream(to, target), { signal: how.signal });
-        return { bytes, source: statPrint(stats.get(from)!), target: (await printOf(to)) ?? '' };
+        await pipeline(pangu.createReadStream(from), count, pangu.createWriteStream(to, target), { signal: copyOptions.signal });
+        return { bytes, source: statFingerprint(stats.get(from)!), target: (await fingerprintOf(to)) ?? '' };
       },
     },
-    how,
+    copyOptions,
   );
 }
 

@@ -5,17 +5,17 @@ import type { Readable } from 'node:stream';
 import { sendSignal } from '../../../base/process.ts';
 import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import { DayuError, type dayuAgentService } from '../../contract.ts';
-import type { Surroundings } from '../instance.ts';
+import type { ExecContext } from '../instance.ts';
 
 /** A command killed by a signal reports 128 plus the signal number, as in shells. */
 const SIGNALLED = 128;
 
 /** Runs a command in the directory and environment of an instance. The command is killed when the call ends. */
 export function createExec(
-  surroundingsOf: (application: string, instance: string) => Promise<Surroundings>,
+  execContextOf: (application: string, instance: string) => Promise<ExecContext>,
 ): ServiceHandlers<typeof dayuAgentService>['exec'] {
   return async ({ application, instance, command }, { signal, incoming, send }) => {
-    const child = spawn(command[0]!, command.slice(1), { ...(await surroundingsOf(application, instance)), detached: true });
+    const child = spawn(command[0]!, command.slice(1), { ...(await execContextOf(application, instance)), detached: true });
     const stop = (): void => void (child.pid && sendSignal(-child.pid, 'SIGKILL'));
     signal.addEventListener('abort', stop, { once: true });
     const started = once(child, 'spawn').catch((error: Error) => {
@@ -24,18 +24,18 @@ export function createExec(
     const closed = once(child, 'close') as Promise<[number | null, NodeJS.Signals | null]>;
     closed.catch(() => {}); // `started` has the error
     await started;
-    const passOn = async (output: Readable, isError: boolean): Promise<void> => {
+    const forwardOutput = async (output: Readable, isError: boolean): Promise<void> => {
       for await (const chunk of output) await send({ isError }, chunk as Buffer);
     };
-    const giveInput = async (): Promise<void> => {
+    const forwardInput = async (): Promise<void> => {
       child.stdin.on('error', () => {}); // the command closed its stdin
       for await (const { attachment } of incoming)
         if (!child.stdin.write(attachment)) await Promise.race([once(child.stdin, 'drain'), closed]);
       child.stdin.end();
     };
-    giveInput().catch(() => {}); // the caller disconnected; `signal` handles that
+    forwardInput().catch(() => {}); // the caller disconnected; `signal` handles that
     try {
-      await Promise.all([passOn(child.stdout, false), passOn(child.stderr, true)]);
+      await Promise.all([forwardOutput(child.stdout, false), forwardOutput(child.stderr, true)]);
       const [code, killedBy] = await closed;
       return { code: code ?? SIGNALLED + constants.signals[killedBy!] };
     } finally {

@@ -3,12 +3,12 @@ import type { ServiceHandlers } from '../../../kuafu/contract.ts';
 import type { dayuAgentService } from '../../contract.ts';
 import type { Agent } from '../agent.ts';
 import { fileBytes, readBytes } from '../log-file.ts';
-import { placesOf } from '../places.ts';
+import { applicationPaths } from '../paths.ts';
 
 /** Lists the instances that have a log on this node. Logs stay when a service is stopped or removed. */
 export function createLogs(servicesDirectory: string): ServiceHandlers<typeof dayuAgentService>['logs'] {
   return async ({ application }) => {
-    const files = await readdir(placesOf(servicesDirectory, application).logs).catch(() => []);
+    const files = await readdir(applicationPaths(servicesDirectory, application).logs).catch(() => []);
     return { instances: files.filter((file) => file.endsWith('.log')).map((file) => file.slice(0, -'.log'.length)) };
   };
 }
@@ -17,7 +17,7 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
 export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
   return async ({ application, role, offset, length, withMarks }) => {
     // Encode the role, because the request may contain a path instead of a name.
-    const file = placesOf(servicesDirectory, application).log(encodeURIComponent(role));
+    const file = applicationPaths(servicesDirectory, application).log(encodeURIComponent(role));
     const [totalBytes, attachment] = [await fileBytes(file), await readBytes(file, offset, length)];
     if (!withMarks) return { body: { totalBytes }, attachment };
     const marks = (await agent.marksOf(application, encodeURIComponent(role))).filter(

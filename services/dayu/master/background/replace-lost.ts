@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/clock.ts';
-import { isDatabaseAway } from '../../../base/database.ts';
+import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import type { Application, Instance } from '../../contract.ts';
 import { automaticRolloutId } from '../../core/automatic-rollouts.ts';
@@ -57,7 +57,7 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
     if (lost.length < down.length) return URGENT_MS;
     return attempts.size > 0 || lost.length > 0 ? PENDING_MS : SETTLED_MS;
   };
-  return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isPassing: isDatabaseAway, round });
+  return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isPassing: isDatabaseUnavailable, round });
 }
 
 /**
@@ -65,10 +65,10 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
  * application, or cannot read its state and may still run processes. Each agent is queried once.
  */
 function wipedNodes(context: MasterContext, up: readonly string[]): (application: Application) => Promise<string[]> {
-  const asked = new Map<string, Promise<Instance[]>>();
+  const instancesByNode = new Map<string, Promise<Instance[]>>();
   const isWiped = async (node: string, application: string): Promise<boolean> => {
-    if (!asked.has(node)) asked.set(node, context.instancesOn(node));
-    if ((await asked.get(node)!).some((instance) => instance.application === application)) return false;
+    if (!instancesByNode.has(node)) instancesByNode.set(node, context.instancesOn(node));
+    if ((await instancesByNode.get(node)!).some((instance) => instance.application === application)) return false;
     return !(await context.hasLogs(node, application));
   };
   return async ({ application, placements, stopped, held }) => {

@@ -18,11 +18,11 @@ import { describeApplication } from '../describe-application.ts';
 import { ProcessorLoad } from '../processor-load.ts';
 import type { RouterLoads } from './follow-load.ts';
 
-const LOOK_EVERY_MS = 2_000;
+const POLL_MS = 2_000;
 /** Poll interval while no rule exists. The master that receives the first rule is woken at once. */
 const WITHOUT_RULES_MS = 30_000;
 /** The pause after a change that failed or was refused. */
-const AGAIN_MS = 60_000;
+const RETRY_MS = 60_000;
 
 export function scaleByRule(context: MasterContext, loads: Pick<RouterLoads, 'of'>): Loop {
   const scalers = new Map<string, ApplicationScaler>();
@@ -34,12 +34,12 @@ export function scaleByRule(context: MasterContext, loads: Pick<RouterLoads, 'of
       names.map(async (name) => {
         const scaler = scalers.get(name) ?? new ApplicationScaler(context, loads);
         scalers.set(name, scaler);
-        await scaler.look(await describeApplication(context, name));
+        await scaler.evaluate(await describeApplication(context, name));
       }),
     );
-    return names.length > 0 ? LOOK_EVERY_MS : WITHOUT_RULES_MS;
+    return names.length > 0 ? POLL_MS : WITHOUT_RULES_MS;
   };
-  return startLoop({ name: 'scaling', intervalMs: LOOK_EVERY_MS, clock: systemClock, log: context.log, round });
+  return startLoop({ name: 'scaling', intervalMs: POLL_MS, clock: systemClock, log: context.log, round });
 }
 
 class ApplicationScaler {
@@ -49,7 +49,7 @@ class ApplicationScaler {
   #samples: Record<string, Sample[]> = {};
   readonly #processors = new Map<string, ProcessorLoad>();
   /** The scaled roles last published to the routers. Always published once, because Nuwa may have been restored from a backup. */
-  #told: string | undefined;
+  #published: string | undefined;
   #started: { after: string; atMs: number } | undefined;
 
   constructor(context: MasterContext, loads: Pick<RouterLoads, 'of'>) {
@@ -57,12 +57,12 @@ class ApplicationScaler {
     this.#loads = loads;
   }
 
-  async look(application: Application): Promise<void> {
+  async evaluate(application: Application): Promise<void> {
     const { scaling = {}, rollout } = application;
     await this.#measure(application, scaling);
     const nowMs = systemClock.nowMs();
     const runs = runningRelease(application);
-    await this.#tellRouters(application.application, runs ? scaledByRequests(scaling) : []);
+    await this.#publishScaledRoles(application.application, runs ? scaledByRequests(scaling) : []);
     if (!runs || !rollout || (await this.#isBusy(application, nowMs))) return;
     const { counts, ...release } = runs;
     const instances: Instances = {};
@@ -80,10 +80,10 @@ class ApplicationScaler {
   }
 
   /** Publishes the scaled roles: none for a stopped or removed service, so that no request waits for an instance that won't start. */
-  async #tellRouters(application: string, roles: readonly string[]): Promise<void> {
-    if (this.#told === roles.join()) return;
+  async #publishScaledRoles(application: string, roles: readonly string[]): Promise<void> {
+    if (this.#published === roles.join()) return;
     await this.#context.routes.setScaled(application, roles);
-    this.#told = roles.join();
+    this.#published = roles.join();
   }
 
   async #measure(application: Application, scaling: Scaling): Promise<void> {
@@ -131,8 +131,8 @@ class ApplicationScaler {
   async #isBusy({ placements, rollout }: Application, nowMs: number): Promise<boolean> {
     const { workflowId, runId, state, endedAtMs = nowMs } = rollout!;
     if (state === 'running') return await this.#context.workflows.isRunning(workflowId, runId);
-    if ((state === 'failed' || state === 'rolledBack') && nowMs - endedAtMs < AGAIN_MS) return true;
-    if (this.#started?.after === runId && nowMs - this.#started.atMs < AGAIN_MS) return true;
+    if ((state === 'failed' || state === 'rolledBack') && nowMs - endedAtMs < RETRY_MS) return true;
+    if (this.#started?.after === runId && nowMs - this.#started.atMs < RETRY_MS) return true;
     return new Set(placements.map(({ version }) => version)).size > 1;
   }
 }

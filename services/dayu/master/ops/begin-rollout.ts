@@ -29,7 +29,7 @@ export async function beginRollout(context: MasterContext, request: Request<'beg
       context.log.info({ application: rollout.application, version: rollout.version, workflowId, runId }, 'rollout.begun');
       return begun.facts;
     }
-    await putAside(context, rollout, begun.holder);
+    await releaseDeadHolder(context, rollout, begun.holder);
   }
   throw new KuafuError('Unavailable', `${rollout.application} was locked by other runs ${HOLDERS_MAX} times in a row`);
 }
@@ -52,7 +52,7 @@ async function begin(
   if (own?.state === 'running') return { facts: own.facts };
   if (own) throw new DayuError('RolloutInProgress', `this run has already ended: ${own.state}`, { details: { workflowId } });
 
-  const facts = await gather(tx, rollout, nodes);
+  const facts = await gatherFacts(tx, rollout, nodes);
   if (isAutomatic({ workflowId, user })) {
     const now = await readApplication(tx, application);
     if (isOvertaken({ workflowId, user }, now.rollout) || (await isHeld(tx, now, context.restoredAtMs)))
@@ -72,7 +72,7 @@ async function begin(
   return { facts };
 }
 
-async function gather(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']): Promise<PlanFacts> {
+async function gatherFacts(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']): Promise<PlanFacts> {
   const { application, version, instances } = rollout;
   const releases = await releasesOf(tx, application);
   if (!releases.some((release) => release.version === version)) {
@@ -109,7 +109,7 @@ async function failedStartsOf(tx: Queryable, application: string): Promise<Recor
 }
 
 /** Releases the lock of a dead holder. Fails if the holder is still running. */
-async function putAside(context: MasterContext, { application }: Rollout, holder: Holder): Promise<void> {
+async function releaseDeadHolder(context: MasterContext, { application }: Rollout, holder: Holder): Promise<void> {
   if (await endIfDead(context, application, holder)) return;
   const { workflowId, version } = holder;
   const paused =

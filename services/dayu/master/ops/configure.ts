@@ -32,9 +32,9 @@ export async function configure({ db, log, secretKey }: MasterContext, request: 
     for (const [name, text] of Object.entries(newSecrets)) {
       if (text === null) delete secrets[name];
       else {
-        const place = { application, name };
+        const secretId = { application, name };
         // Compare the plain text, because each encryption gives a different ciphertext.
-        if (secrets[name] === undefined || unseal(key, place, secrets[name]) !== text) secrets[name] = seal(key, place, text);
+        if (secrets[name] === undefined || unseal(key, secretId, secrets[name]) !== text) secrets[name] = seal(key, secretId, text);
         delete values[name];
       }
     }

@@ -9,13 +9,15 @@ import { assertApplication } from '../store.ts';
 /** Merges the newest `limit` entries of each kind, which always include the newest `limit` overall. */
 export async function history({ db }: MasterContext, { application, limit }: Request<'history'>): Promise<Reply<'history'>> {
   await assertApplication(db, application);
-  const kinds = await Promise.all([placed, rolled, released, configured].map((read) => read(db, application, limit)));
+  const kinds = await Promise.all(
+    [placementEntries, rolloutEntries, releaseEntries, configurationEntries].map((read) => read(db, application, limit)),
+  );
   // The sort is stable, so at equal times a placement comes before its cause, as newest-first order requires.
   const entries = kinds.flat().sort((a, b) => b.atMs - a.atMs);
   return { entries: entries.slice(0, limit) };
 }
 
-async function released(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
+async function releaseEntries(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
   const rows = await db.select().from(releases).where(eq(releases.application, application)).orderBy(desc(releases.createdAt)).limit(limit);
   return rows.map(({ version, digest, bytes, createdAt }) => ({
     atMs: createdAt.getTime(),
@@ -25,7 +27,7 @@ async function released(db: Queryable, application: string, limit: number): Prom
   }));
 }
 
-async function configured(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
+async function configurationEntries(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
   const rows = await db
     .select()
     .from(configurations)
@@ -42,7 +44,7 @@ async function configured(db: Queryable, application: string, limit: number): Pr
   });
 }
 
-async function placed(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
+async function placementEntries(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
   const rows = await db
     .select()
     .from(placementHistory)
@@ -59,7 +61,7 @@ async function placed(db: Queryable, application: string, limit: number): Promis
   }));
 }
 
-async function rolled(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
+async function rolloutEntries(db: Queryable, application: string, limit: number): Promise<HistoryEntry[]> {
   const rows = await db.select().from(rollouts).where(eq(rollouts.application, application)).orderBy(desc(rollouts.startedAt)).limit(limit);
   return rows.flatMap(({ workflowId, version, user, state, reason, startedAt, endedAt, document, facts }) => {
     const what = describeRollout(document);

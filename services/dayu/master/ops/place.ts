@@ -20,11 +20,11 @@ async function record({ db, log }: MasterContext, request: Request<'place'>): Pr
   const changed = await inTransaction(db, async (tx) => {
     await assertApplication(tx, application, { lock: true });
     await assertMayPlace(tx, request);
-    const there = and(eq(placements.application, application), eq(placements.node, node));
-    const [current] = await tx.select().from(placements).where(there);
-    if (isSaid(current, request)) return false;
+    const isThisPlacement = and(eq(placements.application, application), eq(placements.node, node));
+    const [current] = await tx.select().from(placements).where(isThisPlacement);
+    if (isRecorded(current, request)) return false;
     if (version === undefined) {
-      await tx.delete(placements).where(there);
+      await tx.delete(placements).where(isThisPlacement);
     } else {
       await assertRelease(tx, application, version);
       const values = { version, configuration, why, settled, instances, since: sql`now()` };
@@ -34,7 +34,7 @@ async function record({ db, log }: MasterContext, request: Request<'place'>): Pr
         .onConflictDoUpdate({ target: [placements.application, placements.node], set: values });
     }
     // If only `settled` changes, add no entry to the history.
-    if (isSaid(current, { ...request, settled: current?.settled ?? settled })) return true;
+    if (isRecorded(current, { ...request, settled: current?.settled ?? settled })) return true;
     await tx.insert(placementHistory).values({ application, node, version: version ?? null, configuration, why, workflowId, runId });
     return true;
   });
@@ -42,7 +42,7 @@ async function record({ db, log }: MasterContext, request: Request<'place'>): Pr
   return {};
 }
 
-function isSaid(current: typeof placements.$inferSelect | undefined, request: Request<'place'>): boolean {
+function isRecorded(current: typeof placements.$inferSelect | undefined, request: Request<'place'>): boolean {
   const { version, configuration, settled, instances = null, why } = request;
   if (!current) return version === undefined;
   const isSame = current.version === version && current.configuration === configuration && current.settled === settled;

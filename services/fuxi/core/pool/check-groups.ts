@@ -2,7 +2,7 @@ import type { Problem } from '../../../base/problems.ts';
 import type { Amounts, GroupSettings } from '../../groups-contract.ts';
 
 /** Common misspellings of resource names. Any other unknown name could be a virtual resource that a node offers later. */
-const MEANT: Readonly<Record<string, string>> = {
+const MISSPELLINGS: Readonly<Record<string, string>> = {
   cpus: 'cpu',
   CPU: 'cpu',
   cores: 'cpu',
@@ -17,8 +17,8 @@ export function groupProblems(groups: ReadonlyMap<string, GroupSettings>): Probl
   for (const [name, settings] of groups)
     for (const side of ['min', 'max'] as const)
       for (const resource of Object.keys(settings[side] ?? {}))
-        if (Object.hasOwn(MEANT, resource))
-          problems.push({ path: `groups.${name}.${side}.${resource}`, message: `is no resource; it is called ${MEANT[resource]}` });
+        if (Object.hasOwn(MISSPELLINGS, resource))
+          problems.push({ path: `groups.${name}.${side}.${resource}`, message: `is no resource; it is called ${MISSPELLINGS[resource]}` });
   for (const [name, { min = {}, max }] of groups)
     for (const [holder, limits] of [[name, max] as const, ...limitsAbove(groups, name)])
       for (const [resource, amount] of Object.entries(min)) {

@@ -87,10 +87,10 @@ export function apply(pool: Pool, event: PoolEvent): PoolEffect[] {
 
 function handleNodeUp(pool: Pool, node: PoolNode): PoolEffect[] {
   const known = pool.nodes.get(node.id);
-  const anew = known !== undefined && known.incarnation !== node.incarnation;
-  const effects = anew ? handleNodeDown(pool, node.id, `the Tubo of ${node.id} restarted`) : [];
-  const books = putNode(pool, node);
-  return [...effects, ...clearNodes(pool, [books]), ...clearForServices(pool, books)];
+  const hasRestarted = known !== undefined && known.incarnation !== node.incarnation;
+  const effects = hasRestarted ? handleNodeDown(pool, node.id, `the Tubo of ${node.id} restarted`) : [];
+  const nodeState = putNode(pool, node);
+  return [...effects, ...clearNodes(pool, [nodeState]), ...clearForServices(pool, nodeState)];
 }
 
 function handleNodeDown(pool: Pool, id: string, reason: string): PoolEffect[] {
@@ -108,7 +108,7 @@ function handleNodeDown(pool: Pool, id: string, reason: string): PoolEffect[] {
 
 function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
   for (const task of exchange.ended) handleEnded(pool, requesterKey({ ...exchange, task }));
-  const requester = becomeKnown(pool, exchange);
+  const requester = ensureRequester(pool, exchange);
   if (exchange.epoch === epochName(pool)) handleAnswer(pool, exchange);
   if (exchange.sequence <= requester.sequence) return []; // late or duplicate
   const { sequence, user, priority, jobStartedAtMs, resources, labels, gang, want, avoid, prefer } = exchange;
@@ -144,16 +144,16 @@ function maybeAdopt(pool: Pool, requester: Requester, { id, node }: Container): 
   const known = pool.containers.get(id);
   if (known)
     return known.requester === requester.key ? undefined : `${id} belongs to ${pool.requesters.get(known.requester)!.taskWorkflowId}`;
-  const books = pool.nodes.get(node);
-  if (!books) return `${node} is gone`;
+  const nodeState = pool.nodes.get(node);
+  if (!nodeState) return `${node} is gone`;
   const origin = containerOrigin(id);
-  if (origin && origin.incarnation !== books.incarnation) return `the Tubo of ${node} restarted`;
+  if (origin && origin.incarnation !== nodeState.incarnation) return `the Tubo of ${node} restarted`;
   if (origin && origin.epoch === pool.epoch) return `${id} was taken back`;
   addContainer(pool, { id, node, requester: requester.key, resources: requester.resources, load: requester.load, grant: 0, age: 0 });
   return undefined;
 }
 
-function becomeKnown(pool: Pool, exchange: FullExchange): Requester {
+function ensureRequester(pool: Pool, exchange: FullExchange): Requester {
   const { taskWorkflowId, taskRunId, task, user, quotaGroup, priority, jobStartedAtMs, resources, labels, gang } = exchange;
   const key = requesterKey(exchange);
   const known = pool.requesters.get(key);
@@ -173,7 +173,7 @@ function becomeKnown(pool: Pool, exchange: FullExchange): Requester {
       kept: [],
       askAtMs: 0,
     },
-    group: pool.groups.placeOf(quotaGroup),
+    group: pool.groups.leafOf(quotaGroup),
     load: loadOf(resources),
     line: undefined,
     containers: new Map(),

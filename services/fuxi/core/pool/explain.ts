@@ -24,7 +24,7 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
       const position = line.indexOf(requester);
       if (position < 0) return known;
       const counts = holdersOf(pool, requester);
-      const answer = { ...known, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: mostOf(counts) };
+      const answer = { ...known, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: largestHolders(counts) };
       if (whyNever(pool, requester) !== undefined) return answer;
       if (expectsContainers(pool, requester))
         return {
@@ -46,8 +46,8 @@ export function explainJob(pool: Pool, workflowId: string): Explanation[] {
 function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
   const counts = new Map<Requester, number>();
   for (const { requester: key, node } of pool.containers.values()) {
-    const books = pool.nodes.get(node)!;
-    if (key === requester.key || !fits(requester.resources, books.capacity) || !admits(books, accessOf(requester))) continue;
+    const nodeState = pool.nodes.get(node)!;
+    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !admits(nodeState, accessOf(requester))) continue;
     const holder = pool.requesters.get(key)!;
     counts.set(holder, (counts.get(holder) ?? 0) + 1);
   }
@@ -55,7 +55,7 @@ function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
 }
 
 /** Returns the workflows with the most containers. */
-function mostOf(counts: ReadonlyMap<Requester, number>): { taskWorkflowId: string; containers: number }[] {
+function largestHolders(counts: ReadonlyMap<Requester, number>): { taskWorkflowId: string; containers: number }[] {
   const sums = new Map<string, number>();
   for (const [{ taskWorkflowId }, containers] of counts) sums.set(taskWorkflowId, (sums.get(taskWorkflowId) ?? 0) + containers);
   return [...sums]

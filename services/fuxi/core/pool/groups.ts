@@ -143,7 +143,7 @@ export class GroupTree {
    * Returns the leaf in which a group's jobs wait. It is an implicit child `<name>/`, because a group with subgroups can have jobs of its own, which
    * then compete with the subgroups as one more child.
    */
-  placeOf(quotaGroup: string): Group {
+  leafOf(quotaGroup: string): Group {
     const name = this.settings.has(quotaGroup) ? quotaGroup : DEFAULT_GROUP;
     return this.#find(`${name}/`);
   }

@@ -18,11 +18,11 @@ export interface Line {
 export const deficitOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
 /** The smallest number of containers that a request can be granted: one, or all missing ones for a gang. */
-export const leastOf = (requester: Requester): number => (requester.gang ? deficitOf(requester) : 1);
+export const grantSizeOf = (requester: Requester): number => (requester.gang ? deficitOf(requester) : 1);
 
 /** Whether the request's next grant is within the minimum of its group or of an ancestor group. */
-export const isOwed = (requester: Requester): boolean =>
-  requester.group.path.some((group) => group.guarantees(requester.load, leastOf(requester)));
+export const isWithinMinimum = (requester: Requester): boolean =>
+  requester.group.path.some((group) => group.guarantees(requester.load, grantSizeOf(requester)));
 
 /** Returns the earlier request, if any, for which this request's group or an ancestor is saving the rest of its maximum. */
 export const savedFor = (requester: Requester): Requester | undefined =>

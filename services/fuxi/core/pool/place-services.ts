@@ -6,8 +6,8 @@
  */
 import type { Resources } from '../../contract.ts';
 import { fits, minus, sumOf } from './resources.ts';
-import { takesMore } from './shapes.ts';
-import type { NodeBooks, Pool } from './state.ts';
+import { isSchedulable } from './shapes.ts';
+import type { NodeAllocations, Pool } from './state.ts';
 
 export interface ServiceRole {
   name: string;
@@ -29,8 +29,8 @@ export interface PresentInstances {
   memoryMiB: number;
 }
 
-interface Place {
-  node: NodeBooks;
+interface Candidate {
+  node: NodeAllocations;
   /** Resources on the node that are still available to services. */
   left: Resources;
   instances: Map<string, number>;
@@ -45,32 +45,37 @@ export function placeServices(
   present: Readonly<Record<string, PresentInstances>>,
   failedStarts: Readonly<Record<string, number>> = {},
 ): { nodes: InstanceCounts; missing: Record<string, number> } {
-  const places = [...pool.nodes.values()]
+  const candidates = [...pool.nodes.values()]
     .filter((node) => !node.leaving)
     .map(
-      (node): Place => ({ node, left: leftFor(node, present[node.id]), instances: new Map(), failedStarts: failedStarts[node.id] ?? 0 }),
+      (node): Candidate => ({
+        node,
+        left: leftFor(node, present[node.id]),
+        instances: new Map(),
+        failedStarts: failedStarts[node.id] ?? 0,
+      }),
     );
   const missing: Record<string, number> = {};
   for (const role of roles) {
-    const change = (place: Place, by: 1 | -1): void => {
+    const change = (candidate: Candidate, by: 1 | -1): void => {
       const resources = resourcesOf(role);
-      place.left = by > 0 ? minus(place.left, resources) : sumOf([place.left, resources]);
-      place.instances.set(role.name, countOf(place, role) + by);
+      candidate.left = by > 0 ? minus(candidate.left, resources) : sumOf([candidate.left, resources]);
+      candidate.instances.set(role.name, countOf(candidate, role) + by);
     };
-    for (const place of places) {
-      const here = present[place.node.id]?.counts[role.name] ?? 0;
-      while (countOf(place, role) < here && hasRoom(place, role)) change(place, 1);
+    for (const candidate of candidates) {
+      const here = present[candidate.node.id]?.counts[role.name] ?? 0;
+      while (countOf(candidate, role) < here && hasCapacity(candidate, role)) change(candidate, 1);
     }
-    let count = places.reduce((sum, place) => sum + countOf(place, role), 0);
-    for (; count > role.count; count--) change(best(places, (a, b) => countOf(b, role) - countOf(a, role) || compareIds(b, a))!, -1);
+    let count = candidates.reduce((sum, candidate) => sum + countOf(candidate, role), 0);
+    for (; count > role.count; count--) change(best(candidates, (a, b) => countOf(b, role) - countOf(a, role) || compareIds(b, a))!, -1);
     for (; count < role.count; count++) {
-      const place = emptiest(places, role);
-      if (!place) break;
-      change(place, 1);
+      const candidate = emptiest(candidates, role);
+      if (!candidate) break;
+      change(candidate, 1);
     }
     if (count < role.count) missing[role.name] = role.count - count;
   }
-  const nodes = places.flatMap(({ node, instances }) => {
+  const nodes = candidates.flatMap(({ node, instances }) => {
     const counts = [...instances].filter(([, count]) => count > 0);
     return counts.length > 0 ? [[node.id, Object.fromEntries(counts)] as const] : [];
   });
@@ -80,7 +85,7 @@ export function placeServices(
 const resourcesOf = ({ cpu, memoryMiB }: Pick<Resources, 'cpu' | 'memoryMiB'>): Resources => ({ cpu, memoryMiB, virtual: {} });
 
 /** The node's resources minus those that other services use. */
-function leftFor({ capacity, services }: NodeBooks, present: PresentInstances | undefined): Resources {
+function leftFor({ capacity, services }: NodeAllocations, present: PresentInstances | undefined): Resources {
   if (!services) return capacity;
   const { cpu = 0, memoryMiB = 0 } = present ?? {};
   // The node may not have reported the newest instances yet.
@@ -88,24 +93,26 @@ function leftFor({ capacity, services }: NodeBooks, present: PresentInstances | 
   return minus(services.whole, resourcesOf(others));
 }
 
-const hasRoom = (place: Place, role: ServiceRole): boolean =>
-  fits(resourcesOf(role), place.left) && !(role.onePerNode && countOf(place, role) > 0);
+const hasCapacity = (candidate: Candidate, role: ServiceRole): boolean =>
+  fits(resourcesOf(role), candidate.left) && !(role.onePerNode && countOf(candidate, role) > 0);
 
-const countOf = ({ instances }: Place, { name }: ServiceRole): number => instances.get(name) ?? 0;
-const compareIds = (a: Place, b: Place): number => (a.node.id < b.node.id ? -1 : 1);
+const countOf = ({ instances }: Candidate, { name }: ServiceRole): number => instances.get(name) ?? 0;
+const compareIds = (a: Candidate, b: Candidate): number => (a.node.id < b.node.id ? -1 : 1);
 
-function emptiest(places: readonly Place[], role: ServiceRole): Place | undefined {
+function emptiest(candidates: readonly Candidate[], role: ServiceRole): Candidate | undefined {
   const inRacks = new Map<string, number>();
-  for (const place of places) inRacks.set(place.node.rack, (inRacks.get(place.node.rack) ?? 0) + countOf(place, role));
-  const open = places.filter((place) => takesMore(place.node) && place.node.owners.length === 0 && hasRoom(place, role));
-  const needsRoom = ({ node }: Place): number => (fits(resourcesOf(role), node.free) ? 0 : 1);
+  for (const candidate of candidates) inRacks.set(candidate.node.rack, (inRacks.get(candidate.node.rack) ?? 0) + countOf(candidate, role));
+  const open = candidates.filter(
+    (candidate) => isSchedulable(candidate.node) && candidate.node.owners.length === 0 && hasCapacity(candidate, role),
+  );
+  const needsPreemption = ({ node }: Candidate): number => (fits(resourcesOf(role), node.free) ? 0 : 1);
   return best(
     open,
     (a, b) =>
       a.failedStarts - b.failedStarts ||
       inRacks.get(a.node.rack)! - inRacks.get(b.node.rack)! ||
       countOf(a, role) - countOf(b, role) ||
-      needsRoom(a) - needsRoom(b) ||
+      needsPreemption(a) - needsPreemption(b) ||
       b.left.memoryMiB - a.left.memoryMiB ||
       compareIds(a, b),
   );

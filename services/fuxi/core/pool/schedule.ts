@@ -8,15 +8,15 @@ import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
 import type { PoolEffect } from './events.ts';
 import { type Group, mayGrow } from './groups.ts';
-import { allLines, compareRequesters, deficitOf, endTurn, isOwed, type Line, leastOf, savedFor } from './lines.ts';
+import { allLines, compareRequesters, deficitOf, endTurn, grantSizeOf, isWithinMinimum, type Line, savedFor } from './lines.ts';
 import { fits, TOLERANCE } from './resources.ts';
-import { takesMore } from './shapes.ts';
+import { isSchedulable } from './shapes.ts';
 import {
   addContainer,
   epochName,
   keepFor,
   mayBeKept,
-  type NodeBooks,
+  type NodeAllocations,
   type Pool,
   type Requester,
   removeContainer,
@@ -35,7 +35,7 @@ const PREFERRED_MAX = 256;
  * Delay scheduling: how long a request waits for a node that has its input, while other requests may take the other nodes. No node stays idle for
  * longer. In simulations, 100 ms gave up to 7 % more local reads, and longer waits hardly any more.
  */
-export const NEAR_WAIT_MS = 100;
+export const LOCALITY_WAIT_MS = 100;
 /** Maximum number of requests that wait for locality at once. The rest take any node, so a decision doesn't scan a long line. */
 const WAITING_MAX = 16;
 
@@ -66,14 +66,14 @@ export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wa
     if (mayKeepNode(pool, requester)) maybeKeepNode(pool, requester);
   }
   for (const { lines } of pool.groups.groups) for (const line of lines.values()) maybeSave(line, granted);
-  const asked = takeBack(pool, stuck, nowMs);
+  const preemption = takeBack(pool, stuck, nowMs);
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
     const number = ++requester.grants;
     return { kind: 'grant', to: { taskWorkflowId, taskRunId, task }, signal: { epoch: epochName(pool), number, containers, task } };
   });
-  const wakeAtMs = isReading ? nowMs : Math.min(asked.wakeAtMs ?? Number.POSITIVE_INFINITY, ...waits.values());
-  return { effects: [...grants, ...asked.effects], wakeAtMs: wakeAtMs === Number.POSITIVE_INFINITY ? undefined : wakeAtMs };
+  const wakeAtMs = isReading ? nowMs : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...waits.values());
+  return { effects: [...grants, ...preemption.effects], wakeAtMs: wakeAtMs === Number.POSITIVE_INFINITY ? undefined : wakeAtMs };
 }
 
 function countPassedOver(requester: Requester, granted: Granted, within?: Group): void {
@@ -88,23 +88,23 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
   for (const requester of pool.keeping) {
     while (
       mayHaveMore(requester) &&
-      give(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
+      grantTo(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
     );
     // Kept nodes stay closed until all preempted containers are back. Otherwise other requests would take the first ones that are freed, and a gang
     // would never start.
     const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || expectsContainers(pool, requester));
-    for (const node of requester.kept) if (!isKept || !takesMore(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
+    for (const node of requester.kept) if (!isKept || !isSchedulable(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }
 }
 
-const keptNode = ({ kept, resources }: Requester): NodeBooks | undefined => kept.find(({ free }) => fits(resources, free));
+const keptNode = ({ kept, resources }: Requester): NodeAllocations | undefined => kept.find(({ free }) => fits(resources, free));
 
 /** Releases kept nodes that have capacity for a stuck request within its group's minimum. @returns whether there were any */
 function openNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   let opened = false;
   if (pool.keeping.size === 0) return opened;
   for (const requester of stuck) {
-    if (!isOwed(requester)) continue;
+    if (!isWithinMinimum(requester)) continue;
     for (const { kept } of pool.keeping)
       for (const node of kept)
         if (fits(requester.resources, node.free) && mayBeKept(node, requester)) {
@@ -124,7 +124,7 @@ function mayKeepNode(pool: Pool, requester: Requester): boolean {
 /** Keeps the node with the most free cpu, among those that are large enough. */
 function maybeKeepNode(pool: Pool, requester: Requester): void {
   const { largeNodes } = requester.line!.shape;
-  const hasMoreCpu = (a: NodeBooks, b: NodeBooks) => a.free.cpu > b.free.cpu || (a.free.cpu === b.free.cpu && a.id < b.id);
+  const hasMoreCpu = (a: NodeAllocations, b: NodeAllocations) => a.free.cpu > b.free.cpu || (a.free.cpu === b.free.cpu && a.id < b.id);
   const best = bestOf(rotated(pool, largeNodes), (node) => mayBeKept(node, requester), hasMoreCpu);
   if (best) keepFor(pool, best, requester);
 }
@@ -134,7 +134,7 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 /** If the head of a line is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
 function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   const requester = requesters[0]!;
-  const least = leastOf(requester);
+  const least = grantSizeOf(requester);
   const full = group.path.find((part) => !part.mayHave(load, least));
   if (!full || full.savesFor || !group.path.every((part) => part.couldHave(load, least))) return;
   countPassedOver(requester, granted, full);
@@ -154,12 +154,13 @@ function useOpenNodes(pool: Pool, granted: Granted, waits: Waits, nowMs: number)
   for (;;) {
     open = open.filter(
       ({ line: { requesters, shape, group, load }, skipped }) =>
-        requesters.length > skipped && shape.room > 0 && mayGrow(group, load) && !savedFor(requesters[skipped]!),
+        requesters.length > skipped && shape.freeCount > 0 && mayGrow(group, load) && !savedFor(requesters[skipped]!),
     );
     const next = firstOf(open);
     if (!next) return;
     // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
-    if (!give(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, waits, nowMs))) next.skipped++;
+    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, waits, nowMs)))
+      next.skipped++;
   }
 }
 
@@ -170,17 +171,17 @@ function firstOf(open: { line: Line; skipped: number }[]): { line: Line; skipped
   return first;
 }
 
-const openNode = (pool: Pool, requester: Requester): NodeBooks | undefined => nearNode(pool, requester) ?? anyNode(pool, requester);
+const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined => nearNode(pool, requester) ?? anyNode(pool, requester);
 
 /** Like `openNode`, but the request may wait for a node with its input. @returns undefined if it waits or no node fits */
-function maybeWait(pool: Pool, requester: Requester, waits: Waits, nowMs: number): NodeBooks | undefined {
+function maybeWait(pool: Pool, requester: Requester, waits: Waits, nowMs: number): NodeAllocations | undefined {
   const near = nearNode(pool, requester);
   if (near) requester.waitsSinceMs = undefined;
   if (near || waits.size >= WAITING_MAX || !mayWait(pool, requester)) return near ?? anyNode(pool, requester);
   requester.waitsSinceMs ??= nowMs;
-  const untilMs = requester.waitsSinceMs + NEAR_WAIT_MS;
+  const untilMs = requester.waitsSinceMs + LOCALITY_WAIT_MS;
   if (nowMs >= untilMs) return anyNode(pool, requester);
-  const node = anyNode(pool, requester, ({ freedAtMs }) => nowMs >= freedAtMs + NEAR_WAIT_MS);
+  const node = anyNode(pool, requester, ({ freedAtMs }) => nowMs >= freedAtMs + LOCALITY_WAIT_MS);
   if (!node) waits.set(requester, untilMs);
   return node;
 }
@@ -191,28 +192,32 @@ function mayWait({ nodes }: Pool, requester: Requester): boolean {
   if (want === 1 || gang) return false;
   return preferred.slice(0, PREFERRED_MAX).some((id) => {
     const node = nodes.get(id);
-    return node !== undefined && takesMore(node) && prefer[id]! > containersOn(requester, node);
+    return node !== undefined && isSchedulable(node) && prefer[id]! > containersOn(requester, node);
   });
 }
 
 /** Finds a free node on which the requester has fewer containers than instances that prefer the node. */
-function nearNode(pool: Pool, requester: Requester): NodeBooks | undefined {
+function nearNode(pool: Pool, requester: Requester): NodeAllocations | undefined {
   const { avoid, prefer, preferred, line } = requester;
   if (preferred.length === 0) return undefined;
   const { shape } = line!;
   // Scan the shorter list: a full cluster has few free nodes, and in an empty one most preferred nodes are free.
   const nodes = preferred.length < shape.nodes.length ? nodesOf(pool, preferred) : rotated(pool, shape.nodes, PREFERRED_MAX);
-  const isNear = (node: NodeBooks) =>
-    shape.hasRoom(node) && !avoid.includes(node.id) && (prefer[node.id] ?? 0) > containersOn(requester, node);
+  const isNear = (node: NodeAllocations) =>
+    shape.fitsOn(node) && !avoid.includes(node.id) && (prefer[node.id] ?? 0) > containersOn(requester, node);
   return bestOf(nodes, isNear, isBetter);
 }
 
 /** Picks among all free nodes: first one reserved for the request's group, then the emptiest, then the lowest id. */
-function anyNode(pool: Pool, { avoid, line }: Requester, isIdle: (node: NodeBooks) => boolean = () => true): NodeBooks | undefined {
+function anyNode(
+  pool: Pool,
+  { avoid, line }: Requester,
+  isIdle: (node: NodeAllocations) => boolean = () => true,
+): NodeAllocations | undefined {
   return bestOf(rotated(pool, line!.shape.nodes), (node) => !avoid.includes(node.id) && isIdle(node), isBetter);
 }
 
-function* nodesOf(pool: Pool, ids: readonly string[]): Generator<NodeBooks> {
+function* nodesOf(pool: Pool, ids: readonly string[]): Generator<NodeAllocations> {
   for (const id of rotated(pool, ids, PREFERRED_MAX)) {
     const node = pool.nodes.get(id);
     if (node) yield node;
@@ -225,11 +230,11 @@ function* rotated<T>({ serial }: Pool, items: readonly T[], most = items.length)
 }
 
 function bestOf(
-  nodes: Iterable<NodeBooks>,
-  isAllowed: (node: NodeBooks) => boolean,
-  isBetter: (a: NodeBooks, b: NodeBooks) => boolean,
-): NodeBooks | undefined {
-  let best: NodeBooks | undefined;
+  nodes: Iterable<NodeAllocations>,
+  isAllowed: (node: NodeAllocations) => boolean,
+  isBetter: (a: NodeAllocations, b: NodeAllocations) => boolean,
+): NodeAllocations | undefined {
+  let best: NodeAllocations | undefined;
   let compared = 0;
   for (const node of nodes) {
     if (!isAllowed(node)) continue;
@@ -239,12 +244,12 @@ function bestOf(
   return best;
 }
 
-function isBetter(a: NodeBooks, b: NodeBooks): boolean {
+function isBetter(a: NodeAllocations, b: NodeAllocations): boolean {
   if (a.owners.length > 0 !== b.owners.length > 0) return a.owners.length > 0;
-  return Math.abs(a.room - b.room) > TOLERANCE ? a.room > b.room : a.id < b.id;
+  return Math.abs(a.freeShare - b.freeShare) > TOLERANCE ? a.freeShare > b.freeShare : a.id < b.id;
 }
 
-function containersOn({ key }: Requester, node: NodeBooks): number {
+function containersOn({ key }: Requester, node: NodeAllocations): number {
   let count = 0;
   for (const { requester } of node.containers.values()) if (requester === key) count++;
   return count;
@@ -253,12 +258,17 @@ function containersOn({ key }: Requester, node: NodeBooks): number {
 // ---- requests ----
 
 const mayHaveMore = (requester: Requester): boolean =>
-  deficitOf(requester) > 0 && mayGrow(requester.group, requester.load, leastOf(requester)) && !savedFor(requester);
+  deficitOf(requester) > 0 && mayGrow(requester.group, requester.load, grantSizeOf(requester)) && !savedFor(requester);
 
 /** Grants one container, or all missing ones to a gang. @returns false if they don't fit */
-function give(pool: Pool, requester: Requester, granted: Granted, choose: (requester: Requester) => NodeBooks | undefined): boolean {
+function grantTo(
+  pool: Pool,
+  requester: Requester,
+  granted: Granted,
+  choose: (requester: Requester) => NodeAllocations | undefined,
+): boolean {
   const given: Container[] = [];
-  const missing = leastOf(requester);
+  const missing = grantSizeOf(requester);
   if (missing > 1 && !mayGrow(requester.group, requester.load, missing)) return false;
   while (given.length < missing) {
     const node = choose(requester);
@@ -289,10 +299,10 @@ function firstOfGroups(pool: Pool): Set<Requester> {
     let [first, covered]: (Requester | undefined)[] = [];
     for (const { requesters, shape, group, load } of lines.values()) {
       if (!mayGrow(group, load)) continue;
-      const next = requesters.find((requester) => mayHaveMore(requester) && shape.idleRoom >= (requester.gang ? requester.want : 1));
+      const next = requesters.find((requester) => mayHaveMore(requester) && shape.idleCount >= (requester.gang ? requester.want : 1));
       if (!next) continue;
       if (!first || compareRequesters(next, first) < 0) first = next;
-      if (isOwed(next) && (!covered || compareRequesters(next, covered) < 0)) covered = next;
+      if (isWithinMinimum(next) && (!covered || compareRequesters(next, covered) < 0)) covered = next;
     }
     if (first) firsts.add(first);
     if (covered) firsts.add(covered);

@@ -4,7 +4,7 @@
  */
 import type { Resources } from '../../contract.ts';
 import { countFitting } from './resources.ts';
-import type { NodeBooks } from './state.ts';
+import type { NodeAllocations } from './state.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -23,16 +23,16 @@ const SHAPES_KEPT_MAX = 200;
 
 /** An unordered set of nodes with O(1) insertion and removal. */
 class NodeList {
-  readonly nodes: NodeBooks[] = [];
+  readonly nodes: NodeAllocations[] = [];
   /** The position of each node in the list, by the node's slot. */
   readonly #positions: number[] = [];
 
-  add(node: NodeBooks): void {
+  add(node: NodeAllocations): void {
     this.#positions[node.slot] = this.nodes.push(node) - 1;
   }
 
   /** Removes a node by moving the last one into its position. */
-  remove({ slot }: NodeBooks): void {
+  remove({ slot }: NodeAllocations): void {
     const position = this.#positions[slot]!;
     const last = this.nodes.pop()!;
     if (position === this.nodes.length) return;
@@ -47,14 +47,14 @@ export class Shape {
   readonly #open = new NodeList();
   readonly #large = new NodeList();
   /** Number of containers of this shape that fit in the free capacity of all nodes. */
-  room = 0;
+  freeCount = 0;
   /** Number of containers that would fit if all nodes were idle. */
-  idleRoom = 0;
+  idleCount = 0;
   /** Number of lines that use this shape. */
   lines = 0;
   /** Number of containers that fit on each node, by the node's slot. */
-  readonly #roomOn: number[] = [];
-  readonly #idleRoomOn: number[] = [];
+  readonly #freeCountOn: number[] = [];
+  readonly #idleCountOn: number[] = [];
 
   constructor(resources: Resources, access: Access) {
     this.resources = resources;
@@ -62,50 +62,50 @@ export class Shape {
   }
 
   /** Nodes with free capacity for at least one container. */
-  get nodes(): readonly NodeBooks[] {
+  get nodes(): readonly NodeAllocations[] {
     return this.#open.nodes;
   }
 
   /** Nodes that are large enough for a container when idle. */
-  get largeNodes(): readonly NodeBooks[] {
+  get largeNodes(): readonly NodeAllocations[] {
     return this.#large.nodes;
   }
 
-  hasRoom(node: NodeBooks): boolean {
+  fitsOn(node: NodeAllocations): boolean {
     if (node.isGone) return false;
-    if (this.#roomOn[node.slot] === undefined) this.refreshCapacity(node);
-    return this.#roomOn[node.slot]! > 0;
+    if (this.#freeCountOn[node.slot] === undefined) this.refreshCapacity(node);
+    return this.#freeCountOn[node.slot]! > 0;
   }
 
   /** Updates the index after a node's free resources have changed. */
-  refresh(node: NodeBooks): void {
-    const before = this.#roomOn[node.slot] ?? 0;
-    const isUsable = (this.#idleRoomOn[node.slot] ?? 0) > 0 && isOpen(node);
-    const room = isUsable ? countFitting(this.resources, node.free) : 0;
-    this.#roomOn[node.slot] = room;
-    if (room === before) return;
-    this.room += room - before;
+  refresh(node: NodeAllocations): void {
+    const before = this.#freeCountOn[node.slot] ?? 0;
+    const isUsable = (this.#idleCountOn[node.slot] ?? 0) > 0 && isOpen(node);
+    const count = isUsable ? countFitting(this.resources, node.free) : 0;
+    this.#freeCountOn[node.slot] = count;
+    if (count === before) return;
+    this.freeCount += count - before;
     if (before === 0) this.#open.add(node);
-    else if (room === 0) this.#open.remove(node);
+    else if (count === 0) this.#open.remove(node);
   }
 
   /** Updates the index after a node was added or removed, or its capacity has changed. */
-  refreshCapacity(node: NodeBooks): void {
+  refreshCapacity(node: NodeAllocations): void {
     const usable = !node.isGone && !node.leaving && admits(node, this.access);
-    const before = this.#idleRoomOn[node.slot] ?? 0;
-    const room = usable ? countFitting(this.resources, node.capacity) : 0;
-    this.idleRoom += room - before;
-    this.#idleRoomOn[node.slot] = room;
-    if (before === 0 && room > 0) this.#large.add(node);
-    else if (before > 0 && room === 0) this.#large.remove(node);
+    const before = this.#idleCountOn[node.slot] ?? 0;
+    const count = usable ? countFitting(this.resources, node.capacity) : 0;
+    this.idleCount += count - before;
+    this.#idleCountOn[node.slot] = count;
+    if (before === 0 && count > 0) this.#large.add(node);
+    else if (before > 0 && count === 0) this.#large.remove(node);
     this.refresh(node);
   }
 }
 
 /** Whether the node accepts new containers at all. */
-export const takesMore = ({ isGone, leaving, problem }: NodeBooks): boolean => !isGone && !leaving && problem === undefined;
+export const isSchedulable = ({ isGone, leaving, problem }: NodeAllocations): boolean => !isGone && !leaving && problem === undefined;
 /** Whether the node accepts new containers and is not kept for one request. */
-const isOpen = (node: NodeBooks): boolean => takesMore(node) && node.keptFor === undefined;
+const isOpen = (node: NodeAllocations): boolean => isSchedulable(node) && node.keptFor === undefined;
 
 export function hasLabels(labels: Labels, wanted: Labels): boolean {
   for (const name in wanted) if (labels[name] !== wanted[name]) return false;
@@ -113,17 +113,17 @@ export function hasLabels(labels: Labels, wanted: Labels): boolean {
 }
 
 /** Whether the node's labels and reservations allow the request. */
-export function admits({ labels = {}, owners }: NodeBooks, access: Access): boolean {
+export function admits({ labels = {}, owners }: NodeAllocations, access: Access): boolean {
   return hasLabels(labels, access.labels) && (owners.length === 0 || owners.some((owner) => access.reserving.includes(owner)));
 }
 
 export class Shapes {
   readonly #shapes = new Map<string, Shape>();
   /** For each new shape, the nodes that it has not indexed yet. */
-  readonly #unread = new Map<Shape, Iterator<NodeBooks>>();
+  readonly #unread = new Map<Shape, Iterator<NodeAllocations>>();
 
   /** Returns the shape for a request, creating it if needed. `nodes` iterates over all nodes, for indexing a new shape. */
-  find(resources: Resources, { labels, reserving }: Access, nodes: Iterator<NodeBooks>): Shape {
+  find(resources: Resources, { labels, reserving }: Access, nodes: Iterator<NodeAllocations>): Shape {
     const { cpu, memoryMiB, virtual } = resources;
     const key = JSON.stringify([cpu, memoryMiB, sorted(virtual), sorted(labels), reserving]);
     const known = this.#shapes.get(key);
@@ -150,11 +150,11 @@ export class Shapes {
     return false;
   }
 
-  refresh(node: NodeBooks): void {
+  refresh(node: NodeAllocations): void {
     for (const shape of this.#shapes.values()) shape.refresh(node);
   }
 
-  refreshCapacity(node: NodeBooks): void {
+  refreshCapacity(node: NodeAllocations): void {
     for (const shape of this.#shapes.values()) shape.refreshCapacity(node);
   }
 

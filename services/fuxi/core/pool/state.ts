@@ -14,10 +14,10 @@ import type { GroupSettings } from '../../groups-contract.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import { type Group, GroupTree, type Load, loadOf, useLoad } from './groups.ts';
 import { LargeMap } from './large-map.ts';
-import { accessOf, isOwed, type Line, leaveLine, updateLine } from './lines.ts';
+import { accessOf, isWithinMinimum, type Line, leaveLine, updateLine } from './lines.ts';
 import type { ServicesUse } from './registration.ts';
 import { fits, minus, sumOf } from './resources.ts';
-import { admits, type Labels, Shapes, takesMore } from './shapes.ts';
+import { admits, isSchedulable, type Labels, Shapes } from './shapes.ts';
 import type { Search } from './take-back.ts';
 
 export interface PoolNode {
@@ -92,7 +92,7 @@ export interface Requester extends TaskMasterRun {
   /** Number of its containers that were killed by preemption and not yet replaced. */
   killed: number;
   /** Nodes that are kept for this request, and closed to all others. */
-  kept: NodeBooks[];
+  kept: NodeAllocations[];
   /** Since when the request has been first in its group without fitting. Reset when it gets or loses a container. */
   stuckSinceMs?: number | undefined;
   /** Set once the request has waited so long that it may take the last container of another group. */
@@ -109,7 +109,7 @@ export interface Requester extends TaskMasterRun {
 }
 
 /** A node with its current allocations. */
-export interface NodeBooks extends PoolNode {
+export interface NodeAllocations extends PoolNode {
   /** The problem that the node's Tubo reports. `problem` also covers a drained node. */
   reported: string | undefined;
   /** A small index that is unique among the current nodes. */
@@ -117,7 +117,7 @@ export interface NodeBooks extends PoolNode {
   /** Capacity minus what its containers hold. It is summed from scratch each time, so that rounding errors do not accumulate. */
   free: Resources;
   /** Free share of its cpu or its memory, whichever is smaller. */
-  room: number;
+  freeShare: number;
   /** When the node last got a container back. */
   freedAtMs: number;
   keptFor: Requester | undefined;
@@ -130,7 +130,7 @@ export interface NodeBooks extends PoolNode {
 export interface Pool {
   /** Number of FuxiMaster starts: 1, 2, 3, … */
   readonly epoch: number;
-  nodes: Map<string, NodeBooks>;
+  nodes: Map<string, NodeAllocations>;
   requesters: Map<string, Requester>;
   containers: LargeMap<PoolContainer>;
   groups: GroupTree;
@@ -149,7 +149,7 @@ export interface Pool {
   serial: number;
   turn: number;
   /** Nodes that got a container back since the last decision. */
-  readonly freed: Set<NodeBooks>;
+  readonly freed: Set<NodeAllocations>;
   /** Slots of removed nodes, for reuse. */
   freeSlots: number[];
 }
@@ -187,14 +187,14 @@ export const requesterKey = ({ taskWorkflowId, taskRunId, task = '' }: TaskMaste
 
 // ---- nodes ----
 
-export function putNode(pool: Pool, node: PoolNode): NodeBooks {
+export function putNode(pool: Pool, node: PoolNode): NodeAllocations {
   const known = pool.nodes.get(node.id);
   if (known) pool.groups.changeCapacity(loadOf(known.capacity), -1);
-  const books: NodeBooks = known ?? {
+  const nodeState: NodeAllocations = known ?? {
     ...node,
     slot: pool.freeSlots.pop() ?? pool.nodes.size,
     free: node.capacity,
-    room: 1,
+    freeShare: 1,
     freedAtMs: Number.NEGATIVE_INFINITY,
     keptFor: undefined,
     isGone: false,
@@ -202,23 +202,23 @@ export function putNode(pool: Pool, node: PoolNode): NodeBooks {
     reported: undefined,
     containers: new Map(),
   };
-  Object.assign(books, { labels: undefined, services: undefined, leaving: false, problem: undefined }, node, {
+  Object.assign(nodeState, { labels: undefined, services: undefined, leaving: false, problem: undefined }, node, {
     owners: pool.groups.ownersOf(node.labels),
     reported: node.problem,
     problem: problemOf(pool, node.id, node.problem),
   });
-  pool.nodes.set(node.id, books);
+  pool.nodes.set(node.id, nodeState);
   pool.groups.changeCapacity(loadOf(node.capacity), 1);
-  refreshFree(pool, books);
-  pool.shapes.refreshCapacity(books);
-  return books;
+  refreshFree(pool, nodeState);
+  pool.shapes.refreshCapacity(nodeState);
+  return nodeState;
 }
 
 const problemOf = ({ drained }: Pool, node: string, reported: string | undefined): string | undefined =>
   drained.has(node) ? `drained: ${drained.get(node)}` : reported;
 
 /** Replaces the set of drained nodes. @returns the nodes whose state changed */
-export function changeDrained(pool: Pool, nodes: Iterable<[string, string]>): NodeBooks[] {
+export function changeDrained(pool: Pool, nodes: Iterable<[string, string]>): NodeAllocations[] {
   pool.drained = new Map(nodes);
   return [...pool.nodes.values()].filter((node) => {
     const problem = problemOf(pool, node.id, node.reported);
@@ -230,7 +230,7 @@ export function changeDrained(pool: Pool, nodes: Iterable<[string, string]>): No
 }
 
 /** Removes a node, which must have no containers left. */
-export function dropNode(pool: Pool, node: NodeBooks): void {
+export function dropNode(pool: Pool, node: NodeAllocations): void {
   assertInvariant(node.containers.size === 0, 'a node that goes has no containers');
   if (node.keptFor) stopKeeping(pool, node);
   node.isGone = true;
@@ -240,23 +240,24 @@ export function dropNode(pool: Pool, node: NodeBooks): void {
   pool.groups.changeCapacity(loadOf(node.capacity), -1);
 }
 
-function refreshFree(pool: Pool, node: NodeBooks): void {
+function refreshFree(pool: Pool, node: NodeAllocations): void {
   const { capacity } = node;
   node.free = minus(capacity, sumOf([...node.containers.values()].map((container) => container.resources)));
-  node.room = Math.min(node.free.cpu / capacity.cpu, node.free.memoryMiB / capacity.memoryMiB);
+  node.freeShare = Math.min(node.free.cpu / capacity.cpu, node.free.memoryMiB / capacity.memoryMiB);
   pool.shapes.refresh(node);
 }
 
 /** Whether the node can be kept for the request until it fits there. A request within its group's minimum overrides one that is not. */
-export function mayBeKept(node: NodeBooks, requester: Requester): boolean {
+export function mayBeKept(node: NodeAllocations, requester: Requester): boolean {
   const { resources, avoid } = requester;
-  if (!takesMore(node) || avoid.includes(node.id) || !fits(resources, node.capacity) || !admits(node, accessOf(requester))) return false;
+  if (!isSchedulable(node) || avoid.includes(node.id) || !fits(resources, node.capacity) || !admits(node, accessOf(requester)))
+    return false;
   const { keptFor } = node;
-  return !keptFor || (isOwed(requester) && !isOwed(keptFor));
+  return !keptFor || (isWithinMinimum(requester) && !isWithinMinimum(keptFor));
 }
 
 /** Keeps the node for this request: no other request gets new containers there. */
-export function keepFor(pool: Pool, node: NodeBooks, requester: Requester): void {
+export function keepFor(pool: Pool, node: NodeAllocations, requester: Requester): void {
   if (node.keptFor) stopKeeping(pool, node);
   node.keptFor = requester;
   requester.kept.push(node);
@@ -264,7 +265,7 @@ export function keepFor(pool: Pool, node: NodeBooks, requester: Requester): void
   pool.shapes.refresh(node);
 }
 
-export function stopKeeping(pool: Pool, node: NodeBooks): void {
+export function stopKeeping(pool: Pool, node: NodeAllocations): void {
   const requester = node.keptFor!;
   node.keptFor = undefined;
   requester.kept = requester.kept.filter((other) => other !== node);
@@ -278,7 +279,7 @@ export function stopKeeping(pool: Pool, node: NodeBooks): void {
 export function restoreRequester(pool: Pool, requester: Requester): void {
   const own: Requester = {
     ...requester,
-    group: pool.groups.placeOf(requester.quotaGroup),
+    group: pool.groups.leafOf(requester.quotaGroup),
     kept: [],
     line: undefined,
     search: undefined,
@@ -306,7 +307,7 @@ export function changeGroups(pool: Pool, settings: Iterable<[string, GroupSettin
     pool.shapes.refreshCapacity(node);
   }
   for (const requester of pool.requesters.values()) {
-    requester.group = pool.groups.placeOf(requester.quotaGroup);
+    requester.group = pool.groups.leafOf(requester.quotaGroup);
     requester.search = undefined;
     for (const { load } of requester.containers.values()) useLoad(requester.group, load, 1);
     if (requester.containers.size > 0) requester.group.holders.add(requester);

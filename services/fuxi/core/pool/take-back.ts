@@ -14,10 +14,10 @@
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
 import { type Group, type Load, splitOf, useLoad } from './groups.ts';
-import { accessOf, deficitOf, isOwed } from './lines.ts';
+import { accessOf, deficitOf, isWithinMinimum } from './lines.ts';
 import { fits, minus, sumOf } from './resources.ts';
 import { admits } from './shapes.ts';
-import { keepFor, mayBeKept, type NodeBooks, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
+import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
 
 /** Grace period before a preempted program is killed. Most instances finish within it. */
 export const GRACE_MS = 5_000;
@@ -32,38 +32,38 @@ const CONSIDERED_MAX = 200;
 const TRIED_MAX = 8;
 
 /** Asks back the containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
-export function clearNodes(pool: Pool, nodes: Iterable<NodeBooks>): PoolEffect[] {
-  const letters = new Letters();
+export function clearNodes(pool: Pool, nodes: Iterable<NodeAllocations>): PoolEffect[] {
+  const signals = new PreemptionSignals();
   for (const node of nodes)
     for (const container of node.containers.values()) {
       const owner = pool.requesters.get(container.requester)!;
       const reason = whyClear(node, owner);
-      if (reason !== undefined) letters.ask(container, owner, reason, false);
+      if (reason !== undefined) signals.ask(container, owner, reason, false);
     }
-  return letters.effects;
+  return signals.effects;
 }
 
 /** Preempts the newest containers that no longer fit because a service was started. Services are never preempted for jobs. */
-export function clearForServices(pool: Pool, node: NodeBooks): PoolEffect[] {
-  const letters = new Letters();
+export function clearForServices(pool: Pool, node: NodeAllocations): PoolEffect[] {
+  const signals = new PreemptionSignals();
   let free = node.free;
   for (const container of newestFirst(node)) {
     if (fits(NO_RESOURCES, free)) break;
     free = sumOf([free, container.resources]);
     if (pool.toKill.has(container)) continue;
-    if (!container.askedBack) letters.ask(container, pool.requesters.get(container.requester)!, FOR_SERVICE, false);
+    if (!container.askedBack) signals.ask(container, pool.requesters.get(container.requester)!, FOR_SERVICE, false);
     container.askedBack = { isKilled: false };
     pool.toKill.add(container);
   }
-  return letters.effects;
+  return signals.effects;
 }
 
 const NO_RESOURCES: Resources = { cpu: 0, memoryMiB: 0, virtual: {} };
 const FOR_SERVICE = 'a service on its node needs the resources';
 
-const newestFirst = (node: NodeBooks): PoolContainer[] => [...node.containers.values()].sort((a, b) => b.age - a.age);
+const newestFirst = (node: NodeAllocations): PoolContainer[] => [...node.containers.values()].sort((a, b) => b.age - a.age);
 
-function whyClear(node: NodeBooks, owner: Requester): string | undefined {
+function whyClear(node: NodeAllocations, owner: Requester): string | undefined {
   const { id, leaving, problem, owners } = node;
   if (leaving) return `${id} is leaving the cluster`;
   if (problem !== undefined) return `${id} gets no new work: ${problem}`;
@@ -74,22 +74,22 @@ type Claim = 'minimum' | 'share' | 'priority';
 
 /** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. */
 export function takeBack(pool: Pool, stuck: Iterable<Requester>, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
-  const letters = new Letters();
+  const signals = new PreemptionSignals();
   const wakes: number[] = [];
   const budget = { tries: TRIED_MAX };
   for (const requester of stuck) {
-    const wakeAtMs = claim(pool, requester, nowMs, letters, budget);
+    const wakeAtMs = claim(pool, requester, nowMs, signals, budget);
     if (wakeAtMs !== undefined) wakes.push(wakeAtMs);
   }
   for (const container of [...pool.toKill]) {
-    const wakeAtMs = insist(pool, container, nowMs, letters);
+    const wakeAtMs = enforcePreemption(pool, container, nowMs, signals);
     if (wakeAtMs !== undefined) wakes.push(wakeAtMs);
   }
-  return { effects: letters.effects, wakeAtMs: wakes.length > 0 ? Math.min(...wakes) : undefined };
+  return { effects: signals.effects, wakeAtMs: wakes.length > 0 ? Math.min(...wakes) : undefined };
 }
 
 /** Advances a request's search for containers, and preempts them once it is complete. @returns when to check again */
-function claim(pool: Pool, requester: Requester, nowMs: number, letters: Letters, budget: { tries: number }): number | undefined {
+function claim(pool: Pool, requester: Requester, nowMs: number, signals: PreemptionSignals, budget: { tries: number }): number | undefined {
   if (nowMs >= requester.askAtMs) {
     if (budget.tries <= 0) return nowMs;
     requester.askAtMs = nowMs + ASK_INTERVAL_MS;
@@ -100,7 +100,7 @@ function claim(pool: Pool, requester: Requester, nowMs: number, letters: Letters
   continueSearch(pool, search, budget);
   if (search.left.length > 0) return nowMs;
   requester.search = undefined;
-  if (askForAll(pool, requester, search, nowMs, letters)) return requester.askAtMs;
+  if (preemptChosen(pool, requester, search, nowMs, signals)) return requester.askAtMs;
   const turnAtMs = (requester.stuckSinceMs ?? nowMs) + TURN_MS;
   return nowMs < turnAtMs ? turnAtMs : undefined;
 }
@@ -138,7 +138,7 @@ function continueSearch(pool: Pool, search: Search, budget: { tries: number }): 
   trial.resume();
   while (search.left.length > 0 && budget.tries-- > 0) {
     const node = pool.nodes.get(search.left.pop()!.node);
-    const taken = node && trial.makeRoom(node);
+    const taken = node && trial.freeCapacityOn(node);
     if (!taken) continue;
     chosen.push(...taken);
     if (--search.missing === 0) search.left = [];
@@ -147,13 +147,19 @@ function continueSearch(pool: Pool, search: Search, budget: { tries: number }): 
 }
 
 /** Preempts the containers that a search has chosen. @returns false if it preempts none */
-function askForAll(pool: Pool, requester: Requester, { trial, chosen, missing }: Search, nowMs: number, letters: Letters): boolean {
+function preemptChosen(
+  pool: Pool,
+  requester: Requester,
+  { trial, chosen, missing }: Search,
+  nowMs: number,
+  signals: PreemptionSignals,
+): boolean {
   const containers = chosen.filter(({ id }) => pool.containers.has(id));
   // Another request may have preempted some of them meanwhile, and the rest may then not be enough.
   if (containers.length === 0 || (requester.gang && missing > 0) || containers.some((each) => pool.toKill.has(each))) return false;
   for (const container of containers) {
     const owner = pool.requesters.get(container.requester)!;
-    if (!container.askedBack) letters.ask(container, owner, reasonOf(requester, owner, trial.isMinimum), false);
+    if (!container.askedBack) signals.ask(container, owner, reasonOf(requester, owner, trial.isMinimum), false);
     container.askedBack = { for: requester, killAtMs: nowMs + GRACE_MS, isKilled: false };
     if (!trial.isMinimum) continue;
     pool.toKill.add(container);
@@ -170,14 +176,14 @@ class Trial {
   readonly #pool: Pool;
   readonly #requester: Requester;
   readonly #taken = new Set<PoolContainer>();
-  readonly #free = new Map<NodeBooks, Resources>();
+  readonly #free = new Map<NodeAllocations, Resources>();
   /** Difference between the simulated and the real usage of each group. */
   readonly #changes = new Map<Group, Map<string, number>>();
 
   constructor(pool: Pool, requester: Requester) {
     this.#pool = pool;
     this.#requester = requester;
-    this.isMinimum = isOwed(requester);
+    this.isMinimum = isWithinMinimum(requester);
   }
 
   pause(): void {
@@ -194,7 +200,7 @@ class Trial {
   }
 
   /** Takes the node's newest claimable containers until one more of the request's fits. @returns undefined if that is impossible */
-  makeRoom(node: NodeBooks): PoolContainer[] | undefined {
+  freeCapacityOn(node: NodeAllocations): PoolContainer[] | undefined {
     const requester = this.#requester;
     if (!mayBeKept(node, requester)) return undefined;
     const taken: PoolContainer[] = [];
@@ -273,29 +279,29 @@ const mayClaim = (requester: Requester, owner: Requester): boolean =>
   owner.group === requester.group || claimOn(requester, owner, NOTHING) !== undefined;
 
 /** Enforces a preemption: kills the program after the grace period, and later declares the container lost. @returns when to check again */
-function insist(pool: Pool, container: PoolContainer, nowMs: number, letters: Letters): number | undefined {
-  const asked = container.askedBack!;
-  const isMoot = asked.for ? deficitOf(asked.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
-  if (isMoot && !asked.isKilled) {
+function enforcePreemption(pool: Pool, container: PoolContainer, nowMs: number, signals: PreemptionSignals): number | undefined {
+  const preemption = container.askedBack!;
+  const isMoot = preemption.for ? deficitOf(preemption.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
+  if (isMoot && !preemption.isKilled) {
     pool.toKill.delete(container);
     return undefined;
   }
-  asked.killAtMs ??= nowMs + GRACE_MS;
-  if (nowMs < asked.killAtMs) return asked.killAtMs;
+  preemption.killAtMs ??= nowMs + GRACE_MS;
+  if (nowMs < preemption.killAtMs) return preemption.killAtMs;
   const owner = pool.requesters.get(container.requester)!;
-  if (asked.isKilled) {
-    letters.lose(container, owner);
+  if (preemption.isKilled) {
+    signals.lose(container, owner);
     removeContainer(pool, container);
     return undefined;
   }
-  letters.ask(container, owner, asked.for ? reasonOf(asked.for, owner, true) : FOR_SERVICE, true);
+  signals.ask(container, owner, preemption.for ? reasonOf(preemption.for, owner, true) : FOR_SERVICE, true);
   owner.killed++;
-  Object.assign(asked, { isKilled: true, killAtMs: nowMs + KILL_MS });
-  return asked.killAtMs;
+  Object.assign(preemption, { isKilled: true, killAtMs: nowMs + KILL_MS });
+  return preemption.killAtMs;
 }
 
 /** Collects preemption signals, with one signal for all containers of a TaskMaster that have the same reason. */
-class Letters {
+class PreemptionSignals {
   readonly #effects = new Map<string, PoolEffect & { kind: 'giveBack' | 'containersLost' }>();
 
   get effects(): PoolEffect[] {

@@ -1,10 +1,10 @@
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
-import { accessOf, leastOf, savedFor, waitingRequesters } from './lines.ts';
+import { accessOf, grantSizeOf, savedFor, waitingRequesters } from './lines.ts';
 import { countFitting, fits, shortages } from './resources.ts';
-import { admits, hasLabels, type Labels, takesMore } from './shapes.ts';
-import type { NodeBooks, Pool, Requester } from './state.ts';
+import { admits, hasLabels, isSchedulable, type Labels } from './shapes.ts';
+import type { NodeAllocations, Pool, Requester } from './state.ts';
 
 /** Maximum number of nodes listed in an explanation. In a large cluster, those that come closest to fitting are listed. */
 const NODES_NAMED_MAX = 4;
@@ -28,17 +28,17 @@ export function waiting(pool: Pool): Waiting[] {
   }));
 }
 
-export function whyWaiting(pool: Pool, requester: Requester, place: number): string {
+export function whyWaiting(pool: Pool, requester: Requester, position: number): string {
   const needs = `needs ${describe(requester.resources)}`;
   const holds = requester.containers.size > 0 ? `holds ${requester.containers.size} of ${requester.want}; ` : '';
   if (pool.recovering) return `${holds}${needs}; FuxiMaster has just started and waits for running tasks to report what they hold`;
   const all = [...pool.nodes.values()].filter(({ leaving }) => !leaving);
   if (all.length === 0) return `${holds}${needs}; the cluster has no nodes`;
-  const nodes = all.filter(takesMore);
+  const nodes = all.filter(isSchedulable);
   if (nodes.length === 0) return `${holds}${needs}; no node takes new work: ${all[0]!.id}, because ${all[0]!.problem}`;
   const never = whyNever(pool, requester);
   if (never !== undefined) return `${holds}${never}`;
-  const full = requester.group.path.find((group) => !group.mayHave(requester.load, leastOf(requester)));
+  const full = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
   if (full)
     return `${holds}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(full)}, and has less than that left`;
   const before = savedFor(requester);
@@ -47,11 +47,11 @@ export function whyWaiting(pool: Pool, requester: Requester, place: number): str
   const allowed = large.filter((node) => !requester.avoid.includes(node.id));
   if (allowed.length === 0) return `${holds}${needs}; it avoids ${listed(large.map((node) => node.id))}, and no other node is large enough`;
   if (requester.gang) {
-    const room = allowed.reduce((sum, node) => sum + countFitting(requester.resources, node.free), 0);
-    return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${room} now; ${ordinal(place)} in line`;
+    const fitting = allowed.reduce((sum, node) => sum + countFitting(requester.resources, node.free), 0);
+    return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${fitting} now; ${ordinal(position)} in line`;
   }
   const avoided = requester.avoid.length > 0 ? `; avoids ${listed(requester.avoid)}` : '';
-  return `${holds}${needs}; ${closest(requester, allowed, freeOf)}${avoided}; ${ordinal(place)} in line`;
+  return `${holds}${needs}; ${closest(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
 }
 
 const maximumOf = ({ name, settings }: Group): string =>
@@ -67,13 +67,13 @@ export function whyNever(pool: Pool, requester: Requester): string | undefined {
   const needs = `needs ${describe(resources)}`;
   const small = group.path.find((part) => !part.couldHave(load, gang ? want : 1));
   if (small) return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(small)}, so it can never start`;
-  let room = 0;
+  let fitting = 0;
   for (const node of pool.nodes.values()) {
-    if (admits(node, access)) room += countFitting(resources, node.capacity);
-    if (room >= (gang ? want : 1)) return undefined;
+    if (admits(node, access)) fitting += countFitting(resources, node.capacity);
+    if (fitting >= (gang ? want : 1)) return undefined;
   }
-  if (room > 0)
-    return `${needs} for each of ${want} instances at once, but all nodes together have capacity for ${room}, so it can never start`;
+  if (fitting > 0)
+    return `${needs} for each of ${want} instances at once, but all nodes together have capacity for ${fitting}, so it can never start`;
   const labelled = [...pool.nodes.values()].filter((node) => hasLabels(node.labels ?? {}, labels));
   if (labelled.length === 0) return `${needs}, on a node with ${describeLabels(labels)}, and there is none`;
   const nodes = labelled.filter((node) => admits(node, access));
@@ -85,19 +85,19 @@ export function whyNever(pool: Pool, requester: Requester): string | undefined {
 }
 
 function describeLabels(wanted: Labels): string {
-  const { 'feitian.fence': fence, ...labels } = wanted;
+  const { 'feitian.fence': sandbox, ...labels } = wanted;
   const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   return [
-    ...(fence ? ['a sandbox (its Tubo runs as root with --fence)'] : []),
+    ...(sandbox ? ['a sandbox (its Tubo runs as root with --fence)'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }
 
-const freeOf = (node: NodeBooks): Resources => node.free;
-const capacityOf = (node: NodeBooks): Resources => node.capacity;
+const freeOf = (node: NodeAllocations): Resources => node.free;
+const capacityOf = (node: NodeAllocations): Resources => node.capacity;
 
 /** Names the nodes that lack the least: "node-1 has cpu 1 free, node-2 has cpu 0.5 free, 7 other nodes have no more". */
-function closest(requester: Requester, nodes: NodeBooks[], measure: (node: NodeBooks) => Resources): string {
+function closest(requester: Requester, nodes: NodeAllocations[], measure: (node: NodeAllocations) => Resources): string {
   const { resources } = requester;
   const word = measure === capacityOf ? 'in total' : 'free';
   const measured = nodes.map((node) => {

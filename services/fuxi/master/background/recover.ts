@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/log.ts';
 import { pause } from '../../../base/pause.ts';
-import { persist } from '../../../base/persist.ts';
 import type { Random } from '../../../base/random.ts';
+import { retryUntilSuccess } from '../../../base/retry-until-success.ts';
 import type { WorkflowPort } from '../../contract.ts';
 import type { FuxiMaster } from '../master.ts';
 import { runsWithTaskMasters } from '../task-masters.ts';
@@ -34,7 +34,7 @@ export async function recover({ master, workflows, clock, random, log, signal }:
     await Promise.all(taskMasters.map((run) => master.resync(run)));
   };
   const onFailure = (error: unknown, tries: number): void => log.warn({ tries, error: messageOf(error) }, 'recovery.list-failed');
-  await persist(ask, { clock, random, signal, onFailure });
+  await retryUntilSuccess(ask, { clock, random, signal, onFailure });
   const startedAtMs = clock.nowMs();
   for (let answers = -1; master.pool.recovering && !signal.aborted; ) {
     const { size } = master.pool.recovering.answered;

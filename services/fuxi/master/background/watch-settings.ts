@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/log.ts';
 import { ensureNode, keepFollowing } from '../../../nuwa/client.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
-import type { Stored } from '../../settings-contract.ts';
+import type { StoredSettings } from '../../settings-contract.ts';
 
 export interface WatchSettingsOptions {
   nuwa: NuwaClient;
@@ -11,7 +11,7 @@ export interface WatchSettingsOptions {
 
 /** Watches operator settings in Nuwa. Resolves once `take` has received the current settings, and continues until `signal` aborts. */
 export async function watchSettings<T>(
-  stored: Stored<T>,
+  stored: StoredSettings<T>,
   take: (settings: [string, T][]) => void,
   { nuwa, log, signal }: WatchSettingsOptions,
 ): Promise<{ ended: Promise<void> }> {
@@ -26,12 +26,12 @@ export async function watchSettings<T>(
   return keepFollowing(nuwa, parent, {
     signal,
     log,
-    take(news) {
-      if (news.kind === 'snapshot') {
+    take(update) {
+      if (update.kind === 'snapshot') {
         settings.clear();
-        for (const { path, value } of news.nodes) put(path, value);
-      } else if (news.event.kind === 'deleted') settings.delete(news.event.path);
-      else put(news.event.path, news.event.value!);
+        for (const { path, value } of update.nodes) put(path, value);
+      } else if (update.event.kind === 'deleted') settings.delete(update.event.path);
+      else put(update.event.path, update.event.value!);
       log.info({ path: parent, count: settings.size }, 'settings.changed');
       take([...settings.values()]);
     },

@@ -11,7 +11,7 @@ export function createExplain(master: FuxiMaster) {
   });
 }
 
-interface Asked {
+interface ForecastRequest {
   user: string;
   quotaGroup: string;
   priority: number;
@@ -20,11 +20,11 @@ interface Asked {
 
 /** Predicts how many containers some tasks would get if they were submitted now. Changes nothing. */
 export function createForecast(master: FuxiMaster) {
-  return async ({ tasks, ...job }: Asked): Promise<{ tasks: Forecast[] }> => {
-    const exchanges = tasks.map(({ name, ...asked }) =>
+  return async ({ tasks, ...job }: ForecastRequest): Promise<{ tasks: Forecast[] }> => {
+    const exchanges = tasks.map(({ name, ...request }) =>
       exchangeSchema.parse({
         ...job,
-        ...asked,
+        ...request,
         ...{ taskWorkflowId: ' forecast', taskRunId: '', task: name, sequence: 1, grantSeen: 0, jobStartedAtMs: master.nowMs },
         ...{ holding: [], avoid: [], prefer: {} },
       }),

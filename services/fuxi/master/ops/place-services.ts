@@ -1,7 +1,7 @@
 import { type PresentInstances, placeServices, type ServiceRole } from '../../core/pool/place-services.ts';
 import type { FuxiMaster } from '../master.ts';
 
-interface PlaceRequest {
+interface PlacementRequest {
   roles: ServiceRole[];
   present: Record<string, PresentInstances>;
   failedStarts?: Record<string, number> | undefined;
@@ -9,5 +9,5 @@ interface PlaceRequest {
 
 /** Chooses nodes for the instances of a Dayu service (see core/pool/place-services.ts). */
 export function createPlaceServices({ pool }: FuxiMaster) {
-  return async ({ roles, present, failedStarts }: PlaceRequest) => placeServices(pool, roles, present, failedStarts);
+  return async ({ roles, present, failedStarts }: PlacementRequest) => placeServices(pool, roles, present, failedStarts);
 }

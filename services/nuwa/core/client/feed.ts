@@ -41,16 +41,16 @@ export class Follower {
   readonly #queue: Queued[] = [];
   #queuedEvents = 0;
   #queuedBytes = 0;
-  #place: number;
+  #position: number;
   #joined = false;
 
-  constructor(place: number, bounds: QueueBounds = QUEUE_BOUNDS) {
-    this.#place = place;
+  constructor(position: number, bounds: QueueBounds = QUEUE_BOUNDS) {
+    this.#position = position;
     this.#bounds = bounds;
   }
 
-  get place(): number {
-    return this.#place;
+  get position(): number {
+    return this.#position;
   }
 
   get joined(): boolean {
@@ -76,8 +76,8 @@ export class Follower {
   /** @returns false if the queue is full; the batch was then not added */
   offer(batch: Batch, bytes: number): boolean {
     const { events, revision } = batch;
-    if (revision <= this.#place) return true;
-    const at = firstAfter(events, this.#place);
+    if (revision <= this.#position) return true;
+    const at = firstAfter(events, this.#position);
     const count = events.length - at;
     if (count > 0) {
       const { eventsMax, bytesMax } = this.#bounds;
@@ -86,7 +86,7 @@ export class Follower {
       this.#queuedEvents += count;
       this.#queuedBytes += bytes;
     }
-    this.#place = revision;
+    this.#position = revision;
     return true;
   }
 
@@ -111,8 +111,8 @@ export class Feed {
 
   /** @returns false if the follower has not reached the feed; it must first poll for the missing changes */
   join(follower: Follower): boolean {
-    if (this.#followers.size === 0) this.#revision = follower.place;
-    if (this.#revision! > follower.place) return false;
+    if (this.#followers.size === 0) this.#revision = follower.position;
+    if (this.#revision! > follower.position) return false;
     this.#followers.add(follower);
     follower.setJoined(true);
     return true;
@@ -124,21 +124,21 @@ export class Feed {
   }
 
   /** Delivers a batch to all followers. Calls `wake` for each follower whose queue was empty and has events now. */
-  spread(batch: Batch, told: (follower: Follower) => void): void {
+  publish(batch: Batch, wake: (follower: Follower) => void): void {
     this.#revision = Math.max(this.#revision!, batch.revision);
     const bytes = bytesOf(batch.events);
     for (const follower of this.#followers) {
       const hadNothing = follower.queued === 0;
       if (!follower.offer(batch, bytes)) this.leave(follower);
-      else if (hadNothing && follower.queued > 0) told(follower);
+      else if (hadNothing && follower.queued > 0) wake(follower);
     }
   }
 
   /** Ends the feed. All followers must continue to poll by themselves. */
-  end(told: (follower: Follower) => void): void {
+  end(wake: (follower: Follower) => void): void {
     for (const follower of this.#followers) {
       this.leave(follower);
-      told(follower);
+      wake(follower);
     }
   }
 }

@@ -12,12 +12,12 @@ import type { Now } from './types.ts';
 export class LeaderDuties {
   readonly #clock = new SessionClock();
   #reaping = false;
-  heard(state: TreeState, sessions: readonly string[], now: Now): void {
+  touch(state: TreeState, sessions: readonly string[], now: Now): void {
     for (const session of sessions) this.#clock.touch(state, session, now.monotonicMs);
   }
 
   /** Renews the session. @returns false if it is closed or about to be */
-  lives(state: TreeState, session: string, now: Now): boolean {
+  renew(state: TreeState, session: string, now: Now): boolean {
     return this.#clock.touch(state, session, now.monotonicMs);
   }
 

@@ -5,13 +5,13 @@ import type { Effects, Entry, RaftEvent, ServerId, SnapshotMark } from '../raft/
 import type { Command } from '../tree/command.ts';
 import type { EventRing } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
+import { AdminRequests } from './admin-requests.ts';
 import { decodeBatch, decodeHead } from './batch.ts';
 import { type OwnBatch, OwnChanges } from './changes.ts';
 import { joinWrites, newEffects } from './effects.ts';
 import { LeaderDuties } from './leader-duties.ts';
-import { Orders } from './orders.ts';
-import { type PeerAsk, PeerAsks } from './peer-asks.ts';
-import { type Ask, type Confirmed, OwnReads } from './reads.ts';
+import { type PeerRead, PeerReads } from './peer-reads.ts';
+import { type Confirmed, OwnReads, type ReadIndexRequest } from './reads.ts';
 import {
   ASKS_PER_BOOT_UNIT,
   HELD_TIMEOUTS,
@@ -39,7 +39,7 @@ export class Member {
   readonly #tree: MemberTree;
   readonly #changes: OwnChanges;
   readonly #reads = new OwnReads();
-  readonly #orders = new Orders();
+  readonly #adminRequests = new AdminRequests();
   readonly #electionTicks: number;
   /** The duties of the leader, while this server leads. */
   #duties: LeaderDuties | undefined;
@@ -52,7 +52,7 @@ export class Member {
   #nextOwnId = -1;
   #keepAlives: { id: WaitId; session: string }[] = [];
   #touched = new Set<string>();
-  readonly #peerAsks = new PeerAsks();
+  readonly #peerReads = new PeerReads();
   /** The latest batch of each origin in this term. The leader uses it to ignore duplicates. */
   readonly #forwarded = new Map<string, number>();
   /** Number of expired sessions that this server closed as the leader. */
@@ -118,18 +118,21 @@ export class Member {
       case 'snapshotLoaded':
         return this.#handleSnapshot(event.mark, event.state, event.events);
       case 'peerLost':
-        this.#drive(event);
+        this.#stepRaft(event);
         if (event.peer === this.#leader) this.#loseSent();
         return;
       case 'changeMembers':
-        return this.#handleChangeMembers(event.id, this.#drive({ kind: 'changeMembers', timeMs: this.#now.wallMs, change: event.change }));
+        return this.#handleChangeMembers(
+          event.id,
+          this.#stepRaft({ kind: 'changeMembers', timeMs: this.#now.wallMs, change: event.change }),
+        );
       case 'transfer':
         return this.#handleTransfer(event.id, event.to);
       case 'written':
       case 'compacted':
       case 'snapshotFailed':
       case 'campaign':
-        this.#drive(event);
+        this.#stepRaft(event);
         return;
       default:
         assertNever(event);
@@ -140,23 +143,23 @@ export class Member {
 
   #handleTick(): void {
     this.#tick++;
-    this.#drive({ kind: 'tick', nowMs: this.#now.monotonicMs });
+    this.#stepRaft({ kind: 'tick', nowMs: this.#now.monotonicMs });
     if (this.#keepAlives.length > 0) {
       this.#reads.hold({ reads: [], keepAlives: this.#keepAlives, sinceTick: this.#tick });
       this.#keepAlives = [];
     }
     if (this.#tick % SESSION_TICKS === 0) {
-      this.#tellTouched();
+      this.#reportTouched();
       if (this.#duties) this.#propose(this.#duties.dueSessions(this.state, this.#now, RESTED_TICKS_MAX * TICK_MS));
     }
     if (this.#duties && this.#tick % REAP_TICKS === 0) this.#propose(this.#duties.dueNodes(this.state, this.#now));
-    this.#giveUp();
+    this.#expireRequests();
   }
 
-  #tellTouched(): void {
+  #reportTouched(): void {
     if (this.#touched.size === 0) return;
     const sessions = [...this.#touched];
-    if (this.#duties) this.#duties.heard(this.state, sessions, this.#now);
+    if (this.#duties) this.#duties.touch(this.state, sessions, this.#now);
     else if (this.#leader !== undefined) this.#send(this.#leader, { kind: 'touched', sessions });
     else return; // will be sent to the next leader
     this.#touched.clear();
@@ -169,7 +172,7 @@ export class Member {
     this.#changes.add(this.#nextOwnId, commands, this.#tick);
   }
 
-  #giveUp(): void {
+  #expireRequests(): void {
     const held = this.#tick - HELD_TIMEOUTS * this.#electionTicks;
     const sent = this.#tick - SENT_TIMEOUTS * this.#electionTicks;
     // The leader's own proposals are in its log, so it learns their result as long as it leads.
@@ -177,8 +180,8 @@ export class Member {
       ({ sentTo, sinceTick }) => sinceTick < (sentTo === undefined ? held : sent) && sentTo !== this.id,
     ))
       this.#lose(batch);
-    for (const ask of this.#reads.takeOlder(held)) this.#loseAsk(ask);
-    this.#orders.giveUpBefore(held, this.#effects);
+    for (const ask of this.#reads.takeOlder(held)) this.#loseReads(ask);
+    this.#adminRequests.giveUpBefore(held, this.#effects);
   }
 
   // ---- changes ----
@@ -200,13 +203,13 @@ export class Member {
         }
       }
     }
-    if (this.#reads.anyHeld) for (const ask of this.#reads.takeHeld()) this.#ask(ask);
+    if (this.#reads.anyHeld) for (const ask of this.#reads.takeHeld()) this.#requestReadIndex(ask);
   }
 
   #proposeHeld(held: readonly OwnBatch[]): void {
     const payloads = held.map((batch) => this.#changes.encode(batch));
     for (const batch of held) this.#changes.sent(batch, this.id, this.#tick);
-    const { refused } = this.#drive({ kind: 'propose', timeMs: this.#now.wallMs, payloads });
+    const { refused } = this.#stepRaft({ kind: 'propose', timeMs: this.#now.wallMs, payloads });
     // If Raft refuses, this server is transferring its leadership or has lost it. The changes have certainly not happened, so keep them for the next
     // leader.
     if (refused === undefined) return;
@@ -240,44 +243,44 @@ export class Member {
       duties.ended(commands);
       if (commands[0]!.kind === 'closeSession') this.sessionsExpired += commands.length;
     }
-    this.#orders.applied(this.state.index, this.#effects);
+    this.#adminRequests.applied(this.state.index, this.#effects);
   }
 
   // ---- reads ----
 
-  #ask(ask: Ask): void {
+  #requestReadIndex(ask: ReadIndexRequest): void {
     const askId = this.#nextAskId++;
     this.#reads.asked(askId, ask);
     const sessions = ask.keepAlives.map(({ session }) => session);
     if (!this.#duties) return this.#send(this.#leader!, { kind: 'ask', term: this.#leaderTerm, askId, sessions });
     // Renew the sessions before the leadership is confirmed. If another leader is elected later, it gives every session its full TTL after that.
-    this.#duties.heard(this.state, sessions, this.#now);
-    this.#drive({ kind: 'read', id: askId, nowMs: this.#now.monotonicMs });
+    this.#duties.touch(this.state, sessions, this.#now);
+    this.#stepRaft({ kind: 'read', id: askId, nowMs: this.#now.monotonicMs });
   }
 
   #releaseReads(): void {
     for (const confirmed of this.#reads.takeReady(this.state.index)) this.#release(confirmed);
-    for (const { ask, index } of this.#peerAsks.takeReady(this.state.index)) this.#answer(ask, index);
+    for (const { ask, index } of this.#peerReads.takeReady(this.state.index)) this.#answer(ask, index);
   }
 
-  #release({ ask, gone }: Confirmed): void {
+  #release({ ask, endedSessions: gone }: Confirmed): void {
     for (const id of ask.reads) this.#effects.readable.push(id);
     for (const { id, session } of ask.keepAlives) {
       // This server may no longer be the leader. But it renewed the session while it certainly was; see `#requestReadIndex`.
       const lives = gone
         ? !gone.includes(session)
-        : (this.#duties?.lives(this.state, session, this.#now) ?? this.state.sessions.has(session));
+        : (this.#duties?.renew(this.state, session, this.#now) ?? this.state.sessions.has(session));
       this.#effects.alive.push({ id, lives });
     }
   }
 
-  #loseAsk({ reads, keepAlives }: Ask): void {
+  #loseReads({ reads, keepAlives }: ReadIndexRequest): void {
     for (const id of reads) this.#effects.lost.push(id);
     for (const { id } of keepAlives) this.#effects.lost.push(id);
   }
 
-  #answer({ from, askId, sessions }: PeerAsk, index: number): void {
-    const gone = sessions.filter((session) => !this.#duties?.lives(this.state, session, this.#now));
+  #answer({ from, askId, sessions }: PeerRead, index: number): void {
+    const gone = sessions.filter((session) => !this.#duties?.renew(this.state, session, this.#now));
     this.#send(from, { kind: 'answer', askId, index, gone });
   }
 
@@ -286,7 +289,7 @@ export class Member {
   #handleMessage(from: ServerId, message: PeerMessage): void {
     switch (message.kind) {
       case 'raft':
-        this.#drive({ kind: 'receive', from, message: message.message });
+        this.#stepRaft({ kind: 'receive', from, message: message.message });
         return;
       case 'forward':
         return this.#handleForward(from, message.term, message.batchId, message.batch);
@@ -296,13 +299,13 @@ export class Member {
         return;
       }
       case 'ask':
-        return this.#handleAsk({ from, askId: message.askId, sessions: message.sessions }, message.term);
+        return this.#handlePeerRead({ from, askId: message.askId, sessions: message.sessions }, message.term);
       case 'answer':
         return this.#reads.answered(message.askId, message.index, message.gone);
       case 'noAnswer':
         return this.#reads.unanswered(message.askId);
       case 'touched':
-        return this.#duties?.heard(this.state, message.sessions, this.#now);
+        return this.#duties?.touch(this.state, message.sessions, this.#now);
       default:
         assertNever(message);
     }
@@ -314,59 +317,59 @@ export class Member {
     const taken = this.#forwarded.get(origin) ?? 0;
     // A duplicate or reordered batch. The sender learns the result from the log or by a timeout.
     if (batchId <= taken) return;
-    const { refused } = this.#drive({ kind: 'propose', timeMs: this.#now.wallMs, payloads: [batch] });
+    const { refused } = this.#stepRaft({ kind: 'propose', timeMs: this.#now.wallMs, payloads: [batch] });
     if (refused !== undefined) return this.#send(from, { kind: 'refused', batchId });
     this.#forwarded.set(origin, batchId);
   }
 
-  #handleAsk(ask: PeerAsk, term: number): void {
+  #handlePeerRead(ask: PeerRead, term: number): void {
     if (!this.#duties || term !== this.#raft.term) return this.#send(ask.from, { kind: 'noAnswer', askId: ask.askId });
-    this.#duties.heard(this.state, ask.sessions, this.#now);
+    this.#duties.touch(this.state, ask.sessions, this.#now);
     const id = this.#nextAskId++;
-    this.#peerAsks.asked(id, ask);
-    this.#drive({ kind: 'read', id, from: ask.from, term, nowMs: this.#now.monotonicMs });
+    this.#peerReads.add(id, ask);
+    this.#stepRaft({ kind: 'read', id, from: ask.from, term, nowMs: this.#now.monotonicMs });
   }
 
   #handleSnapshot(mark: SnapshotMark, state: TreeState, events: readonly NuwaEvent[]): void {
     const missing = this.#tree.replace(state, events);
     if (missing) this.#effects.events.push(...missing);
     else this.#effects.eventsMissed = true;
-    this.#drive({ kind: 'snapshotLoaded', mark });
+    this.#stepRaft({ kind: 'snapshotLoaded', mark });
     // The snapshot may include our own changes, but not their replies.
     this.#loseSent();
   }
 
   // ---- the group ----
 
-  #handleChangeMembers(id: WaitId, did: Effects): void {
-    if (did.refused !== undefined) this.#effects.done.push({ id, problem: did.refused });
-    else this.#orders.changing(id, did.proposed!.firstIndex);
+  #handleChangeMembers(id: WaitId, raftEffects: Effects): void {
+    if (raftEffects.refused !== undefined) this.#effects.done.push({ id, problem: raftEffects.refused });
+    else this.#adminRequests.changing(id, raftEffects.proposed!.firstIndex);
   }
 
   #handleTransfer(id: WaitId, to: ServerId): void {
     if (to === this.id && this.#duties) return void this.#effects.done.push({ id });
-    const { refused } = this.#drive({ kind: 'transfer', to });
+    const { refused } = this.#stepRaft({ kind: 'transfer', to });
     if (refused !== undefined) this.#effects.done.push({ id, problem: refused });
-    else this.#orders.transferring(id, to, this.#tick);
+    else this.#adminRequests.transferring(id, to, this.#tick);
   }
 
   // ---- Raft ----
 
-  #drive(event: RaftEvent): Effects {
-    const did = this.#raft.step(event);
+  #stepRaft(event: RaftEvent): Effects {
+    const raftEffects = this.#raft.step(event);
     const effects = this.#effects;
-    if (did.write) effects.write = joinWrites(effects.write, did.write);
-    for (const { to, message } of did.messages) effects.messages.push({ to, message: { kind: 'raft', message } });
-    for (const { to, message } of did.afterWrite) effects.afterWrite.push({ to, message: { kind: 'raft', message } });
-    if (did.fetchSnapshot) effects.fetchSnapshot = did.fetchSnapshot;
-    if (did.committed.length > 0) this.#apply(did.committed);
-    for (const { id, index } of did.readable) if (!this.#peerAsks.confirmed(id, index)) this.#reads.answered(id, index, undefined);
-    for (const { id } of did.readsLost) {
-      const ask = this.#peerAsks.unconfirmed(id);
+    if (raftEffects.write) effects.write = joinWrites(effects.write, raftEffects.write);
+    for (const { to, message } of raftEffects.messages) effects.messages.push({ to, message: { kind: 'raft', message } });
+    for (const { to, message } of raftEffects.afterWrite) effects.afterWrite.push({ to, message: { kind: 'raft', message } });
+    if (raftEffects.fetchSnapshot) effects.fetchSnapshot = raftEffects.fetchSnapshot;
+    if (raftEffects.committed.length > 0) this.#apply(raftEffects.committed);
+    for (const { id, index } of raftEffects.readable) if (!this.#peerReads.confirmed(id, index)) this.#reads.answered(id, index, undefined);
+    for (const { id } of raftEffects.readsLost) {
+      const ask = this.#peerReads.unconfirmed(id);
       if (ask) this.#send(ask.from, { kind: 'noAnswer', askId: ask.askId });
       else this.#reads.unanswered(id);
     }
-    return did;
+    return raftEffects;
   }
 
   #maybeLeaderChanged(): void {
@@ -374,12 +377,12 @@ export class Member {
     if (leader === this.#leader && (leader === undefined || term === this.#leaderTerm)) return;
     this.#effects.leaderChanged = true;
     this.#loseSent();
-    for (const { from, askId } of this.#peerAsks.takeAll()) this.#send(from, { kind: 'noAnswer', askId });
+    for (const { from, askId } of this.#peerReads.takeAll()) this.#send(from, { kind: 'noAnswer', askId });
     this.#forwarded.clear();
     this.#leader = leader;
     this.#leaderTerm = term;
     this.#duties = leader === this.id ? new LeaderDuties() : undefined;
-    this.#orders.leaderChanged(leader, this.#effects);
+    this.#adminRequests.leaderChanged(leader, this.#effects);
   }
 
   #loseSent(): void {

@@ -8,7 +8,7 @@ import type { WaitId } from './types.ts';
  *   held --sent to the leader--> asked --answered with an index--> confirmed --applied up to that index--> ready
  *     ^---the leader changed, or could not answer---/
  */
-export interface Ask {
+export interface ReadIndexRequest {
   readonly reads: readonly WaitId[];
   readonly keepAlives: readonly { id: WaitId; session: string }[];
   /** Tick at which it was received. */
@@ -16,18 +16,18 @@ export interface Ask {
 }
 
 export interface Confirmed {
-  readonly ask: Ask;
+  readonly ask: ReadIndexRequest;
   readonly index: number;
   /** The keep-alives' sessions that have ended. Undefined if this server is the leader; it then checks them when it has applied `index`. */
-  readonly gone: readonly string[] | undefined;
+  readonly endedSessions: readonly string[] | undefined;
 }
 
 export class OwnReads {
-  #held: Ask[] = [];
-  readonly #asked = new Map<number, Ask>();
+  #held: ReadIndexRequest[] = [];
+  readonly #asked = new Map<number, ReadIndexRequest>();
   #confirmed: Confirmed[] = [];
 
-  hold(ask: Ask): void {
+  hold(ask: ReadIndexRequest): void {
     this.#held.push(ask);
   }
 
@@ -35,22 +35,22 @@ export class OwnReads {
     return this.#held.length > 0;
   }
 
-  takeHeld(): Ask[] {
+  takeHeld(): ReadIndexRequest[] {
     const held = this.#held;
     this.#held = [];
     return held;
   }
 
-  asked(askId: number, ask: Ask): void {
+  asked(askId: number, ask: ReadIndexRequest): void {
     this.#asked.set(askId, ask);
   }
 
   /** Ignores answers that are late or duplicated. */
-  answered(askId: number, index: number, gone: readonly string[] | undefined): void {
+  answered(askId: number, index: number, endedSessions: readonly string[] | undefined): void {
     const ask = this.#asked.get(askId);
     if (!ask) return;
     this.#asked.delete(askId);
-    this.#confirmed.push({ ask, index, gone });
+    this.#confirmed.push({ ask, index, endedSessions });
   }
 
   unanswered(askId: number): void {
@@ -74,7 +74,7 @@ export class OwnReads {
   }
 
   /** Removes and returns the unfinished requests that were received before this tick. */
-  takeOlder(tick: number): Ask[] {
+  takeOlder(tick: number): ReadIndexRequest[] {
     const old = this.#held.filter(({ sinceTick }) => sinceTick < tick);
     if (old.length > 0) this.#held = this.#held.filter(({ sinceTick }) => sinceTick >= tick);
     for (const [askId, ask] of this.#asked) {

@@ -34,14 +34,14 @@ export class MemberTree {
     return this.#events;
   }
 
-  apply(entry: Entry, commands: readonly Command[], told: NuwaEvent[]): Applied[] {
-    this.#maybeBeginAnew(entry);
+  apply(entry: Entry, commands: readonly Command[], emitted: NuwaEvent[]): Applied[] {
+    this.#skipRevisionsAfterRestore(entry);
     const { index, timeMs } = entry;
     const applied = applyBatch(this.#state, commands, { index, nowMs: timeMs });
     for (const { events } of applied) {
       for (const event of events) {
         this.#events.push(event);
-        told.push(event);
+        emitted.push(event);
       }
     }
     return applied;
@@ -52,7 +52,7 @@ export class MemberTree {
    * times. So it continues with the microseconds since 1970, by the clock of its first leader. Clients that have seen changes after the snapshot
    * are then told that these are no longer kept, and fencing tokens keep growing.
    */
-  #maybeBeginAnew({ kind, timeMs }: Entry): void {
+  #skipRevisionsAfterRestore({ kind, timeMs }: Entry): void {
     const state = this.#state;
     if (kind === 'config' && timeMs === RESTORED_MS) state.restored = true;
     if (!state.restored || timeMs === RESTORED_MS) return;

@@ -18,7 +18,7 @@ export class Disk {
   writtenSeq = 0;
   hardStateSeq = 0;
   writtenIndex: number;
-  readonly #underWay: { seq: number; index: number }[] = [];
+  readonly #inFlight: { seq: number; index: number }[] = [];
 
   constructor(writtenIndex: number) {
     this.writtenIndex = writtenIndex;
@@ -29,7 +29,7 @@ export class Disk {
   }
 
   /** False while the current term or vote is not on disk. Messages that depend on them must then wait (section 3.3). */
-  get knowsHardState(): boolean {
+  get hasHardState(): boolean {
     return this.hardStateSeq <= this.writtenSeq;
   }
 
@@ -37,14 +37,14 @@ export class Disk {
   issue(index: number, withHardState: boolean): number {
     const seq = ++this.issuedSeq;
     if (withHardState) this.hardStateSeq = seq;
-    this.#underWay.push({ seq, index });
+    this.#inFlight.push({ seq, index });
     return seq;
   }
 
   written(seq: number): void {
     assertInvariant(seq <= this.issuedSeq, `write ${seq} is done, the last issued is ${this.issuedSeq}`);
-    while (this.#underWay.length > 0 && this.#underWay[0]!.seq <= seq) {
-      const { index } = this.#underWay.shift()!;
+    while (this.#inFlight.length > 0 && this.#inFlight[0]!.seq <= seq) {
+      const { index } = this.#inFlight.shift()!;
       this.writtenIndex = Math.max(this.writtenIndex, index);
     }
     this.writtenSeq = Math.max(this.writtenSeq, seq);
@@ -52,12 +52,12 @@ export class Disk {
 
   truncatedFrom(index: number): void {
     this.writtenIndex = Math.min(this.writtenIndex, index - 1);
-    for (const write of this.#underWay) write.index = Math.min(write.index, index - 1);
+    for (const write of this.#inFlight) write.index = Math.min(write.index, index - 1);
   }
 
   /** The log was replaced by a snapshot up to `index`, which is on disk. Earlier writes confirm nothing beyond it. */
   reset(index: number): void {
     this.writtenIndex = index;
-    for (const write of this.#underWay) write.index = index;
+    for (const write of this.#inFlight) write.index = index;
   }
 }

@@ -1,6 +1,6 @@
 import { becomeFollower } from './following.ts';
 import { becomeLeader } from './leading.ts';
-import { leases } from './lease.ts';
+import { usesLeases } from './lease.ts';
 import { hasMajority } from './quorum.ts';
 import type { Server } from './server.ts';
 import type { RaftMessage, ServerId } from './types.ts';
@@ -27,23 +27,23 @@ function lostLeaderTicks(server: Server): number {
 
 /** Starts an election after the election timeout. A server that may not be a candidate only forgets its leader, so that it can vote. */
 export function tickElection(server: Server): void {
-  if (server.tick - server.calmSinceTick < server.timeoutTicks) return;
-  if (server.mayRun) {
+  if (server.tick - server.timerStartTick < server.timeoutTicks) return;
+  if (server.mayCampaign) {
     becomePreCandidate(server);
     return;
   }
   becomeFollower(server, server.term, undefined);
-  server.rest();
+  server.randomizeElectionTimer();
 }
 
 export function handlePeerLost(server: Server, peer: ServerId): void {
-  if (server.role !== 'follower' || server.leader !== peer || leases(server)) return;
+  if (server.role !== 'follower' || server.leader !== peer || usesLeases(server)) return;
   server.leader = undefined;
-  runSoon(server, lostLeaderTicks(server));
+  campaignSoon(server, lostLeaderTicks(server));
 }
 
-function runSoon(server: Server, ticks: number): void {
-  if (server.calmSinceTick + server.timeoutTicks - server.tick > ticks) server.runAfter(ticks);
+function campaignSoon(server: Server, ticks: number): void {
+  if (server.timerStartTick + server.timeoutTicks - server.tick > ticks) server.campaignAfter(ticks);
 }
 
 /** Starts a pre-vote (section 9.6). The term does not change and nothing is written, because a pre-vote is not binding. */
@@ -51,7 +51,7 @@ export function becomePreCandidate(server: Server): void {
   server.role = 'preCandidate';
   server.leader = undefined;
   server.election = { votes: new Map([[server.id, true]]) };
-  server.rest();
+  server.randomizeElectionTimer();
   requestVotes(server, { pre: true, force: false });
   maybeWin(server);
 }
@@ -67,13 +67,13 @@ export function becomeCandidate(server: Server, force: boolean): void {
   server.role = 'candidate';
   server.leader = undefined;
   server.election = { votes: new Map(), ownVoteSeq: server.disk.issuedSeq + 1 };
-  server.rest();
+  server.randomizeElectionTimer();
   requestVotes(server, { pre: false, force });
 }
 
 /** Starts an election at once, because the leader is transferring its leadership to this server. */
 export function handleTimeoutNow(server: Server, from: ServerId): void {
-  if (server.role === 'follower' && server.leader === from && server.mayRun) becomeCandidate(server, true);
+  if (server.role === 'follower' && server.leader === from && server.mayCampaign) becomeCandidate(server, true);
 }
 
 function requestVotes(server: Server, { pre, force }: { pre: boolean; force: boolean }): void {
@@ -106,17 +106,17 @@ export function handleVote(server: Server, from: ServerId, message: RaftMessage 
   if (pre) {
     server.send(from, { kind: 'voteReply', term, pre, granted: true });
     // This server is about to campaign too. Two candidates at once may split the vote, so let the other one try first.
-    if (server.role === 'follower' && server.leader === undefined) deferRun(server);
+    if (server.role === 'follower' && server.leader === undefined) deferCampaign(server);
     return;
   }
   if (server.vote === undefined) server.setTerm(term, from);
-  server.rest();
+  server.randomizeElectionTimer();
   server.sendAfterWrite(from, { kind: 'voteReply', term, pre, granted: true });
 }
 
-function deferRun(server: Server): void {
+function deferCampaign(server: Server): void {
   const ticks = lostLeaderTicks(server);
-  if (server.calmSinceTick + server.timeoutTicks - server.tick < ticks) server.runAfter(ticks);
+  if (server.timerStartTick + server.timeoutTicks - server.tick < ticks) server.campaignAfter(ticks);
 }
 
 /**
@@ -126,8 +126,8 @@ function deferRun(server: Server): void {
 function followsLiveLeader(server: Server): boolean {
   if (server.role === 'leader') return true;
   // With leases, a server may have acknowledged a leader just before it was restarted.
-  if (leases(server) && server.tick < server.timing.electionTicks) return true;
-  return server.leader !== undefined && server.tick - server.calmSinceTick < server.timing.electionTicks;
+  if (usesLeases(server) && server.tick < server.timing.electionTicks) return true;
+  return server.leader !== undefined && server.tick - server.timerStartTick < server.timing.electionTicks;
 }
 
 function isUpToDate({ log }: Server, { lastIndex, lastTerm }: { lastIndex: number; lastTerm: number }): boolean {
@@ -144,7 +144,7 @@ export function handleVoteReply(server: Server, from: ServerId, reply: RaftMessa
   // After a refusal, campaign again after a short random delay. A server that refuses a pre-vote heard from the leader slightly later than we did, so
   // it will soon time out too. A refused vote means that there is a rival candidate, and both may fail: the one with the shorter delay tries again
   // first. The delay is long enough for votes in transit to arrive and decide the election after all.
-  if (!reply.granted && server.election === election) runSoon(server, lostLeaderTicks(server) + 1);
+  if (!reply.granted && server.election === election) campaignSoon(server, lostLeaderTicks(server) + 1);
 }
 
 /** Counts our own vote when it is on disk. */

@@ -14,7 +14,7 @@ import type { Entry, RaftMessage, ServerId, SnapshotMark } from './types.ts';
  * failed, appends are answered, but their entries are ignored.
  */
 export function handleAppend(server: Server, from: ServerId, message: RaftMessage & { kind: 'append' }): void {
-  heardLeader(server, from);
+  noteLeaderContact(server, from);
   if (server.wantedSnapshot !== undefined) {
     server.out.fetchSnapshot = { from, index: server.wantedSnapshot };
     accept(server, from, message.round, server.commitIndex);
@@ -33,16 +33,16 @@ export function handleAppend(server: Server, from: ServerId, message: RaftMessag
     refuse(server, from, message);
     return;
   }
-  const taken = take(server, message.entries, known);
+  const appended = appendNew(server, message.entries, known);
   const matchIndex = prevIndex + message.entries.length;
   server.commitIndex = Math.max(server.commitIndex, Math.min(message.commit, matchIndex));
-  if (taken) acceptAfterWrite(server, from, round, matchIndex);
+  if (appended) acceptAfterWrite(server, from, round, matchIndex);
   else if (message.entries.length > 0 || round > server.answeredRound || matchIndex > server.answeredMatch)
     accept(server, from, round, matchIndex);
 }
 
 /** Keeps entries that are already here. Removes the first one that differs and all after it (section 3.5). @returns whether any entry is new */
-function take(server: Server, entries: readonly Entry[], known: number): boolean {
+function appendNew(server: Server, entries: readonly Entry[], known: number): boolean {
   const { log } = server;
   for (let i = known; i < entries.length; i++) {
     const { index, term } = entries[i]!;
@@ -83,7 +83,7 @@ function refuse(server: Server, to: ServerId, { prevIndex, round }: RaftMessage 
 }
 
 export function handleSnapshot(server: Server, from: ServerId, message: RaftMessage & { kind: 'snapshot' }): void {
-  heardLeader(server, from);
+  noteLeaderContact(server, from);
   const { log } = server;
   const { index, round } = message;
   const has = index <= log.lastIndex && log.termAt(index) === message.indexTerm;
@@ -111,7 +111,7 @@ export function becomeFollower(server: Server, term: number, leader: ServerId | 
   if (server.leading) {
     loseReads(server);
     server.leading = undefined;
-    server.rest();
+    server.randomizeElectionTimer();
   }
   server.role = 'follower';
   server.election = undefined;
@@ -119,8 +119,8 @@ export function becomeFollower(server: Server, term: number, leader: ServerId | 
 }
 
 /** Called for each message from the leader of this term. */
-function heardLeader(server: Server, leader: ServerId): void {
+function noteLeaderContact(server: Server, leader: ServerId): void {
   assertInvariant(server.role !== 'leader', `${leader} leads in term ${server.term}, and so does ${server.id}`);
   if (server.role !== 'follower' || server.leader !== leader) becomeFollower(server, server.term, leader);
-  server.calm();
+  server.restartElectionTimer();
 }

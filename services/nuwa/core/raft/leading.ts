@@ -5,7 +5,7 @@ import { Progress } from './progress.ts';
 import { hasMajority } from './quorum.ts';
 import { beginRound } from './reads.ts';
 import { sendAppends } from './sending.ts';
-import type { Leading, Server } from './server.ts';
+import type { LeaderState, Server } from './server.ts';
 import { tickTransfer } from './transfer.ts';
 import type { Entry, ServerId } from './types.ts';
 
@@ -71,8 +71,8 @@ export function followConfig(server: Server): void {
   }
 }
 
-export function tickLeader(server: Server, leading: Leading, nowMs: number | undefined): void {
-  if (!hearsMajority(server, leading)) {
+export function tickLeader(server: Server, leading: LeaderState, nowMs: number | undefined): void {
+  if (!hasActiveMajority(server, leading)) {
     becomeFollower(server, server.term, undefined);
     return;
   }
@@ -81,7 +81,7 @@ export function tickLeader(server: Server, leading: Leading, nowMs: number | und
 }
 
 /** CheckQuorum (section 6.2): a leader steps down if it has not heard from a majority for an election timeout. */
-function hearsMajority(server: Server, { progress }: Leading): boolean {
+function hasActiveMajority(server: Server, { progress }: LeaderState): boolean {
   return hasMajority(server.voters, (id) => id === server.id || server.isActive(progress.get(id)!));
 }
 

@@ -1,5 +1,5 @@
 import { reachedByMajority } from './quorum.ts';
-import type { Leading, Server } from './server.ts';
+import type { LeaderState, Server } from './server.ts';
 
 /**
  * Reads under a lease (dissertation, section 6.4.1). Servers that answered a heartbeat give no votes for an election timeout. So for slightly
@@ -39,13 +39,13 @@ export class Lease {
 /** Cap on unanswered rounds. It is reached only if no server answers. */
 const ROUNDS_MAX = 64;
 
-export function leases({ timing }: Server): boolean {
+export function usesLeases({ timing }: Server): boolean {
   return (timing.leaseMs ?? 0) > 0;
 }
 
 /** Called for each answer: the lease starts with the latest round that a majority has answered. */
-export function renewLease(server: Server, leading: Leading): void {
-  if (!leases(server)) return;
+export function renewLease(server: Server, leading: LeaderState): void {
+  if (!usesLeases(server)) return;
   const round = reachedByMajority(server.voters, (id) => (id === server.id ? leading.round : leading.progress.get(id)!.ackedRound));
   leading.lease.answered(round, server.timing.leaseMs!);
 }

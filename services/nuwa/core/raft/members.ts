@@ -10,7 +10,7 @@ export function votersOf(config: GroupConfig): ServerId[] {
 }
 
 /** Returns the group after changing one member (dissertation, section 4.1), or the reason why that is not possible. */
-export function changed(config: GroupConfig, change: MemberChange): GroupConfig | string {
+export function applyMemberChange(config: GroupConfig, change: MemberChange): GroupConfig | string {
   const { id } = change;
   const member = memberOf(config, id);
   if (change.kind === 'add') {

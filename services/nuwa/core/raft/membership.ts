@@ -1,9 +1,9 @@
 import { quantity } from '../../../base/units.ts';
 import { becomeFollower } from './following.ts';
 import { appendOwn, followConfig } from './leading.ts';
-import { changed, memberOf, votersOf } from './members.ts';
+import { applyMemberChange, memberOf, votersOf } from './members.ts';
 import { hasMajority } from './quorum.ts';
-import type { Leading, Server } from './server.ts';
+import type { LeaderState, Server } from './server.ts';
 import { nameSuccessor } from './transfer.ts';
 import type { GroupConfig, MemberChange } from './types.ts';
 
@@ -42,15 +42,15 @@ export function changeMembers(server: Server, timeMs: number, change: MemberChan
 }
 
 /** The group after the change, or the reason for refusing it. */
-function configAfter(server: Server, leading: Leading, change: MemberChange): GroupConfig | string {
+function configAfter(server: Server, leading: LeaderState, change: MemberChange): GroupConfig | string {
   const problem = problemNow(server, leading);
   if (problem !== undefined) return problem;
-  const config = changed(server.log.config, change);
+  const config = applyMemberChange(server.log.config, change);
   if (typeof config === 'string') return config;
   return problemAfter(server, leading, config, change) ?? config;
 }
 
-function problemNow({ commitIndex, log }: Server, { firstIndex, transfer }: Leading): string | undefined {
+function problemNow({ commitIndex, log }: Server, { firstIndex, transfer }: LeaderState): string | undefined {
   if (transfer) return `leadership goes to ${transfer.to}`;
   if (commitIndex < firstIndex) return 'no entry of this term is committed yet';
   if (log.configIndex > commitIndex) return 'another change is in progress';
@@ -58,7 +58,7 @@ function problemNow({ commitIndex, log }: Server, { firstIndex, transfer }: Lead
 }
 
 /** Refuses changes that Raft allows but that would leave the group unable to commit. */
-function problemAfter(server: Server, leading: Leading, config: GroupConfig, { kind, id }: MemberChange): string | undefined {
+function problemAfter(server: Server, leading: LeaderState, config: GroupConfig, { kind, id }: MemberChange): string | undefined {
   if (kind === 'promote') {
     const progress = leading.progress.get(id)!;
     const behind = server.log.lastIndex - progress.matchIndex;
@@ -67,14 +67,14 @@ function problemAfter(server: Server, leading: Leading, config: GroupConfig, { k
     if (!server.isActive(progress)) return `${id} has not answered recently`;
   }
   if (kind === 'remove' && memberOf(server.log.config, id)?.role === 'voter') {
-    const hears = (voter: string): boolean => voter === server.id || server.isActive(leading.progress.get(voter)!);
-    if (!hasMajority(votersOf(config), hears)) return `without ${id}, too few voters are reachable`;
+    const isReachable = (voter: string): boolean => voter === server.id || server.isActive(leading.progress.get(voter)!);
+    if (!hasMajority(votersOf(config), isReachable)) return `without ${id}, too few voters are reachable`;
   }
   return undefined;
 }
 
 /** Called after each commit. When its own removal is committed, a leader names a successor and steps down. */
-export function finishRemoval(server: Server, leading: Leading): void {
+export function finishRemoval(server: Server, leading: LeaderState): void {
   const { log, commitIndex } = server;
   if (memberOf(log.config, server.id) || log.configIndex > commitIndex) return;
   nameSuccessor(server, leading);

@@ -19,10 +19,10 @@ export class Progress {
   /** The tick of the member's last message. */
   heardTick: number;
   /** The latest commit index that was sent to the member. */
-  toldCommit = 0;
+  sentCommit = 0;
   /** Whether the probing append was sent, in the state `probe`. */
   #probing = false;
-  #underWay: number[] = [];
+  #inFlight: number[] = [];
   #answered = 0;
 
   constructor(nextIndex: number, tick: number) {
@@ -47,17 +47,17 @@ export class Progress {
   #become(state: Progress['state']): void {
     this.state = state;
     this.#probing = false;
-    this.#underWay = [];
+    this.#inFlight = [];
     this.#answered = 0;
   }
 
-  get appendsUnderWay(): number {
-    return this.#underWay.length - this.#answered;
+  get appendsInFlight(): number {
+    return this.#inFlight.length - this.#answered;
   }
 
   maySend(inflightMax: number): boolean {
     if (this.state === 'probe') return !this.#probing;
-    return this.state === 'replicate' && this.appendsUnderWay < inflightMax;
+    return this.state === 'replicate' && this.appendsInFlight < inflightMax;
   }
 
   /** Called when an append with entries up to `lastIndex` was sent. */
@@ -67,21 +67,21 @@ export class Progress {
       return;
     }
     this.nextIndex = lastIndex + 1;
-    this.#underWay.push(lastIndex);
+    this.#inFlight.push(lastIndex);
   }
 
   /** Records that the member has the log up to `matchIndex`. @returns whether this is new information */
   accepted(matchIndex: number): boolean {
-    const news = matchIndex > this.matchIndex;
-    if (news) this.matchIndex = matchIndex;
+    const advanced = matchIndex > this.matchIndex;
+    if (advanced) this.matchIndex = matchIndex;
     if (this.nextIndex <= this.matchIndex) this.nextIndex = this.matchIndex + 1;
-    while (this.#answered < this.#underWay.length && this.#underWay[this.#answered]! <= matchIndex) this.#answered++;
-    if (this.#answered === this.#underWay.length) this.#underWay.length = this.#answered = 0;
-    return news;
+    while (this.#answered < this.#inFlight.length && this.#inFlight[this.#answered]! <= matchIndex) this.#answered++;
+    if (this.#answered === this.#inFlight.length) this.#inFlight.length = this.#answered = 0;
+    return advanced;
   }
 
   /** Whether a refusal of `prevIndex` is new information. Answers may be late, duplicated or out of order. */
-  isRefusalNews(prevIndex: number): boolean {
+  isRefusalNew(prevIndex: number): boolean {
     if (this.state === 'probe') return prevIndex === this.nextIndex - 1 && prevIndex > this.matchIndex;
     return this.state === 'replicate' && prevIndex > this.matchIndex && prevIndex < this.nextIndex;
   }

@@ -99,7 +99,7 @@ function handle(server: Server, event: RaftEvent): void {
       transfer(server, event.to);
       return;
     case 'campaign':
-      if (!server.leading && server.mayRun) becomePreCandidate(server);
+      if (!server.leading && server.mayCampaign) becomePreCandidate(server);
       return;
     default:
       assertNever(event);

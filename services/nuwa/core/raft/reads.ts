@@ -1,8 +1,8 @@
-import { leases, renewLease } from './lease.ts';
+import { renewLease, usesLeases } from './lease.ts';
 import type { Progress } from './progress.ts';
 import { hasMajority } from './quorum.ts';
 import { sendHeartbeat } from './sending.ts';
-import type { Leading, Server } from './server.ts';
+import type { LeaderState, Server } from './server.ts';
 import type { RaftEvent, ServerId } from './types.ts';
 
 /**
@@ -47,25 +47,25 @@ export function handleRead(server: Server, { id, from, term, nowMs }: RaftEvent 
     server.out.readable.push({ id, index, from });
     return;
   }
-  const roundUnderWay = leading.reads.some(({ round }) => round !== NO_ROUND);
+  const roundInFlight = leading.reads.some(({ round }) => round !== NO_ROUND);
   leading.reads.push(read);
-  if (index !== NO_INDEX && !roundUnderWay) beginRound(server, leading, nowMs);
+  if (index !== NO_INDEX && !roundInFlight) beginRound(server, leading, nowMs);
 }
 
-function isConfirmed(server: Server, { progress }: Leading, { confirmedBy, round }: PendingRead): boolean {
+function isConfirmed(server: Server, { progress }: LeaderState, { confirmedBy, round }: PendingRead): boolean {
   return hasMajority(server.voters, (id) => id === server.id || id === confirmedBy || progress.get(id)!.ackedRound >= round);
 }
 
 /** Sends heartbeats to all members. This round confirms every read that has arrived so far. */
-export function beginRound(server: Server, leading: Leading, nowMs?: number): void {
+export function beginRound(server: Server, leading: LeaderState, nowMs?: number): void {
   leading.heartbeatElapsedTicks = 0;
   leading.round++;
-  if (nowMs !== undefined && leases(server)) leading.lease.began(leading.round, nowMs);
+  if (nowMs !== undefined && usesLeases(server)) leading.lease.began(leading.round, nowMs);
   for (const read of leading.reads) if (read.round === NO_ROUND) read.round = leading.round;
   for (const [id, progress] of leading.progress) sendHeartbeat(server, id, progress);
 }
 
-export function acknowledgeRound(server: Server, leading: Leading, progress: Progress, round: number): void {
+export function acknowledgeRound(server: Server, leading: LeaderState, progress: Progress, round: number): void {
   if (round <= progress.ackedRound) return;
   progress.ackedRound = round;
   renewLease(server, leading);
@@ -73,7 +73,7 @@ export function acknowledgeRound(server: Server, leading: Leading, progress: Pro
 }
 
 /** Assigns the read index to reads that arrived before the first entry of this term was committed. */
-export function indexEarlyReads(server: Server, leading: Leading): void {
+export function indexEarlyReads(server: Server, leading: LeaderState): void {
   let any = false;
   for (const read of leading.reads) {
     if (read.index !== NO_INDEX) continue;
@@ -83,7 +83,7 @@ export function indexEarlyReads(server: Server, leading: Leading): void {
   if (any) answerConfirmed(server, leading);
 }
 
-function answerConfirmed(server: Server, leading: Leading): void {
+function answerConfirmed(server: Server, leading: LeaderState): void {
   if (leading.reads.length === 0) return;
   const waiting: PendingRead[] = [];
   for (const read of leading.reads) {
@@ -91,8 +91,8 @@ function answerConfirmed(server: Server, leading: Leading): void {
     else server.out.readable.push({ id: read.id, index: read.index, from: read.from });
   }
   leading.reads = waiting;
-  const roundUnderWay = waiting.some(({ round }) => round !== NO_ROUND);
-  if (waiting.length > 0 && waiting[0]!.index !== NO_INDEX && !roundUnderWay) beginRound(server, leading);
+  const roundInFlight = waiting.some(({ round }) => round !== NO_ROUND);
+  if (waiting.length > 0 && waiting[0]!.index !== NO_INDEX && !roundInFlight) beginRound(server, leading);
 }
 
 export function loseReads(server: Server): void {

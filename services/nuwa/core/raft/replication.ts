@@ -1,7 +1,7 @@
 import { finishRemoval } from './membership.ts';
 import { reachedByMajority } from './quorum.ts';
 import { acknowledgeRound, indexEarlyReads } from './reads.ts';
-import { sendAppends, tellCommit } from './sending.ts';
+import { sendAppends, sendCommitIndex } from './sending.ts';
 import type { Server } from './server.ts';
 import { maybeHandOver } from './transfer.ts';
 import type { RaftMessage, ServerId } from './types.ts';
@@ -14,17 +14,17 @@ export function handleAppendReply(server: Server, from: ServerId, reply: RaftMes
   if (!leading || !progress) return;
   progress.heardTick = server.tick;
   if (reply.accepted) {
-    const news = progress.accepted(reply.matchIndex);
+    const advanced = progress.accepted(reply.matchIndex);
     if (progress.state === 'probe' || (progress.state === 'snapshot' && progress.matchIndex >= server.log.baseIndex)) {
       progress.becomeReplicate();
     }
-    if (news && reply.matchIndex > server.commitIndex) advanceCommit(server);
+    if (advanced && reply.matchIndex > server.commitIndex) advanceCommit(server);
     // If the commit was this server's own removal, it no longer leads.
     if (server.leading !== leading) return;
     sendAppends(server, from, progress);
-    tellCommit(server, from, progress);
-    if (news) maybeHandOver(server, leading);
-  } else if (progress.isRefusalNews(reply.matchIndex)) {
+    sendCommitIndex(server, from, progress);
+    if (advanced) maybeHandOver(server, leading);
+  } else if (progress.isRefusalNew(reply.matchIndex)) {
     progress.becomeProbe(nextAfterRefusal(server, reply));
     sendAppends(server, from, progress);
   }
@@ -56,7 +56,7 @@ export function advanceCommit(server: Server): void {
   );
   if (index <= server.commitIndex || index < leading.firstIndex) return;
   server.commitIndex = index;
-  for (const [id, progress] of leading.progress) tellCommit(server, id, progress);
+  for (const [id, progress] of leading.progress) sendCommitIndex(server, id, progress);
   indexEarlyReads(server, leading);
   finishRemoval(server, leading);
 }

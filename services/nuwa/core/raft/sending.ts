@@ -42,12 +42,12 @@ function sendAppend(
 ): void {
   const { term, log, commitIndex: commit } = server;
   const { round } = server.leading!;
-  progress.toldCommit = Math.min(commit, prevIndex + entries.length);
+  progress.sentCommit = Math.min(commit, prevIndex + entries.length);
   server.send(to, { kind: 'append', term, prevIndex, prevTerm: log.termAt(prevIndex)!, entries, commit, round });
 }
 
 /** Followers answer their own clients, so tell them about commits at once, unless another append will do so anyway. */
-export function tellCommit(server: Server, to: ServerId, progress: Progress): void {
+export function sendCommitIndex(server: Server, to: ServerId, progress: Progress): void {
   const caughtUp = progress.state === 'replicate' && progress.nextIndex > server.log.lastIndex;
-  if (caughtUp && progress.toldCommit < server.commitIndex) sendHeartbeat(server, to, progress);
+  if (caughtUp && progress.sentCommit < server.commitIndex) sendHeartbeat(server, to, progress);
 }

@@ -28,7 +28,7 @@ export interface RaftOptions {
 }
 
 /** State that only a leader has (dissertation, figure 3.1, "volatile state on leaders"). */
-export interface Leading {
+export interface LeaderState {
   /** Replication progress of each other member. */
   readonly progress: Map<ServerId, Progress>;
   /** Index of the noop that opened the term. All entries from here on are of this term. */
@@ -73,13 +73,13 @@ export class Server {
   commitIndex: number;
   /** Index of the last entry that was returned in `effects.committed`. */
   emittedIndex: number;
-  leading: Leading | undefined;
+  leading: LeaderState | undefined;
   election: Election | undefined;
 
   /** Ticks since the start of this server. */
   tick = 0;
   /** The election timer: the tick of its last reset (a message from the leader, a vote or a campaign), and its length. */
-  calmSinceTick = 0;
+  timerStartTick = 0;
   timeoutTicks = 0;
 
   /** Only on a follower: the index of the snapshot that it waits for; see following.ts. */
@@ -107,7 +107,7 @@ export class Server {
     this.commitIndex = this.emittedIndex = stored.snapshot.index;
     this.#unissuedIndex = this.log.lastIndex + 1;
     assertInvariant(this.term >= this.log.lastTerm, `the log is of term ${this.log.lastTerm}, the hard state of term ${this.term}`);
-    this.rest();
+    this.randomizeElectionTimer();
   }
 
   /** The members whose copies and votes count, according to the latest configuration in the log (section 4.1). */
@@ -128,7 +128,7 @@ export class Server {
    * Voters may run for leader. So may a server whose removal is not known to be committed, although its own vote does not count, because it may
    * have the only log that is good enough (section 4.2.2, figure 4.6). Learners may not.
    */
-  get mayRun(): boolean {
+  get mayCampaign(): boolean {
     return this.isVoter(this.id) || (!memberOf(this.log.config, this.id) && this.log.configIndex > this.commitIndex);
   }
 
@@ -141,19 +141,19 @@ export class Server {
   }
 
   /** Starts a new election timeout with a random length, which keeps candidates apart (section 3.4). */
-  rest(): void {
+  randomizeElectionTimer(): void {
     const { electionTicks } = this.timing;
-    this.runAfter(electionTicks + this.random.int((electionTicks >> 1) + 1));
+    this.campaignAfter(electionTicks + this.random.int((electionTicks >> 1) + 1));
   }
 
   /** Restarts the election timer with the same length, or with a new random one if it was shortened. */
-  calm(): void {
-    if (this.timeoutTicks < this.timing.electionTicks) this.rest();
-    else this.calmSinceTick = this.tick;
+  restartElectionTimer(): void {
+    if (this.timeoutTicks < this.timing.electionTicks) this.randomizeElectionTimer();
+    else this.timerStartTick = this.tick;
   }
 
-  runAfter(ticks: number): void {
-    this.calmSinceTick = this.tick;
+  campaignAfter(ticks: number): void {
+    this.timerStartTick = this.tick;
     this.timeoutTicks = ticks;
   }
 
@@ -179,7 +179,7 @@ export class Server {
 
   /** Whether the current term and vote are on disk, including changes in this step. */
   get hardStateWritten(): boolean {
-    return !this.#hardStateChanged && this.disk.knowsHardState;
+    return !this.#hardStateChanged && this.disk.hasHardState;
   }
 
   append(entries: readonly Entry[]): void {

@@ -1,4 +1,4 @@
-import type { Leading, Server } from './server.ts';
+import type { LeaderState, Server } from './server.ts';
 import type { ServerId } from './types.ts';
 
 /**
@@ -18,7 +18,7 @@ export function transfer(server: Server, to: ServerId): void {
   maybeHandOver(server, leading!);
 }
 
-function problemOf(server: Server, leading: Leading, to: ServerId): string | undefined {
+function problemOf(server: Server, leading: LeaderState, to: ServerId): string | undefined {
   if (leading.transfer) return `leadership goes to ${leading.transfer.to}`;
   if (to === server.id) return `${to} is already the leader`;
   if (!server.isVoter(to)) return `${to} is not a voter`;
@@ -27,19 +27,19 @@ function problemOf(server: Server, leading: Leading, to: ServerId): string | und
 }
 
 /** Sends `timeoutNow` to the target once it has all entries. */
-export function maybeHandOver(server: Server, { transfer: wanted, progress }: Leading): void {
+export function maybeHandOver(server: Server, { transfer: wanted, progress }: LeaderState): void {
   if (wanted && progress.get(wanted.to)?.matchIndex === server.log.lastIndex) sendTimeoutNow(server, wanted.to);
 }
 
 /** Repeated with each heartbeat, because messages may be lost. */
-export function tickTransfer(server: Server, leading: Leading): void {
+export function tickTransfer(server: Server, leading: LeaderState): void {
   if (!leading.transfer) return;
   if (server.tick - leading.transfer.sinceTick >= server.timing.electionTicks) leading.transfer = undefined;
   else if (leading.heartbeatElapsedTicks === 0) maybeHandOver(server, leading);
 }
 
 /** Called when a leader leaves. Makes the voter with the most entries campaign at once, so that the group need not wait for an election timeout. */
-export function nameSuccessor(server: Server, { progress }: Leading): void {
+export function nameSuccessor(server: Server, { progress }: LeaderState): void {
   let best: ServerId | undefined;
   for (const voter of server.voters) {
     if (best === undefined || progress.get(voter)!.matchIndex > progress.get(best)!.matchIndex) best = voter;

@@ -18,10 +18,10 @@ const ACL_ID_BYTES_MAX = 255;
  */
 export function allows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
   if (identities === undefined || node.rare?.acl === undefined) return true;
-  return gives(node.acl, permission, identities);
+  return grants(node.acl, permission, identities);
 }
 
-export function gives(acl: Acl, permission: number, identities: readonly string[]): boolean {
+export function grants(acl: Acl, permission: number, identities: readonly string[]): boolean {
   return acl.some((entry) => (entry.permissions & permission) !== 0 && isFor(entry, identities));
 }
 

@@ -7,7 +7,7 @@ import { type Edit, removeNode, setRare, setValue } from './edit.ts';
 import { guardProblem } from './guard.ts';
 import { rareOf, statOf, type TreeNode } from './node.ts';
 import { childPath, lastName, parentPath } from './path.ts';
-import { notThere, refused } from './refused.ts';
+import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session } from './state.ts';
 
 /** Applies one change, either alone or as a step of a transaction. `by` is the request that it belongs to. */
@@ -29,10 +29,10 @@ function applySet(edit: Edit, by: RequestId, command: SetValue): Done | Refused 
   const { path, value, noValue } = command;
   if (value.length > VALUE_BYTES_MAX) return refused(state, 'ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
   const node = nodeAt(state, path);
-  if (!node) return notThere(state, path);
+  if (!node) return refuseMissing(state, path);
   if (!allows(node, PERMISSIONS.write, by.identities)) return refused(state, 'NoAuth', `this caller cannot set ${path}`);
-  const other = guardProblem(node, path, command);
-  if (other) return refused(state, 'BadVersion', other);
+  const mismatch = guardProblem(node, path, command);
+  if (mismatch) return refused(state, 'BadVersion', mismatch);
 
   setValue(edit, node, path, value, noValue);
   return { kind: 'done', revision: state.revision, version: node.version, stat: by.wantStat ? statOf(node) : undefined };
@@ -45,7 +45,7 @@ function applySetAcl(edit: Edit, by: RequestId, command: SetAcl): Done | Refused
   const problem = aclProblem(acl);
   if (problem) return refused(state, 'InvalidAcl', problem);
   const node = nodeAt(state, path);
-  if (!node) return notThere(state, path);
+  if (!node) return refuseMissing(state, path);
   if (!allows(node, PERMISSIONS.admin, by.identities)) return refused(state, 'NoAuth', `this caller cannot change the ACL of ${path}`);
   if (aclVersion !== undefined && aclVersion !== node.aclVersion)
     return refused(state, 'BadVersion', `the ACL of ${path} has version ${node.aclVersion}, not ${aclVersion}`);
@@ -61,12 +61,14 @@ function applyDelete(edit: Edit, by: RequestId, command: Delete): Done | Refused
   const { identities } = by;
   if (path === '/') return refused(state, 'BadPath', '/ cannot be deleted');
   const node = nodeAt(state, path);
-  if (!node) return notThere(state, path);
+  if (!node) return refuseMissing(state, path);
   const parent = nodeAt(state, parentPath(path))!;
-  const barred = allows(parent, PERMISSIONS.delete, identities) ? recursive && barredBelow(path, node, identities) : parentPath(path);
-  if (barred) return refused(state, 'NoAuth', `this caller cannot delete children of ${barred}`);
-  const other = guardProblem(node, path, command);
-  if (other) return refused(state, 'BadVersion', other);
+  const deniedPath = allows(parent, PERMISSIONS.delete, identities)
+    ? recursive && firstUndeletable(path, node, identities)
+    : parentPath(path);
+  if (deniedPath) return refused(state, 'NoAuth', `this caller cannot delete children of ${deniedPath}`);
+  const mismatch = guardProblem(node, path, command);
+  if (mismatch) return refused(state, 'BadVersion', mismatch);
   if (node.children && !recursive) return refused(state, 'NotEmpty', `${path} has ${quantity(node.childCount, 'child', 'children')}`);
 
   removeNode(edit, parent, path, lastName(path));
@@ -74,13 +76,13 @@ function applyDelete(edit: Edit, by: RequestId, command: Delete): Done | Refused
 }
 
 /** The first node, at or below this one and in order of names, whose children the caller may not delete. */
-function barredBelow(path: string, node: TreeNode, identities: readonly string[] | undefined): string | undefined {
+function firstUndeletable(path: string, node: TreeNode, identities: readonly string[] | undefined): string | undefined {
   const { children } = node;
   if (identities === undefined || !children) return undefined;
   if (!allows(node, PERMISSIONS.delete, identities)) return path;
   for (const name of children.names()) {
-    const barred = barredBelow(childPath(path, name), children.get(name)!, identities);
-    if (barred) return barred;
+    const deniedPath = firstUndeletable(childPath(path, name), children.get(name)!, identities);
+    if (deniedPath) return deniedPath;
   }
   return undefined;
 }

@@ -18,26 +18,26 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
   if (value.length > VALUE_BYTES_MAX) return refused(state, 'ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
   const badAcl = command.acl && aclProblem(command.acl);
   if (badAcl) return refused(state, 'InvalidAcl', badAcl);
-  const place = findPlace(state, command);
-  if (place.kind === 'refused') return place;
-  const { missing } = place;
-  if (!allows(place.parent, PERMISSIONS.create, identities))
-    return refused(state, 'NoAuth', `this caller cannot create children of ${place.parentPath}`);
+  const target = findTarget(state, command);
+  if (target.kind === 'refused') return target;
+  const { missing } = target;
+  if (!allows(target.parent, PERMISSIONS.create, identities))
+    return refused(state, 'NoAuth', `this caller cannot create children of ${target.parentPath}`);
 
-  const siblings = missing.length === 0 ? place.parent.directory : undefined;
-  const { name, nextSequence } = sequential ? nextName(place.name, siblings) : { name: place.name, nextSequence: 0 };
-  const fullPath = sequential ? path + name.slice(place.name.length) : path;
+  const siblings = missing.length === 0 ? target.parent.directory : undefined;
+  const { name, nextSequence } = sequential ? nextName(target.name, siblings) : { name: target.name, nextSequence: 0 };
+  const fullPath = sequential ? path + name.slice(target.name.length) : path;
   const existing = siblings?.get(name);
   const replaced = replace && existing?.ephemeralOwner !== undefined;
   if (existing && !replaced) return refused(state, 'NodeExists', `${fullPath} already exists`);
-  if (replaced && !allows(place.parent, PERMISSIONS.delete, identities))
-    return refused(state, 'NoAuth', `this caller cannot delete children of ${place.parentPath}`);
+  if (replaced && !allows(target.parent, PERMISSIONS.delete, identities))
+    return refused(state, 'NoAuth', `this caller cannot delete children of ${target.parentPath}`);
 
-  let { parent, parentPath: above } = place;
+  let { parent, parentPath: currentPath } = target;
   if (replaced) removeNode(edit, parent, fullPath, name);
   for (const each of missing) {
-    above = childPath(above, each);
-    parent = insertNode(edit, parent, above, each, { creator: session.creator });
+    currentPath = childPath(currentPath, each);
+    parent = insertNode(edit, parent, currentPath, each, { creator: session.creator });
   }
   if (sequential) setNextSequence(edit, parent, nextSequence);
   const acl = command.acl && internAcl(state, command.acl);
@@ -47,7 +47,7 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
 }
 
 /** Where in the tree a new node goes. */
-interface Place {
+interface Target {
   kind: 'place';
   /** The last existing node of the path, and the names that are missing below it. */
   parent: TreeNode;
@@ -57,7 +57,7 @@ interface Place {
   name: string;
 }
 
-function findPlace(state: TreeState, { path, sequential = false, parents = false }: Create): Place | Refused {
+function findTarget(state: TreeState, { path, sequential = false, parents = false }: Create): Target | Refused {
   // The counter alone can be the name, so `/dir/` is valid for a sequential node.
   const wanted = sequential ? path + counterText(0) : path;
   if (/^\/[^/]/.test(wanted)) {
@@ -72,10 +72,10 @@ function findPlace(state: TreeState, { path, sequential = false, parents = false
   if (segments.length === 0) return refused(state, 'NodeExists', '/ always exists');
   const names = segments.slice(0, -1);
   const { node, depth } = walk(state, names);
-  const there = names.slice(0, depth);
-  if (node.ephemeralOwner !== undefined) return refused(state, 'EphemeralChild', `${joinPath(there)} is ephemeral`);
+  const existingNames = names.slice(0, depth);
+  if (node.ephemeralOwner !== undefined) return refused(state, 'EphemeralChild', `${joinPath(existingNames)} is ephemeral`);
   if (!parents) return refused(state, 'NoNode', `${joinPath(names.slice(0, depth + 1))}, the parent, does not exist`);
-  return { kind: 'place', parent: node, parentPath: joinPath(there), missing: names.slice(depth), name: lastName(path) };
+  return { kind: 'place', parent: node, parentPath: joinPath(existingNames), missing: names.slice(depth), name: lastName(path) };
 }
 
 function optionsProblem({ ephemeral, sequential, replace, container, ttlMs }: Create): string | undefined {

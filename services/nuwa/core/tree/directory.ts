@@ -1,5 +1,5 @@
 import type { TreeNode } from './node.ts';
-import { placeBehind, SortedNames } from './sorted-names.ts';
+import { SortedNames, upperBound } from './sorted-names.ts';
 
 /**
  * The children of a node, with fast access by name and iteration in order of names. A small directory is sorted for each iteration. A large one
@@ -46,7 +46,7 @@ export class Directory {
   names(after?: string): Iterable<string> {
     if (this.#order) return this.#order.from(after);
     const names = [...this.#nodes.keys()].sort();
-    return after === undefined ? names : names.slice(placeBehind(names, after));
+    return after === undefined ? names : names.slice(upperBound(names, after));
   }
 
   add(name: string, node: TreeNode): void {

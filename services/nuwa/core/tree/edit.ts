@@ -2,7 +2,7 @@ import type { NuwaEvent } from '../../contract.ts';
 import { NO_BYTES, ownText, packBytes } from './bytes.ts';
 import { Directory } from './directory.ts';
 import type { TreeEvent } from './event-ring.ts';
-import { type Rare, TreeNode } from './node.ts';
+import { type RareProps, TreeNode } from './node.ts';
 import { childPath, parentPath } from './path.ts';
 import { isReapable } from './reap-index.ts';
 import type { Session, TreeState } from './state.ts';
@@ -21,17 +21,17 @@ export interface Edit {
 }
 
 /** Properties of a new node. */
-export interface Making {
+export interface NewNode {
   creator: string;
   value?: Uint8Array;
   noValue?: boolean | undefined;
-  rare?: Rare | undefined;
+  rare?: RareProps | undefined;
 }
 
 /** Creates a node that does not exist yet, below an existing parent. */
-export function insertNode(edit: Edit, parent: TreeNode, path: string, name: string, making: Making): TreeNode {
+export function insertNode(edit: Edit, parent: TreeNode, path: string, name: string, props: NewNode): TreeNode {
   const { state, nowMs } = edit;
-  const { creator, value = NO_BYTES, noValue = false, rare } = making;
+  const { creator, value = NO_BYTES, noValue = false, rare } = props;
   const directory = directoryOf(parent);
   const { childVersion, childRevision } = directory;
   const node = new TreeNode({ packed: noValue ? null : packBytes(value), revision: ++state.revision, nowMs, creator, rare });
@@ -71,9 +71,9 @@ function removeBelow(edit: Edit, above: string, { children }: TreeNode): void {
     const path = childPath(above, name);
     const node = children.get(name)!;
     removeBelow(edit, path, node);
-    delist(state, path, node);
+    removeFromIndexes(state, path, node);
     edit.events.push(eventOf(node, { kind: 'deleted', path, revision: ++state.revision }));
-    edit.undo?.push(() => enlist(state, path, node));
+    edit.undo?.push(() => addToIndexes(state, path, node));
   }
 }
 
@@ -83,7 +83,7 @@ export function setValue(edit: Edit, node: TreeNode, path: string, value: Uint8A
     const { packed, version, modifyRevision, modifiedAtMs } = node;
     edit.undo.push(() => {
       Object.assign(node, { packed, version, modifyRevision, modifiedAtMs });
-      fileIfReapable(state, path, node);
+      scheduleIfReapable(state, path, node);
     });
   }
   node.packed = noValue ? null : packBytes(value);
@@ -98,7 +98,7 @@ function eventOf({ rare }: TreeNode, event: NuwaEvent): TreeEvent {
 }
 
 /** Replaces a node's rarely used properties, such as its ACL. Changes no revision and creates no event. */
-export function setRare(edit: Edit, node: TreeNode, rare: Rare | undefined): void {
+export function setRare(edit: Edit, node: TreeNode, rare: RareProps | undefined): void {
   const before = node.rare;
   node.rare = rare;
   edit.undo?.push(() => {
@@ -119,32 +119,32 @@ export function setNextSequence(edit: Edit, parent: TreeNode, nextSequence: numb
 export function attach(state: TreeState, parent: TreeNode, path: string, name: string, node: TreeNode): void {
   if (parent.childCount === 0 && isReapable(parent)) state.reapable.drop(parentPath(path));
   directoryOf(parent).add(ownText(name), node);
-  enlist(state, path, node);
+  addToIndexes(state, path, node);
 }
 
 function detach(state: TreeState, parent: TreeNode, path: string, name: string, node: TreeNode): void {
   directoryOf(parent).remove(name);
-  delist(state, path, node);
-  if (parent.childCount === 0) fileIfReapable(state, parentPath(path), parent);
+  removeFromIndexes(state, path, node);
+  if (parent.childCount === 0) scheduleIfReapable(state, parentPath(path), parent);
 }
 
-function enlist(state: TreeState, path: string, node: TreeNode): void {
+function addToIndexes(state: TreeState, path: string, node: TreeNode): void {
   state.nodes++;
   if (node.rare === undefined) return;
   const own = ownText(path);
   ownerOf(state, node)?.ephemerals.add(own);
-  fileIfReapable(state, own, node);
+  scheduleIfReapable(state, own, node);
 }
 
-function delist(state: TreeState, path: string, node: TreeNode): void {
+function removeFromIndexes(state: TreeState, path: string, node: TreeNode): void {
   state.nodes--;
   if (node.rare === undefined) return;
   ownerOf(state, node)?.ephemerals.delete(path);
   state.reapable.drop(path);
 }
 
-function fileIfReapable(state: TreeState, path: string, node: TreeNode): void {
-  if (isReapable(node) && node.childCount === 0) state.reapable.file(path, node);
+function scheduleIfReapable(state: TreeState, path: string, node: TreeNode): void {
+  if (isReapable(node) && node.childCount === 0) state.reapable.schedule(path, node);
 }
 
 function ownerOf(state: TreeState, { ephemeralOwner }: TreeNode): Session | undefined {

@@ -16,9 +16,9 @@ export class TreeNode {
   modifiedAtMs: number;
   creator: string;
   directory: Directory | undefined = undefined;
-  rare: Rare | undefined;
+  rare: RareProps | undefined;
 
-  constructor(from: { packed: PackedValue; revision: number; nowMs: number; creator: string; rare?: Rare | undefined }) {
+  constructor(from: { packed: PackedValue; revision: number; nowMs: number; creator: string; rare?: RareProps | undefined }) {
     this.packed = from.packed;
     this.createRevision = from.revision;
     this.modifyRevision = from.revision;
@@ -84,7 +84,7 @@ export class TreeNode {
 }
 
 /** Properties that few nodes have. Immutable; replaced as a whole. */
-export interface Rare {
+export interface RareProps {
   readonly ephemeralOwner: string | undefined;
   readonly container: boolean;
   readonly ttlMs: number | undefined;
@@ -94,7 +94,7 @@ export interface Rare {
 }
 
 /** Returns undefined for a plain node. */
-export function rareOf(from: Partial<Rare>): Rare | undefined {
+export function rareOf(from: Partial<RareProps>): RareProps | undefined {
   const { ephemeralOwner, container = false, ttlMs, acl, aclVersion = 0 } = from;
   const plain = ephemeralOwner === undefined && !container && ttlMs === undefined && acl === undefined && aclVersion === 0;
   return plain ? undefined : { ephemeralOwner, container, ttlMs, acl, aclVersion };

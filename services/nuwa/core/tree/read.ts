@@ -1,5 +1,5 @@
 import type { NuwaNode } from '../../contract.ts';
-import type { Rare, TreeNode } from './node.ts';
+import type { RareProps, TreeNode } from './node.ts';
 import { childPath } from './path.ts';
 
 export function viewNode(path: string, node: TreeNode): NuwaNode {
@@ -17,7 +17,7 @@ export function viewNode(path: string, node: TreeNode): NuwaNode {
   };
 }
 
-function rareFields({ ephemeralOwner, container, ttlMs }: Rare): Partial<NuwaNode> {
+function rareFields({ ephemeralOwner, container, ttlMs }: RareProps): Partial<NuwaNode> {
   return {
     ...(ephemeralOwner !== undefined && { ephemeralOwner }),
     ...(container && { container }),

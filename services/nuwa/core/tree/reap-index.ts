@@ -14,9 +14,9 @@ export class ReapIndex {
     return this.#nodes.size;
   }
 
-  file(path: string, node: TreeNode): void {
+  schedule(path: string, node: TreeNode): void {
     this.#nodes.set(path, node);
-    this.#deadlines.file(path, reapableAtMs(node));
+    this.#deadlines.schedule(path, reapableAtMs(node));
   }
 
   drop(path: string): void {

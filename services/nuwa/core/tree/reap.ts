@@ -10,7 +10,7 @@ import { nodeAt, type TreeState } from './state.ts';
  * created again. So the command contains what the leader saw, and all servers check the conditions again when they apply it.
  */
 export function dueForReaping(state: TreeState, nowMs: number): Reap[] {
-  return state.reapable.due(nowMs, { dueMax: REAPS_MAX, looksMax: LOOKS_MAX }).map((path) => {
+  return state.reapable.due(nowMs, { dueMax: REAPS_MAX, checksMax: CHECKS_MAX }).map((path) => {
     const { createRevision, modifyRevision } = state.reapable.get(path)!;
     return { kind: 'reap', path, createRevision, modifyRevision };
   });
@@ -19,7 +19,7 @@ export function dueForReaping(state: TreeState, nowMs: number): Reap[] {
 /** Limit per check. A million nodes that are due at once are deleted over many checks, between other changes. */
 export const REAPS_MAX = 1_000;
 /** Checking this many nodes takes some milliseconds. */
-const LOOKS_MAX = 20_000;
+const CHECKS_MAX = 20_000;
 
 /** Does nothing if the node must no longer be deleted. */
 export function applyReap(edit: Edit, { path, createRevision, modifyRevision }: Reap): Done {

@@ -8,7 +8,7 @@ export function refused(state: TreeState, code: NuwaCode, reason: string): Refus
 }
 
 /** The refusal for a path without a node: NoNode, or BadPath if the path is invalid. */
-export function notThere(state: TreeState, path: string): Refused {
+export function refuseMissing(state: TreeState, path: string): Refused {
   const { problem } = parsePath(path);
   return problem === undefined ? refused(state, 'NoNode', `${path} does not exist`) : refused(state, 'BadPath', `${path}: ${problem}`);
 }

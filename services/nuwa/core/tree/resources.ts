@@ -12,7 +12,7 @@ export const ZHONGKUI_PATH = '/zhongkui';
  * revocations. A client that may read the whole tree sees these nodes when it watches the root, but they contain no secrets.
  */
 export function pathResource({ path }: { path: string }, cluster: string): string {
-  return plain.of(path, cluster) ?? format(escapeGood(path), cluster);
+  return plain.of(path, cluster) ?? format(escapeValidPath(path), cluster);
 }
 
 const plain = new ResourceMemo(format);
@@ -23,7 +23,7 @@ function format(path: string, cluster: string): string {
   return `zhongkui://${cluster}${path.slice(ZHONGKUI_PATH.length) || '/'}`;
 }
 
-function escapeGood(path: string): string {
+function escapeValidPath(path: string): string {
   const { problem } = parsePath(path);
   if (problem !== undefined) throw new NuwaError('BadPath', `${path}: ${problem}`);
   return escapePath(path);

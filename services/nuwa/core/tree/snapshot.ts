@@ -58,19 +58,19 @@ const REPLIES_BYTES_MAX = 256 * 1024;
 /** The state must not change during the iteration. */
 export function* nodeRows({ root }: TreeState): Generator<NodeRow> {
   yield toRow('/', root);
-  const way: { prefix: string; directory: Directory; names: Iterator<string> }[] = [];
+  const stack: { prefix: string; directory: Directory; names: Iterator<string> }[] = [];
   const enter = (prefix: string, { children }: TreeNode): void => {
-    if (children) way.push({ prefix, directory: children, names: children.names()[Symbol.iterator]() });
+    if (children) stack.push({ prefix, directory: children, names: children.names()[Symbol.iterator]() });
   };
   enter('/', root);
-  for (let here = way.at(-1); here; here = way.at(-1)) {
-    const { value: name, done } = here.names.next();
+  for (let top = stack.at(-1); top; top = stack.at(-1)) {
+    const { value: name, done } = top.names.next();
     if (done) {
-      way.pop();
+      stack.pop();
       continue;
     }
-    const path = here.prefix + name;
-    const node = here.directory.get(name)!;
+    const path = top.prefix + name;
+    const node = top.directory.get(name)!;
     yield toRow(path, node);
     enter(`${path}/`, node);
   }

@@ -25,7 +25,7 @@ export class SortedNames {
     }
     const at = this.#chunkOf(name);
     const chunk = this.#chunks[at]!;
-    chunk.splice(placeOf(chunk, name), 0, name);
+    chunk.splice(lowerBound(chunk, name), 0, name);
     if (chunk.length > CHUNK_MAX) this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_MAX / 2));
   }
 
@@ -33,17 +33,17 @@ export class SortedNames {
   remove(name: string): void {
     const at = this.#chunkOf(name);
     const chunk = this.#chunks[at]!;
-    chunk.splice(placeOf(chunk, name), 1);
+    chunk.splice(lowerBound(chunk, name), 1);
     if (chunk.length === 0) this.#chunks.splice(at, 1);
   }
 
   /** Names after `after`, or all names. The list must not change during the iteration. */
   *from(after: string | undefined): Generator<string> {
     let at = after === undefined ? 0 : this.#chunkOf(after);
-    let place = after === undefined || at >= this.#chunks.length ? 0 : placeBehind(this.#chunks[at]!, after);
-    for (; at < this.#chunks.length; at++, place = 0) {
+    let index = after === undefined || at >= this.#chunks.length ? 0 : upperBound(this.#chunks[at]!, after);
+    for (; at < this.#chunks.length; at++, index = 0) {
       const chunk = this.#chunks[at]!;
-      for (; place < chunk.length; place++) yield chunk[place]!;
+      for (; index < chunk.length; index++) yield chunk[index]!;
     }
   }
 
@@ -69,7 +69,7 @@ const CHUNK_MAX = 512;
 const CHUNK_FILL = 384;
 
 /** Index of the first name in a sorted list that is not before this one. */
-export function placeOf(names: readonly string[], name: string): number {
+export function lowerBound(names: readonly string[], name: string): number {
   let low = 0;
   let high = names.length;
   while (low < high) {
@@ -81,7 +81,7 @@ export function placeOf(names: readonly string[], name: string): number {
 }
 
 /** Index of the first name in a sorted list that is after this one. */
-export function placeBehind(names: readonly string[], name: string): number {
-  const place = placeOf(names, name);
-  return names[place] === name ? place + 1 : place;
+export function upperBound(names: readonly string[], name: string): number {
+  const index = lowerBound(names, name);
+  return names[index] === name ? index + 1 : index;
 }

@@ -4,7 +4,7 @@ import { applyChange } from './change.ts';
 import type { Check, Done, Refused, RequestId, Transaction } from './command.ts';
 import type { Edit } from './edit.ts';
 import { guardProblem } from './guard.ts';
-import { notThere, refused } from './refused.ts';
+import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session, type TreeState } from './state.ts';
 
 /**
@@ -51,13 +51,13 @@ function applyCheck(state: TreeState, by: RequestId, command: Check): Done | Ref
     return refused(state, 'BadArguments', 'a check for an absent node cannot have a version');
   const node = nodeAt(state, path);
   if (!node) {
-    const gone = notThere(state, path);
-    if (gone.code === 'BadPath') return gone;
-    return absent ? { kind: 'done', revision: state.revision } : { ...gone, code: 'Conflict', found: 'NoNode' };
+    const missing = refuseMissing(state, path);
+    if (missing.code === 'BadPath') return missing;
+    return absent ? { kind: 'done', revision: state.revision } : { ...missing, code: 'Conflict', found: 'NoNode' };
   }
   if (!allows(node, PERMISSIONS.read, by.identities)) return refused(state, 'NoAuth', `${path} cannot be read by this caller`);
   if (absent) return { ...refused(state, 'Conflict', `${path} exists`), found: 'NodeExists' };
-  const other = guardProblem(node, path, command);
-  if (other) return { ...refused(state, 'Conflict', other), found: 'BadVersion' };
+  const mismatch = guardProblem(node, path, command);
+  if (mismatch) return { ...refused(state, 'Conflict', mismatch), found: 'BadVersion' };
   return { kind: 'done', revision: state.revision };
 }

@@ -4,12 +4,12 @@ import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf, Part } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
-import { namedColumn, refuseTwice } from '../../core/given-columns.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
 import { partsOf } from '../../core/table-name.ts';
+import { namedColumn, refuseDuplicates } from '../../core/target-columns.ts';
 import { assignedValue, columnsOfParameters } from '../../core/values-query.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
-import { checkValues, type GivenColumn } from '../check-values.ts';
+import { type AssignedColumn, checkValues } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { withColumnTypes } from '../parameter-types.ts';
 import { notesOf, RESULT } from '../run-query.ts';
@@ -54,7 +54,7 @@ const valuesOf = (change: RowChange): { column: string; value: Part }[] => (chan
 
 function changedColumns(table: StoredTable, change: RowChange): TableColumn[] {
   const changed = valuesOf(change).map(({ column }) => namedColumn(table, column));
-  refuseTwice(changed);
+  refuseDuplicates(changed);
   return changed;
 }
 
@@ -70,7 +70,7 @@ function chosenRows(sql: string, change: RowChange, table: StoredTable): Compose
 async function changeChosen(context: ChangeContext, change: RowChange, query: OpenQuery, signal: AbortSignal): Promise<ChangeAnswer> {
   const table = query.stored.find(({ name }) => name === change.table)!;
   const [, , ...found] = await resultColumns(query);
-  const given: GivenColumn[] = changedColumns(table, change).map((to, i) => ({ ...found[i]!, to }));
+  const given: AssignedColumn[] = changedColumns(table, change).map((to, i) => ({ ...found[i]!, to }));
   await checkValues(query.connection, RESULT, given);
   const { add, remove, rows } = await rewriteFiles(context.services, query, table, given, signal);
   if (remove.length > 0) await context.services.store.publish(table.id, { change: change.kind, add, remove });

@@ -12,28 +12,28 @@ import type { QueryServices } from '../open-query.ts';
 
 type Services = Pick<QueryServices, 'cluster' | 'storage' | 'files' | 'store'>;
 
-interface Place {
+interface Destination {
   isFree(): Promise<boolean>;
   /** @param local the local file to upload. Errors: InvalidSql if the destination was created meanwhile. */
   write(local: string, signal: AbortSignal): Promise<void>;
 }
 
 /** Errors: InvalidSql if the path can't be written or already exists. PermissionDenied. */
-export async function openTarget(services: Services, user: SqlUser, { path, overwrites }: CopyTarget): Promise<Place> {
+export async function openTarget(services: Services, user: SqlUser, { path, overwrites }: CopyTarget): Promise<Destination> {
   const [, bucket, key] = /^oss:\/\/([^/]+)\/(.*[^/])$/s.exec(path) ?? [];
   const hint = `Name a file such as 'pangu://local/out/x.csv', or an object such as 'oss://photos/x.csv'. For a file on your computer: feitian sql --csv -e "…" > x.csv`;
   if (bucket === undefined && !/^pangu:\/\/.*[^/]$/s.test(path))
     throw new SqlError('InvalidSql', `${path} can't be written`, { details: { hint } });
   checkMayWrite(user, path, services.cluster);
-  const place = bucket === undefined ? fileAt(services, path, overwrites) : objectAt(services, { bucket, key: key! }, overwrites);
-  if (!overwrites && !(await place.isFree())) throw exists(path);
-  return place;
+  const destination = bucket === undefined ? fileAt(services, path, overwrites) : objectAt(services, { bucket, key: key! }, overwrites);
+  if (!overwrites && !(await destination.isFree())) throw exists(path);
+  return destination;
 }
 
 const exists = (path: string, cause?: unknown): SqlError =>
   new SqlError('InvalidSql', `${path} exists`, { cause, details: { hint: 'To replace it, add (overwrite true).' } });
 
-function fileAt({ storage: { pangu }, store }: Services, path: string, overwrites: boolean): Place {
+function fileAt({ storage: { pangu }, store }: Services, path: string, overwrites: boolean): Destination {
   const isFree = (): Promise<boolean> =>
     pangu.stat(path).then(
       () => false,
@@ -46,7 +46,7 @@ function fileAt({ storage: { pangu }, store }: Services, path: string, overwrite
       const file = await pangu.open(path, 'w', { parents: true });
       try {
         for await (const bytes of createReadStream(local, { signal })) await file.write(bytes);
-        await store.alone(path, async () => {
+        await store.withPathLock(path, async () => {
           if (!overwrites && !(await isFree())) throw exists(path);
           await file.close();
         });
@@ -62,7 +62,7 @@ function objectAt(
   { storage: { pangu }, files: { objects } }: Services,
   { bucket, key }: { bucket: string; key: string },
   overwrite: boolean,
-): Place {
+): Destination {
   const path = `oss://${bucket}/${key}`;
   const refuse = (error: unknown): never => {
     if (hasCode(error, 'ObjectExists')) throw exists(path, error);

@@ -4,9 +4,9 @@ import { exactRows, quoted, quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
-import { givenColumns } from '../../core/given-columns.ts';
 import type { FileOptions } from '../../core/read-file-options.ts';
 import { findColumn } from '../../core/table-columns.ts';
+import { targetColumns } from '../../core/target-columns.ts';
 import { checkIntervals } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { notesOf, RESULT } from '../run-query.ts';
@@ -42,7 +42,7 @@ function queryOf(sql: string, change: CopyTo): ComposedSql {
   return query.add(`select ${change.columns?.map(quotedName).join(', ') ?? '*'} from ${quotedName(change.table)}`);
 }
 
-const PACKED = { gz: 'gzip', zst: 'zstd' } as const;
+const COMPRESSIONS = { gz: 'gzip', zst: 'zstd' } as const;
 
 async function writeLocal(
   { connection, directory }: OpenQuery,
@@ -50,8 +50,8 @@ async function writeLocal(
 ): Promise<{ local: string; rows: number }> {
   const local = join(directory, 'copy');
   const [, ending] = /\.(gz|zst)$/i.exec(path) ?? [];
-  const packed = ending && format !== 'parquet' ? { compression: PACKED[ending.toLowerCase() as keyof typeof PACKED] } : {};
-  const all = Object.entries({ ...packed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
+  const compressed = ending && format !== 'parquet' ? { compression: COMPRESSIONS[ending.toLowerCase() as keyof typeof COMPRESSIONS] } : {};
+  const all = Object.entries({ ...compressed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
   if (format === 'parquet') await checkIntervals(connection, RESULT, await resultColumns({ connection }));
   const rows = format === 'parquet' ? await exactRows(connection, RESULT) : RESULT;
   const copied = await connection.runAndReadAll(`copy (from ${rows}) to ${quoted(local)} (format ${format}${all.join('')})`);
@@ -79,7 +79,7 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
       details: { hint: `Say which column gets what: copy ${table} (…) from …` },
     });
   const insert = { table, overwrites: false, isByName: !columns && isNamed, ...(columns && { columns }) };
-  const exact = givenColumns(stored, insert, names).flatMap(({ type }, i) => {
+  const exact = targetColumns(stored, insert, names).flatMap(({ type }, i) => {
     // Text columns get the raw text, even if it looks numeric.
     if (type === 'VARCHAR') return [[names[i]!, 'text']];
     const { written, alsoWritten, also, type: found } = file!.columns[i]!;

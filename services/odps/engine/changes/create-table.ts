@@ -15,23 +15,23 @@ type Create = ChangeOf<'create table' | 'create table as'>;
 
 export async function prepareCreate(context: ChangeContext, change: Create): Promise<PreparedChange> {
   const { services, user } = context;
-  const isThere = async (): Promise<boolean> => {
+  const exists = async (): Promise<boolean> => {
     checkTable(user, 'write', change.table, services.cluster);
     const [existing] = await services.store.read([change.table]);
     if (existing && !change.isLenient) throw tableExists(change.table);
     return existing !== undefined;
   };
-  await isThere();
+  await exists();
   const runs = await context.prepareQuery(queryOf(context.sql, change));
   return {
     parameters: runs.first.parameters,
     close: runs.close,
     async run(values, signal) {
       const command = 'CREATE TABLE';
-      if (await isThere()) return { command };
+      if (await exists()) return { command };
       const query = await runs.run(values, signal);
       const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
-      const columns = await storableColumns(query, defined(found, change));
+      const columns = await storableColumns(query, withConstraints(found, change));
       const table = { id: randomUUID(), name: change.table, owner: user.name, columns, partitionedBy: partitionIds(columns, change) };
       const files = await services.store.store(table.id, await saveResult(query, table), signal);
       await services.store.create({ ...table, files });
@@ -51,7 +51,7 @@ function queryOf(sql: string, change: Create): ComposedSql {
 }
 
 /** Adds the `not null` flags. DuckDB renames duplicate result columns, so a changed name means a duplicate. */
-function defined(found: TableColumn[], change: Create): TableColumn[] {
+function withConstraints(found: TableColumn[], change: Create): TableColumn[] {
   if (change.kind === 'create table as') return found;
   return found.map((column, i) => {
     const { name, isRequired } = change.columns[i]!;

@@ -22,8 +22,8 @@ export async function prepareView(context: ChangeContext, change: ChangeOf<'crea
     parameters: [],
     close: () => {},
     async run() {
-      const isThere = isLenient && (await services.store.read([name])).length > 0;
-      if (!isThere) await services.store.createView({ name, owner: user.name, columns, query: query.sql }, replaces);
+      const exists = isLenient && (await services.store.read([name])).length > 0;
+      if (!exists) await services.store.createView({ name, owner: user.name, columns, query: query.sql }, replaces);
       return { command: 'CREATE VIEW' };
     },
   };

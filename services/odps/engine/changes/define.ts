@@ -85,8 +85,8 @@ async function drop(
   const [found] = await services.store.read([name]);
   const [what, other] = kind === 'drop table' ? ['table', 'view'] : ['view', 'table'];
   if (found && (found.query === null) !== (what === 'table')) throw new SqlError('InvalidSql', `${name} is a ${other}: use drop ${other}`);
-  const wasThere = found !== undefined && (await services.store.drop(name));
-  if (!wasThere && !isLenient) throw new SqlError('UnknownTable', `there is no ${what} ${name}`);
+  const existed = found !== undefined && (await services.store.drop(name));
+  if (!existed && !isLenient) throw new SqlError('UnknownTable', `there is no ${what} ${name}`);
   return { command: kind.toUpperCase() };
 }
 

@@ -2,9 +2,9 @@ import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
-import { givenColumns } from '../../core/given-columns.ts';
 import { replacedPartitions } from '../../core/replaced-partitions.ts';
 import { findColumn, type TableColumn } from '../../core/table-columns.ts';
+import { targetColumns } from '../../core/target-columns.ts';
 import { columnsOfParameters, valuesQuery } from '../../core/values-query.ts';
 import type { Publication } from '../../store/publish.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
@@ -23,7 +23,7 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
   const { sql, services } = context;
   const { rows } = change;
   if (!rows || change.isByName) return insertRows(context, change, await context.prepareQuery(new ComposedSql(sql).add(change.query)));
-  const columns = givenColumns(
+  const columns = targetColumns(
     await findTable(context, change.table),
     change,
     rows[0]!.map(() => ''),
@@ -38,7 +38,7 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
   const { store } = context.services;
   // A later run may have different columns than the first.
   const given = (table: StoredTable, { columns } = runs.first) =>
-    givenColumns(
+    targetColumns(
       table,
       change,
       columns.map(({ name }) => name),

@@ -5,10 +5,10 @@ import { pipeline } from 'node:stream/promises';
 import { parquetQuery, quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
-import type { GivenColumn } from '../check-values.ts';
+import type { AssignedColumn } from '../check-values.ts';
 import type { OpenQuery, QueryServices } from '../open-query.ts';
 import { RESULT } from '../run-query.ts';
-import { FILE, PLACES, ROW } from '../target.ts';
+import { FILE, ROW, ROW_ID_COLUMNS } from '../target.ts';
 import { writeFiles } from '../write-files.ts';
 
 const [file, row] = [quotedName(FILE), quotedName(ROW)];
@@ -32,7 +32,7 @@ export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
   { connection, directory }: OpenQuery,
   table: StoredTable,
-  given: readonly GivenColumn[],
+  given: readonly AssignedColumn[],
   signal: AbortSignal,
 ): Promise<Rewritten> {
   const found = await connection.runAndReadAll(
@@ -43,27 +43,27 @@ export async function rewriteFiles(
   const local = join(directory, 'whole.parquet');
   const add: TableFile[] = [];
   const beginMs = Date.now();
-  for (const [place, rows] of chosen) {
-    const old = table.files[place]!;
+  for (const [fileIndex, rows] of chosen) {
+    const old = table.files[fileIndex]!;
     if (given.length === 0 && rows === old.rows) continue;
     await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
-    const all = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...PLACES]);
-    const written = await writeFiles(connection, changedRows(all.query, table, given, place), table, directory);
+    const all = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
+    const written = await writeFiles(connection, changedRows(all.query, table, given, fileIndex), table, directory);
     add.push(...(await store.store(table.id, written, signal)));
     for (const { path } of written) await rm(path);
   }
   // Unpublished files are garbage-collected after a day.
   if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
     throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
-  return { add, remove: chosen.map(([place]) => table.files[place]!.path), rows: chosen.reduce((sum, [, rows]) => sum + rows, 0) };
+  return { add, remove: chosen.map(([fileIndex]) => table.files[fileIndex]!.path), rows: chosen.reduce((sum, [, rows]) => sum + rows, 0) };
 }
 
-function changedRows(all: string, { columns }: StoredTable, given: readonly GivenColumn[], place: number): string {
+function changedRows(all: string, { columns }: StoredTable, given: readonly AssignedColumn[], fileIndex: number): string {
   const values = columns.map((column) => {
     const old = `old.${quotedName(column.name)}`;
     const change = given.find(({ to }) => to === column);
     return change ? `case when chosen.${row} is null then ${old} else cast(chosen.${quotedName(change.name)} as ${column.type}) end` : old;
   });
-  return `select ${values.join(', ')} from (${all}) as old ${given.length === 0 ? 'anti' : 'left'} join (from ${RESULT} where ${file} = ${place}) as chosen
+  return `select ${values.join(', ')} from (${all}) as old ${given.length === 0 ? 'anti' : 'left'} join (from ${RESULT} where ${file} = ${fileIndex}) as chosen
     on chosen.${row} = old.${row}`;
 }

@@ -1,7 +1,7 @@
 /** The stored state of an export, its description for clients, and its manifests. */
 import { tableArn } from '../describe.ts';
 import type { ExportedTable } from './exported-table.ts';
-import { type ObjectPlace, showPlace } from './requests.ts';
+import { formatObjectLocation, type ObjectLocation } from './requests.ts';
 import { type Copy, type CopyState, copyArn, describeCopy, statusOf } from './task.ts';
 
 /** An exported Postgres snapshot. It stays valid while a frontend keeps its transaction open. */
@@ -25,7 +25,7 @@ export interface DataFile extends Staged {
 }
 
 /** Invariant: `files` contain exactly the items of `snapshot` up to the key `after`. */
-export interface ExportState extends CopyState, ObjectPlace {
+export interface ExportState extends CopyState, ObjectLocation {
   /** The table's definition at the time of the request. */
   readonly definition: ExportedTable;
   readonly snapshot?: Snapshot | undefined;
@@ -74,7 +74,7 @@ export function describeExport(task: Export) {
 export function exportMessage(task: Export): string {
   const { bucket, table, snapshot, isLate } = task.state;
   const late = isLate ? '\nThat is later than the request, because the export had to wait or to begin again.' : '';
-  return `${showPlace({ bucket, prefix: directoryOf(task) })} has ${table.name} as it was at ${new Date(snapshot!.atMs).toISOString()}${late}`;
+  return `${formatObjectLocation({ bucket, prefix: directoryOf(task) })} has ${table.name} as it was at ${new Date(snapshot!.atMs).toISOString()}${late}`;
 }
 
 /** The contents of the manifest files, by file name. */

@@ -43,11 +43,11 @@ export interface ImportState extends CopyState {
 
 export type Import = Copy<ImportState>;
 
-export const NONE: Tally = { count: 0, first: [] };
+export const EMPTY_TALLY: Tally = { count: 0, first: [] };
 /** The examples go into the workflow history, so they are few and short. */
 const [CASES_MAX, CASE_LENGTH_MAX] = [10, 1_500];
 
-export const tallied = ({ count, first }: Tally, cases: readonly string[]): Tally => ({
+export const addToTally = ({ count, first }: Tally, cases: readonly string[]): Tally => ({
   count: count + cases.length,
   first: [...first, ...cases.slice(0, CASES_MAX - first.length).map(shortened)],
 });

@@ -5,19 +5,19 @@ import { asNumber, asText } from '../json.ts';
 import { tableNameOfArn } from '../requests/common.ts';
 
 /** The objects of a bucket whose keys begin with `prefix`. */
-export interface ObjectPlace {
+export interface ObjectLocation {
   readonly bucket: string;
   readonly prefix: string;
 }
 
-export const showPlace = ({ bucket, prefix }: ObjectPlace): string => `oss://${bucket}/${prefix}`;
+export const formatObjectLocation = ({ bucket, prefix }: ObjectLocation): string => `oss://${bucket}/${prefix}`;
 
-export interface ExportRequest extends ObjectPlace {
+export interface ExportRequest extends ObjectLocation {
   readonly tableName: string;
   readonly atMs?: number | undefined;
 }
 
-export interface ImportSource extends ObjectPlace {
+export interface ImportSource extends ObjectLocation {
   /** Feitian's extension `WholeNames`: the prefix `a` matches the object `a` and those below `a/`, but not `ab`. */
   readonly hasWholeNames: boolean;
   readonly format: 'DYNAMODB_JSON' | 'CSV';
@@ -33,7 +33,7 @@ const BUCKET = /^[a-z0-9A-Z][\w.-]*$/;
 const [KEY_BYTES_MAX, EXPORT_PREFIX_BYTES_MAX] = [1_024, 900];
 const NO_ION = 'Feitian does not support the format ION. Use DYNAMODB_JSON';
 
-function readPlace(fields: Fields, prefixField: string, bytesMax: number): ObjectPlace {
+function readLocation(fields: Fields, prefixField: string, bytesMax: number): ObjectLocation {
   const [bucket, prefix = ''] = [fields.need('S3Bucket').text('S3Bucket', { max: 255 }), fields.text(prefixField)];
   fields.check();
   if (!BUCKET.test(bucket!)) throw invalid(`S3Bucket is not the name of a bucket: ${bucket}`);
@@ -45,7 +45,7 @@ function readPlace(fields: Fields, prefixField: string, bytesMax: number): Objec
 export function parseExport(fields: Fields): ExportRequest {
   const format = fields.need('TableArn').oneOf('ExportFormat', ['DYNAMODB_JSON', 'ION']);
   const type = fields.oneOf('ExportType', ['FULL_EXPORT', 'INCREMENTAL_EXPORT']);
-  const place = readPlace(fields, 'S3Prefix', EXPORT_PREFIX_BYTES_MAX);
+  const location = readLocation(fields, 'S3Prefix', EXPORT_PREFIX_BYTES_MAX);
   if (format === 'ION') throw invalid(NO_ION);
   if (type === 'INCREMENTAL_EXPORT' || fields.has('IncrementalExportSpecification'))
     throw invalid('Feitian has no incremental exports. Make a full export, or read the stream of the table');
@@ -53,7 +53,7 @@ export function parseExport(fields: Fields): ExportRequest {
   if (fields.has('S3SseAlgorithm') || fields.has('S3SseKmsKeyId'))
     throw invalid('Feitian does not encrypt exports, so it refuses S3SseAlgorithm and S3SseKmsKeyId');
   const atMs = fields.has('ExportTime') ? asNumber(fields.raw('ExportTime')) * 1_000 : undefined;
-  return { ...place, tableName: tableNameOfArn(fields, 'TableArn'), atMs };
+  return { ...location, tableName: tableNameOfArn(fields, 'TableArn'), atMs };
 }
 
 /** Parses all of `ImportTable` except `TableCreationParameters`. */
@@ -69,5 +69,5 @@ export function parseImportSource(fields: Fields): ImportSource {
   if (csv && format !== 'CSV') throw invalid('InputFormatOptions can only be given for the format CSV');
   const source = fields.object('S3BucketSource')!;
   const hasWholeNames = source.boolean('WholeNames') ?? false;
-  return { ...readPlace(source, 'S3KeyPrefix', KEY_BYTES_MAX), hasWholeNames, format, compression, delimiter, header };
+  return { ...readLocation(source, 'S3KeyPrefix', KEY_BYTES_MAX), hasWholeNames, format, compression, delimiter, header };
 }

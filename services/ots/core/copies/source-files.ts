@@ -3,16 +3,16 @@ import { asDirectory } from './export.ts';
 import type { SourceFile } from './import.ts';
 import type { ImportSource } from './requests.ts';
 
-const OF_EXPORT = /^((?:.*\/)?AWSDynamoDB\/[^/]+\/)(?:data\/[^/]+|(manifest-(?:summary|files)\.\w+|_started))$/s;
+const EXPORT_KEY = /^((?:.*\/)?AWSDynamoDB\/[^/]+\/)(?:data\/[^/]+|(manifest-(?:summary|files)\.\w+|_started))$/s;
 
 /** The directory of the export to which an object belongs. */
-export const exportOf = (key: string): string | undefined => OF_EXPORT.exec(key)?.[1];
+export const exportOf = (key: string): string | undefined => EXPORT_KEY.exec(key)?.[1];
 
-export const isMeant = ({ prefix, hasWholeNames }: ImportSource, key: string): boolean =>
+export const matchesPrefix = ({ prefix, hasWholeNames }: ImportSource, key: string): boolean =>
   !hasWholeNames || key === prefix || key.startsWith(asDirectory(prefix));
 
 /** Whether an object can contain items: it is neither empty, like a directory marker, nor a manifest of an export. */
-export const hasItems = ({ key, size }: SourceFile): boolean => size > 0 && OF_EXPORT.exec(key)?.[2] === undefined;
+export const hasItems = ({ key, size }: SourceFile): boolean => size > 0 && EXPORT_KEY.exec(key)?.[2] === undefined;
 
 /** The key on which the caller needs a right. A prefix's last segment also matches longer names, so a right on that name is not enough. */
 export const coveringKey = ({ prefix, hasWholeNames }: ImportSource): string =>

@@ -55,7 +55,7 @@ function readComparison(reader: ExpressionReader): [Operator, Operand[]] {
   const operator = reader.expect(...COMPARATORS, 'BETWEEN', 'IN');
   if (operator === 'IN') {
     reader.expect('(');
-    return [operator, [subject, ...reader.bracketed(() => reader.several(() => readOperand(reader)))]];
+    return [operator, [subject, ...reader.bracketed(() => reader.commaList(() => readOperand(reader)))]];
   }
   const other = readOperand(reader);
   if (operator !== 'BETWEEN') return [operator, [subject, other]];

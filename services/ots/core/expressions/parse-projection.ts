@@ -1,11 +1,11 @@
-import { clashOf, type Path } from './path.ts';
+import { type Path, pathConflictOf } from './path.ts';
 import type { Placeholders } from './placeholders.ts';
 import { ExpressionReader } from './reader.ts';
 
 export function parseProjection(text: string, placeholders: Placeholders): Path[] {
   const reader = new ExpressionReader('ProjectionExpression', text, placeholders);
-  const paths = reader.several(() => reader.path());
-  reader.note(clashOf(paths));
+  const paths = reader.commaList(() => reader.path());
+  reader.note(pathConflictOf(paths));
   reader.finish();
   return paths;
 }

@@ -1,5 +1,5 @@
 import { isSetType, typeOf, type ValueType } from '../value.ts';
-import { clashOf } from './path.ts';
+import { pathConflictOf } from './path.ts';
 import type { Placeholders } from './placeholders.ts';
 import { ExpressionReader } from './reader.ts';
 import type { Action, Term } from './update.ts';
@@ -15,9 +15,9 @@ export function parseUpdate(text: string, placeholders: Placeholders): Action[] 
   do {
     const kind = reader.expect(...SECTIONS);
     if (actions.some((each) => each.kind === kind)) reader.note(`The "${kind}" section can only be used once in an update expression;`);
-    actions.push(...reader.several(() => readAction(reader, kind)));
+    actions.push(...reader.commaList(() => readAction(reader, kind)));
   } while (reader.peek() !== '');
-  reader.note(clashOf(SECTIONS.flatMap((kind) => actions.filter((each) => each.kind === kind)).map(({ path }) => path)));
+  reader.note(pathConflictOf(SECTIONS.flatMap((kind) => actions.filter((each) => each.kind === kind)).map(({ path }) => path)));
   reader.finish();
   return actions;
 }
@@ -50,7 +50,7 @@ function readTerm(reader: ExpressionReader): Term {
   if (value) return { kind: 'value', value };
   const kind = reader.call(['if_not_exists', 'list_append']);
   if (!kind) return { kind: 'path', path: reader.path() };
-  const terms = reader.bracketed(() => reader.several(() => readTerm(reader)));
+  const terms = reader.bracketed(() => reader.commaList(() => readTerm(reader)));
   if (kind === 'if_not_exists' && terms[0]!.kind !== 'path')
     reader.note(`Operator or function requires a document path; operator or function: ${kind}`);
   if (terms.length !== 2)

@@ -5,10 +5,10 @@ import { attribute } from '../value.ts';
 export type Step = string | number;
 export type Path = readonly [string, ...Step[]];
 
-export const inside = (value: Value | undefined, step: Step): Value | undefined =>
+export const childAt = (value: Value | undefined, step: Step): Value | undefined =>
   typeof step === 'number' ? value?.L?.[step] : attribute(value?.M, step);
 
-export const valueAt = (item: Item | undefined, path: readonly Step[]): Value | undefined => path.reduce(inside, item && { M: item });
+export const valueAt = (item: Item | undefined, path: readonly Step[]): Value | undefined => path.reduce(childAt, item && { M: item });
 
 export const formatPath = (path: Path): string => `[${path.map((step) => (typeof step === 'number' ? `[${step}]` : step)).join(', ')}]`;
 
@@ -20,7 +20,7 @@ export function comparePaths(a: Path, b: Path): number {
 }
 
 /** Why these paths cannot be used together, if so: one is a prefix of another, or they treat one value as both a list and a map. */
-export function clashOf(paths: readonly Path[]): string | undefined {
+export function pathConflictOf(paths: readonly Path[]): string | undefined {
   for (const [i, a] of paths.entries())
     for (const b of paths.slice(i + 1)) {
       const at = a.findIndex((step, k) => step !== b[k]);
@@ -40,7 +40,7 @@ function projected(value: Value | undefined, paths: readonly (readonly Step[])[]
   const below = new Map<Step, Step[][]>();
   for (const [step, ...rest] of paths) below.set(step!, [...(below.get(step!) ?? []), rest]);
   const parts = [...below].flatMap(([step, rests]) => {
-    const part = projected(inside(value, step), rests);
+    const part = projected(childAt(value, step), rests);
     return part ? [[step, part] as const] : [];
   });
   if (parts.length === 0) return undefined;

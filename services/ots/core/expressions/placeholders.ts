@@ -1,6 +1,6 @@
 /** The names (`#n`) and values (`:v`) that the expressions of one request share. Each must be used. */
 import type { Value } from '../../contract.ts';
-import { EarlyRefusal, invalid, isInvalid } from '../errors.ts';
+import { EarlyValidationError, invalid, isInvalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asObject, asText } from '../json.ts';
 import { parseValue, type Wording } from '../parse-value.ts';
@@ -39,8 +39,8 @@ export class Placeholders {
 }
 
 /** Rejects requests that mix expressions with the `legacy` parameters that they replace, and placeholders without an expression. */
-export function checkOneStyle(fields: Fields, older: readonly string[], expressions: readonly string[], whereMissing = ''): void {
-  const [old, current] = [older, expressions].map((names) => names.filter((name) => fields.has(name)).join(', '));
+export function checkNoMixedParameters(fields: Fields, legacy: readonly string[], expressions: readonly string[], whereMissing = ''): void {
+  const [old, current] = [legacy, expressions].map((names) => names.filter((name) => fields.has(name)).join(', '));
   if (old && current)
     throw invalid(
       `Can not use both expression and non-expression parameters in the same request: Non-expression parameters: {${old}} Expression parameters: {${current}}`,
@@ -54,7 +54,7 @@ function readMap<T>(fields: Fields, field: string, pattern: RegExp, parse: (json
   const entries = Object.entries(asObject(fields.raw(field)));
   if (entries.length === 0) throw invalid(`${field} must not be empty`);
   const [wrong] = entries.find(([key]) => !pattern.test(key)) ?? [];
-  if (wrong !== undefined) throw new EarlyRefusal(`${field} contains invalid key: Syntax error; key: "${wrong}"`);
+  if (wrong !== undefined) throw new EarlyValidationError(`${field} contains invalid key: Syntax error; key: "${wrong}"`);
   return new Map(entries.map(([key, json]) => [key, parse(json, key)]));
 }
 

@@ -58,7 +58,7 @@ export class ExpressionReader {
   }
 
   /** Reads a non-empty, comma-separated list. */
-  several<T>(read: () => T): T[] {
+  commaList<T>(read: () => T): T[] {
     const all = [read()];
     while (this.accept(',')) all.push(read());
     return all;

@@ -3,7 +3,7 @@ import type { Item, Value } from '../../contract.ts';
 import { invalid } from '../errors.ts';
 import { calculate } from '../number.ts';
 import { isSetType, type SetType, setOf, typeOf } from '../value.ts';
-import { comparePaths, inside, type Path, type Step, valueAt } from './path.ts';
+import { childAt, comparePaths, type Path, type Step, valueAt } from './path.ts';
 
 export type Term =
   | { readonly kind: 'path'; readonly path: Path }
@@ -71,7 +71,7 @@ function evaluate(term: Term, item: Item): Value {
 
 /** A copy with the value at the path replaced or removed. An index past the end of a list appends. */
 function replaced(whole: Value, [step, ...rest]: readonly Step[], value: Value | undefined): Value {
-  const part = rest.length === 0 ? value : replaced(inside(whole, step!)!, rest, value);
+  const part = rest.length === 0 ? value : replaced(childAt(whole, step!)!, rest, value);
   if (typeof step === 'number') return { L: part ? whole.L!.toSpliced(step, 1, part) : whole.L!.toSpliced(step, 1) };
   if (part) return { M: { ...whole.M, [step!]: part } };
   const { [step!]: _removed, ...others } = whole.M!;

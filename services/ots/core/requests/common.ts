@@ -1,10 +1,10 @@
 /** Parsers for request fields that several calls share. */
 import { CAPACITY_MODES, type CapacityMode } from '../capacity.ts';
 import { invalid } from '../errors.ts';
-import { olderProjection } from '../expressions/older-forms.ts';
+import { legacyProjection } from '../expressions/legacy-parameters.ts';
 import { parseProjection } from '../expressions/parse-projection.ts';
 import type { Path } from '../expressions/path.ts';
-import { checkOneStyle, Placeholders } from '../expressions/placeholders.ts';
+import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import { type Fields, isName, tableNameIn } from '../fields.ts';
 
 /** Reads `TableName` in calls on items, whose error messages are shorter than those of other calls. */
@@ -46,12 +46,12 @@ export const wantsCollectionSizes = (fields: Fields): boolean => fields.oneOf('R
 /** The attribute paths to return; undefined for whole items. */
 export function projectionOf(fields: Fields, placeholders: Placeholders): Path[] | undefined {
   const text = fields.text('ProjectionExpression');
-  return text === undefined ? olderProjection(fields) : parseProjection(text, placeholders);
+  return text === undefined ? legacyProjection(fields) : parseProjection(text, placeholders);
 }
 
 /** Like `projectionOf`, for requests that have no other expression. */
 export function onlyProjectionOf(fields: Fields): Path[] | undefined {
-  checkOneStyle(fields, ['AttributesToGet'], ['ProjectionExpression']);
+  checkNoMixedParameters(fields, ['AttributesToGet'], ['ProjectionExpression']);
   const placeholders = new Placeholders(fields, 'single');
   const projection = projectionOf(fields, placeholders);
   placeholders.checkAllUsed();

@@ -26,13 +26,13 @@ export function readAttributes(fields: Fields): KeyAttribute[] {
   }));
 }
 
-export function readKeys(fields: Fields, most = 2): KeyElement[] {
+export function readKeys(fields: Fields, keysMax = 2): KeyElement[] {
   const keys = (fields.need('KeySchema').objects('KeySchema', { min: 1 }) ?? []).map((each) => ({
     name: each.need('AttributeName', 'KeyType').text('AttributeName', ATTRIBUTE_NAME)!,
     role: each.oneOf('KeyType', ['HASH', 'RANGE'])!,
   }));
   const shown = `[${keys.map(({ name, role }) => `KeySchemaElement(attributeName=${name}, keyType=${role})`).join(', ')}]`;
-  if (keys.length > most) fields.violate('KeySchema', shown, `Member must have length less than or equal to ${most}`);
+  if (keys.length > keysMax) fields.violate('KeySchema', shown, `Member must have length less than or equal to ${keysMax}`);
   return keys;
 }
 
@@ -54,7 +54,7 @@ export function readIndex(fields: Fields, kind: 'global' | 'local'): IndexReques
 }
 
 /** `allowsMultiple`: each key may have several attributes, which only global indexes allow. */
-export function toKeySchema(keys: readonly KeyElement[], attributes: readonly KeyAttribute[], canBeLong = false): KeySchema {
+export function toKeySchema(keys: readonly KeyElement[], attributes: readonly KeyAttribute[], allowsMultiple = false): KeySchema {
   const names = keys.map(({ name }) => name);
   const definitionOf = (name: string): KeyAttribute | undefined => attributes.find((each) => each.name === name);
   if (attributes.length < keys.length) throw invalid('Invalid KeySchema: Some index key attribute have no definition');
@@ -66,7 +66,7 @@ export function toKeySchema(keys: readonly KeyElement[], attributes: readonly Ke
   if (keys.length === 2 && names[0] === names[1])
     throw invalid('Both the Hash Key and the Range Key element in the KeySchema have the same name');
   if (new Set(names).size < names.length) throw invalid('The KeySchema contains multiple key attributes with the same name');
-  if (!canBeLong && keys[1]?.role === 'HASH') throw invalid('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
+  if (!allowsMultiple && keys[1]?.role === 'HASH') throw invalid('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
   if (keys.some(({ role }, i) => role === 'HASH' && keys[i - 1]?.role === 'RANGE'))
     throw invalidParameter('All HASH key attributes must precede RANGE key attributes in the KeySchema');
   const withRole = (role: KeyElement['role']): KeyAttribute[] => {

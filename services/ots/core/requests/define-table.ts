@@ -41,11 +41,11 @@ export function defineTable(fields: Fields, { uuid, nowMs }: { uuid: string; now
 
 function checkIndex(index: Index, table: KeySchema, all: readonly Index[], isOnDemand: boolean): void {
   const { name, kind, sort } = index;
-  const [own, ofTable] = [index.partition[0]!.name, table.partition[0]!.name];
+  const [indexHashKey, tableHashKey] = [index.partition[0]!.name, table.partition[0]!.name];
   if (kind === 'local' && sort.length === 0) throw invalidParameter(`Index KeySchema does not have a range key for index: ${name}`);
-  if (kind === 'local' && own !== ofTable)
+  if (kind === 'local' && indexHashKey !== tableHashKey)
     throw invalidParameter(
-      `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. index hash key: ${own}, table hash key: ${ofTable}`,
+      `Index KeySchema does not have the same leading hash key as table KeySchema for index: ${name}. index hash key: ${indexHashKey}, table hash key: ${tableHashKey}`,
     );
   if (all.find((each) => each.name === name) !== index) throw invalidParameter(`Duplicate index name: ${name}`);
   if (isOnDemand && index.throughput)

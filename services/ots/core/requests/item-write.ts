@@ -1,17 +1,17 @@
 /** Parses, validates and applies a write of one item, alone or as part of a transaction. */
 import { type Item, OtsError } from '../../contract.ts';
 import { checkIndexKeys, checkItem, checkKey } from '../check-keys.ts';
-import { EarlyRefusal, invalid, invalidParameter } from '../errors.ts';
+import { EarlyValidationError, invalid, invalidParameter } from '../errors.ts';
 import { type Condition, holds } from '../expressions/condition.ts';
-import { olderActions, olderCondition } from '../expressions/older-forms.ts';
+import { legacyActions, legacyCondition } from '../expressions/legacy-parameters.ts';
 import { parseCondition } from '../expressions/parse-condition.ts';
 import { parseUpdate } from '../expressions/parse-update.ts';
-import { checkOneStyle, Placeholders } from '../expressions/placeholders.ts';
+import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import { type Action, applyUpdate, WRONG_OPERAND } from '../expressions/update.ts';
 import type { Fields } from '../fields.ts';
 import { parseItem, TOO_DEEP, type Wording } from '../parse-value.ts';
 import { type Definition, keyNames } from '../table.ts';
-import { ITEM_BYTES_MAX, itemBytes, LEVELS_MAX, levelsOf } from '../value.ts';
+import { depthOf, ITEM_BYTES_MAX, itemBytes, NESTING_MAX } from '../value.ts';
 
 export const WRITE_KINDS = ['ConditionCheck', 'Put', 'Delete', 'Update'] as const;
 export type WriteKind = (typeof WRITE_KINDS)[number];
@@ -23,7 +23,7 @@ export interface ItemWrite {
   readonly condition?: Condition | undefined;
   readonly actions: readonly Action[];
   /** Whether the actions come from `AttributeUpdates`. */
-  readonly isOlderForm?: boolean;
+  readonly isLegacy?: boolean;
   /** Whether the error for a failed condition includes the item. */
   readonly showsItemOnFailure?: boolean;
 }
@@ -36,32 +36,32 @@ export function noteWriteFields(kind: WriteKind, fields: Fields): void {
 export function parseWrite(kind: WriteKind, fields: Fields, wording: Wording): ItemWrite {
   const item = kind === 'Put' ? parseWholeItem(fields.raw('Item'), wording) : parseItem(fields.raw('Key'), wording);
   const isUpdate = kind === 'Update';
-  checkOneStyle(
+  checkNoMixedParameters(
     fields,
     [...(isUpdate ? ['AttributeUpdates'] : []), 'Expected', 'ConditionalOperator'],
     [...(isUpdate ? ['UpdateExpression'] : []), 'ConditionExpression'],
   );
   const placeholders = new Placeholders(fields, wording);
   const [update, text] = [fields.text('UpdateExpression'), fields.text('ConditionExpression')];
-  const actions = !isUpdate ? [] : update === undefined ? olderActions(fields) : parseUpdate(update, placeholders);
-  const condition = text === undefined ? olderCondition(fields, 'Expected') : parseCondition('ConditionExpression', text, placeholders);
+  const actions = !isUpdate ? [] : update === undefined ? legacyActions(fields) : parseUpdate(update, placeholders);
+  const condition = text === undefined ? legacyCondition(fields, 'Expected') : parseCondition('ConditionExpression', text, placeholders);
   placeholders.checkAllUsed();
   const showsItemOnFailure = fields.text('ReturnValuesOnConditionCheckFailure') === 'ALL_OLD';
-  return { kind, item, condition, actions, isOlderForm: update === undefined, showsItemOnFailure };
+  return { kind, item, condition, actions, isLegacy: update === undefined, showsItemOnFailure };
 }
 
 /** Parses an item to store, and checks its size. */
 export function parseWholeItem(json: unknown, wording: Wording): Item {
   const item = parseItem(json, wording);
-  if (itemBytes(item) > ITEM_BYTES_MAX) throw new EarlyRefusal('Item size has exceeded the maximum allowed size');
+  if (itemBytes(item) > ITEM_BYTES_MAX) throw new EarlyValidationError('Item size has exceeded the maximum allowed size');
   return item;
 }
 
 export function checkWrite(table: Definition, { kind, item, actions }: ItemWrite): void {
   if (kind === 'Put') checkItem(table, item);
   else checkKey(table, item);
-  const ofKey = actions.find(({ path }) => keyNames(table).includes(path[0]));
-  if (ofKey) throw invalidParameter(`Cannot update attribute ${ofKey.path[0]}. This attribute is part of the key`);
+  const keyAction = actions.find(({ path }) => keyNames(table).includes(path[0]));
+  if (keyAction) throw invalidParameter(`Cannot update attribute ${keyAction.path[0]}. This attribute is part of the key`);
 }
 
 /** The item after the write; undefined if there is none. Errors: ConditionalCheckFailedException, ValidationException. */
@@ -82,10 +82,10 @@ export function applyWrite(table: Definition, write: ItemWrite, before: Item | u
   }
 }
 
-function updated(table: Definition, { actions, isOlderForm }: ItemWrite, before: Item): Item {
-  const after = applyUpdate(before, actions, isOlderForm ? 'Type mismatch for attribute to update' : WRONG_OPERAND);
+function updated(table: Definition, { actions, isLegacy }: ItemWrite, before: Item): Item {
+  const after = applyUpdate(before, actions, isLegacy ? 'Type mismatch for attribute to update' : WRONG_OPERAND);
   if (itemBytes(after) > ITEM_BYTES_MAX) throw invalid('Item size to update has exceeded the maximum allowed size');
-  if (levelsOf({ M: after }) > LEVELS_MAX + 1) throw invalid(TOO_DEEP);
+  if (depthOf({ M: after }) > NESTING_MAX + 1) throw invalid(TOO_DEEP);
   checkIndexKeys(table, after, before);
   return after;
 }

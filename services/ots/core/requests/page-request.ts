@@ -4,13 +4,13 @@ import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';
 import { asViolation, invalid, invalidParameter } from '../errors.ts';
 import { type Condition, pathsOf } from '../expressions/condition.ts';
-import { olderCondition, olderTests } from '../expressions/older-forms.ts';
+import { legacyCondition, legacyTests } from '../expressions/legacy-parameters.ts';
 import { parseCondition } from '../expressions/parse-condition.ts';
 import type { Path } from '../expressions/path.ts';
-import { checkOneStyle, Placeholders } from '../expressions/placeholders.ts';
+import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import type { Bounds, Fields } from '../fields.ts';
 import { parseItem } from '../parse-value.ts';
-import { type Index, keyAttributes, keyNames, placeNames, type Table, visibleIndexes } from '../table.ts';
+import { allKeyNames, type Index, keyAttributes, keyNames, type Table, visibleIndexes } from '../table.ts';
 import { capacityMode, projectionOf, tableNameOfItems } from './common.ts';
 import { type KeyTest, keyTestsOf } from './key-condition.ts';
 
@@ -45,20 +45,20 @@ export function parsePageRequest(call: 'Query' | 'Scan', fields: Fields): PageRe
   const [tableName, capacity] = [tableNameOfItems(fields), capacityMode(fields)];
   const [indexName, select] = [fields.name('IndexName'), fields.oneOf('Select', SELECTIONS)];
   fields.check();
-  const ofQuery = (name: string): string[] => (call === 'Query' ? [name] : []);
-  const withValues = ['FilterExpression', ...ofQuery('KeyConditionExpression')];
-  checkOneStyle(
+  const queryOnly = (name: string): string[] => (call === 'Query' ? [name] : []);
+  const withValues = ['FilterExpression', ...queryOnly('KeyConditionExpression')];
+  checkNoMixedParameters(
     fields,
-    ['AttributesToGet', `${call}Filter`, 'ConditionalOperator', ...ofQuery('KeyConditions')],
+    ['AttributesToGet', `${call}Filter`, 'ConditionalOperator', ...queryOnly('KeyConditions')],
     ['ProjectionExpression', ...withValues],
     `: ${withValues.map((name) => `${name} is null`).join(' and ')}`,
   );
   const placeholders = new Placeholders(fields, 'single');
   const conditionOf = (field: string): Condition | undefined =>
     fields.has(field) ? parseCondition(field, fields.text(field)!, placeholders) : undefined;
-  const filter = conditionOf('FilterExpression') ?? olderCondition(fields, `${call}Filter`);
+  const filter = conditionOf('FilterExpression') ?? legacyCondition(fields, `${call}Filter`);
   asViolation(() => checkSelect(fields, select));
-  const keyTests = call === 'Query' ? keyTestsOf(conditionOf('KeyConditionExpression') ?? olderKeyCondition(fields)) : [];
+  const keyTests = call === 'Query' ? keyTestsOf(conditionOf('KeyConditionExpression') ?? legacyKeyCondition(fields)) : [];
   const projection = projectionOf(fields, placeholders);
   placeholders.checkAllUsed();
   const start = fields.has('ExclusiveStartKey') ? parseItem(fields.raw('ExclusiveStartKey')) : undefined;
@@ -66,8 +66,8 @@ export function parsePageRequest(call: 'Query' | 'Scan', fields: Fields): PageRe
   return { tableName, indexName, limit, start, keyTests, filter, projection, select, isConsistent, capacity };
 }
 
-function olderKeyCondition(fields: Fields): Condition {
-  const parts = olderTests(fields, 'KeyConditions');
+function legacyKeyCondition(fields: Fields): Condition {
+  const parts = legacyTests(fields, 'KeyConditions');
   if (parts.length === 0) throw invalid('Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.');
   return { kind: 'AND', parts };
 }
@@ -87,7 +87,7 @@ export function checkPageRequest(table: Table, request: PageRequest): Index | un
   const index = request.indexName === undefined ? undefined : readableIndex(table, request);
   const { start, filter } = request;
   const attributes = [...keyAttributes(table), ...(index ? keyAttributes(index) : [])];
-  const names = placeNames(table, index);
+  const names = allKeyNames(table, index);
   if (start && (Object.keys(start).length !== names.length || !hasTypes(start, attributes)))
     throw invalid('The provided starting key is invalid');
   const [nested] = (filter ? pathsOf(filter) : []).find((path) => path.length > 1 && names.includes(path[0])) ?? [];

@@ -83,8 +83,8 @@ export function restoredDefinition(
 function keptIndexes(source: Definition, kind: 'global' | 'local', wanted: readonly IndexRequest[] | undefined): Index[] {
   const all = visibleIndexes(source).filter((index) => index.kind === kind);
   if (!wanted) return all;
-  const odd = wanted.find((request) => !all.some((index) => isSameIndex(index, request)));
-  if (odd) throw invalidParameter(`The source table had no ${kind} index ${odd.name} with this key and projection`);
+  const unmatched = wanted.find((request) => !all.some((index) => isSameIndex(index, request)));
+  if (unmatched) throw invalidParameter(`The source table had no ${kind} index ${unmatched.name} with this key and projection`);
   return all.flatMap((index) => {
     const request = wanted.find(({ name }) => name === index.name);
     return request ? [{ ...index, throughput: request.throughput ?? index.throughput }] : [];

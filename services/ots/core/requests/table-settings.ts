@@ -15,7 +15,7 @@ export interface SettingsRequest {
 }
 
 /** Rejected rather than ignored, because accepting them would promise a missing feature. */
-const NOT_OFFERED = {
+const UNSUPPORTED = {
   ReplicaUpdates: 'global tables',
   VectorIndexes: 'vector indexes',
   VectorIndexUpdates: 'vector indexes',
@@ -23,16 +23,16 @@ const NOT_OFFERED = {
 };
 
 export function readSettings(fields: Fields): SettingsRequest {
-  for (const [field, what] of Object.entries(NOT_OFFERED))
+  for (const [field, what] of Object.entries(UNSUPPORTED))
     if (fields.has(field)) throw invalid(`Feitian has no ${what}; leave out ${field}`);
   if (fields.object('SSESpecification')?.boolean('Enabled'))
     throw invalid('Feitian does not encrypt tables; leave out SSESpecification, and encrypt the disks of Postgres');
-  const [most, stream] = [fields.object('OnDemandThroughput'), fields.object('StreamSpecification')?.need('StreamEnabled')];
-  const given = ['MaxReadRequestUnits', 'MaxWriteRequestUnits'].filter((name) => most?.has(name));
+  const [maximums, stream] = [fields.object('OnDemandThroughput'), fields.object('StreamSpecification')?.need('StreamEnabled')];
+  const given = ['MaxReadRequestUnits', 'MaxWriteRequestUnits'].filter((name) => maximums?.has(name));
   return {
     billing: fields.oneOf('BillingMode', ['PROVISIONED', 'PAY_PER_REQUEST']),
     throughput: readThroughput(fields),
-    onDemand: given.length > 0 ? Object.fromEntries(given.map((name) => [name, most!.integer(name)])) : undefined,
+    onDemand: given.length > 0 ? Object.fromEntries(given.map((name) => [name, maximums!.integer(name)])) : undefined,
     tableClass: fields.oneOf('TableClass', ['STANDARD', 'STANDARD_INFREQUENT_ACCESS']),
     isProtected: fields.boolean('DeletionProtectionEnabled'),
     stream: stream && { isEnabled: stream.boolean('StreamEnabled')!, view: stream.oneOf('StreamViewType', STREAM_VIEWS) },
@@ -45,8 +45,8 @@ export function withSettings<Old extends Definition>(old: Old, request: Settings
   const { billing, throughput = old.throughput, tableClass = old.tableClass, isProtected = old.isProtected } = request;
   if (billing === 'PAY_PER_REQUEST' && request.throughput) throw invalidParameter(NO_THROUGHPUT);
   // -1 removes a maximum.
-  const most = Object.entries({ ...old.onDemand, ...request.onDemand }).filter(([, units]) => units !== -1);
-  const onDemand = most.length > 0 ? Object.fromEntries(most) : undefined;
+  const maximums = Object.entries({ ...old.onDemand, ...request.onDemand }).filter(([, units]) => units !== -1);
+  const onDemand = maximums.length > 0 ? Object.fromEntries(maximums) : undefined;
   const stream = request.stream ? streamAfter(old, request.stream, nowMs) : old.stream;
   return { ...old, throughput: billing === 'PAY_PER_REQUEST' ? undefined : throughput, onDemand, tableClass, isProtected, stream };
 }

@@ -7,7 +7,7 @@ import { type Loop, startLoop } from '../../../base/loop.ts';
 import { type DiskMove, planDiskMove } from '../../core/disk-balance.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 import type { ChunkDisk } from '../disks/chunk-disk.ts';
-import { moveChunk, type Pace, paceOf } from '../disks/move-chunk.ts';
+import { createPace, moveChunk, type Pace } from '../disks/move-chunk.ts';
 
 /**
  * Moves chunks from fuller disks of this server to emptier ones, and from a retiring disk to all others, until core/disk-balance.ts finds the
@@ -29,7 +29,7 @@ export function startBalancingDisks(
   { intervalMs = 60_000, bytesPerSecond = BYTES_PER_SECOND }: BalanceDisksOptions = {},
 ): Loop {
   const { clock, log } = context;
-  const round = (signal: AbortSignal): Promise<void> => balanceOnce(context, paceOf(bytesPerSecond, clock, signal));
+  const round = (signal: AbortSignal): Promise<void> => balanceOnce(context, createPace(bytesPerSecond, clock, signal));
   return startLoop({ name: 'disks.balance', intervalMs, clock, log, round });
 }
 

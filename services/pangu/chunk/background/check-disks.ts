@@ -11,5 +11,5 @@ const CHECK_MS = 30_000;
  * back.
  */
 export function startCheckingDisks(context: { store: ChunkStore; clock: Clock; log: Logger }, intervalMs = CHECK_MS): Loop {
-  return startLoop({ name: 'disks.check', intervalMs, ...context, round: () => context.store.disks.look() });
+  return startLoop({ name: 'disks.check', intervalMs, ...context, round: () => context.store.disks.check() });
 }

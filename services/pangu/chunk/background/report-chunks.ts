@@ -26,7 +26,7 @@ export interface ReportChunksOptions {
 
 const PAGE = 1_000;
 /** Parallel lookups. They share a few threads with all other file operations. */
-const SIDE_BY_SIDE = 4;
+const CONCURRENCY = 4;
 
 export interface ReportChunksContext {
   node: string;
@@ -92,8 +92,8 @@ export async function reportOnce(
 
 async function missingOf(store: ChunkStore, chunks: readonly string[]): Promise<string[]> {
   const missing: string[] = [];
-  for (let at = 0; at < chunks.length; at += SIDE_BY_SIDE) {
-    const some = chunks.slice(at, at + SIDE_BY_SIDE);
+  for (let at = 0; at < chunks.length; at += CONCURRENCY) {
+    const some = chunks.slice(at, at + CONCURRENCY);
     const isMissing = await Promise.all(some.map((chunk) => store.isMissing(chunk)));
     missing.push(...some.filter((_, i) => isMissing[i]));
   }

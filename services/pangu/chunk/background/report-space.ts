@@ -29,20 +29,20 @@ export function startSpaceReports(
   const { announce, store, clock, log, reportMs = REPORT_MS } = options;
   const { disks } = store;
   const statesNow = (): string => disks.measured.map(({ id, state }) => `${id} ${state}`).join();
-  let told = { ...options.announced, states: statesNow() };
+  let reported = { ...options.announced, states: statesNow() };
   const round = async (): Promise<void> => {
     await disks.measure();
     const attributes = await spaceAttributes(options);
     const now = { ...attributes, states: statesNow() };
     const changed =
-      now.states !== told.states ||
-      isFar(now.freeBytes, told.freeBytes, now.totalBytes) ||
-      isFar(now.chunkRoomBytes, told.chunkRoomBytes, now.totalBytes) ||
-      isFar(now.randomFreeBytes, told.randomFreeBytes, Math.max(now.totalBytes, told.randomFreeBytes)) ||
-      Math.abs(now.busy - told.busy) >= BUSY_CHANGE_MIN;
+      now.states !== reported.states ||
+      hasChangedEnough(now.freeBytes, reported.freeBytes, now.totalBytes) ||
+      hasChangedEnough(now.chunkRoomBytes, reported.chunkRoomBytes, now.totalBytes) ||
+      hasChangedEnough(now.randomFreeBytes, reported.randomFreeBytes, Math.max(now.totalBytes, reported.randomFreeBytes)) ||
+      Math.abs(now.busy - reported.busy) >= BUSY_CHANGE_MIN;
     if (!changed) return;
     await announce(attributes);
-    told = now;
+    reported = now;
   };
   const loop = startLoop({ name: 'space.report', intervalMs: reportMs, clock, log, round });
   disks.onFailed(loop.wake);
@@ -50,6 +50,6 @@ export function startSpaceReports(
 }
 
 /** Whether free space changed by 1% of the disk, or by a quarter of itself: on a nearly full disk, less than 1% decides whether a chunk fits. */
-function isFar(now: number, told: number, total: number): boolean {
-  return Math.abs(now - told) >= total * CHANGE_MIN || now < told * 0.75 || now > told * 1.25;
+function hasChangedEnough(now: number, reported: number, total: number): boolean {
+  return Math.abs(now - reported) >= total * CHANGE_MIN || now < reported * 0.75 || now > reported * 1.25;
 }

@@ -53,16 +53,16 @@ export function startScrub(options: {
   const { signal } = stopping;
 
   const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
-  const counted = async (bytes: number): Promise<void> => {
+  const throttle = async (bytes: number): Promise<void> => {
     metrics.scrubbedBytes.inc(bytes);
     await wait(pace.take(bytes, performance.now()));
   };
-  const look = (chunk: string): Promise<void> =>
-    judge(chunk, async () => {
-      await store.useAnew(chunk, async () => {});
+  const scrubChunk = (chunk: string): Promise<void> =>
+    reportIfDamaged(chunk, async () => {
+      await store.useRechecked(chunk, async () => {});
       for (let at = 0, end = Number.POSITIVE_INFINITY; ; ) {
         const read = await store.use(chunk, async (file) => {
-          if (!file.sealed && file.memory === 'cut')
+          if (!file.sealed && file.completeness === 'cut')
             throw new ChunkError('BadChecksum', `chunk ${chunk} has only ${file.length} valid bytes, but had more before`);
           end = Math.min(end, file.length);
           if (at >= end) return 0;
@@ -72,10 +72,10 @@ export function startScrub(options: {
         });
         if (read === 0) return;
         at += read;
-        await counted(read);
+        await throttle(read);
       }
     });
-  const judge = async (chunk: string, readAll: () => Promise<void>): Promise<void> => {
+  const reportIfDamaged = async (chunk: string, readAll: () => Promise<void>): Promise<void> => {
     try {
       await readAll();
     } catch (error) {
@@ -94,7 +94,7 @@ export function startScrub(options: {
       for (const chunk of page.chunks) {
         if (until !== undefined && chunk > until) return;
         signal.throwIfAborted();
-        await look(chunk);
+        await scrubChunk(chunk);
       }
       more = page.more && page.chunks.length > 0;
       after = page.chunks.at(-1) ?? after;
@@ -105,13 +105,13 @@ export function startScrub(options: {
     while (!signal.aborted) {
       try {
         await wait(pauseMs);
-        const begin = first ? await placeAt(store, options.beginAt) : '';
+        const begin = first ? await cursorAt(store, options.beginAt) : '';
         first = false;
         await round(begin, undefined);
         if (begin !== '') await round('', begin);
         for (const chunk of await random.list()) {
           signal.throwIfAborted();
-          await judge(chunk, () => random.verify(chunk, counted));
+          await reportIfDamaged(chunk, () => random.verify(chunk, throttle));
         }
       } catch (error) {
         if (signal.aborted) return;
@@ -129,7 +129,7 @@ export function startScrub(options: {
 }
 
 /** Returns a list cursor that skips about this fraction of the chunks. */
-async function placeAt(store: ChunkStore, share: number): Promise<string> {
+async function cursorAt(store: ChunkStore, share: number): Promise<string> {
   const { chunks, more } = await store.list('', PAGE);
   // Ids are evenly distributed, so in a long list the first characters determine the position.
   if (more) return `c-${'0123456789abcdefghjkmnpqrstvwxyz'[Math.floor(share * 32)]}`;

@@ -16,12 +16,12 @@ import { readStorageMark, writeStorageMark } from './storage-file.ts';
 /** File that each health check writes and syncs. It is not deleted afterwards. */
 const PROBE_FILE = 'probe';
 /** A disk that does not answer a health check within this time counts as failed; a busy one takes seconds. */
-const LOOK_MS_MAX = 60_000;
+const CHECK_MS_MAX = 60_000;
 /** Time in which a healthy disk answers a `stat`, if an I/O thread is free. */
 const OTHERS_MS_MAX = 5_000;
 
 /** Errors that are already attributed to a disk. */
-const HEARD = new WeakSet<ChunkError>();
+const ATTRIBUTED_ERRORS = new WeakSet<ChunkError>();
 
 export interface ChunkDiskOptions {
   id: string;
@@ -59,7 +59,7 @@ export class ChunkDisk {
   readonly #onFailed: (disk: ChunkDisk) => void;
   readonly #readFaults = new ReadFaults();
   #failure: string | undefined;
-  #looking: Promise<void> | undefined;
+  #checking: Promise<void> | undefined;
   #quarantine!: Quarantine;
   #storage: StorageMark | undefined;
   #measured = { freeBytes: 0, totalBytes: 0, device: '' };
@@ -77,8 +77,8 @@ export class ChunkDisk {
   static async open(options: ChunkDiskOptions): Promise<ChunkDisk> {
     const disk = new ChunkDisk(options);
     for (const name of ['chunks', 'moving']) await mkdir(join(options.path, name), { recursive: true });
-    const made = new DirectorySync(options.path, options.calls);
-    await made.sync().finally(() => made.close());
+    const parentSync = new DirectorySync(options.path, options.calls);
+    await parentSync.sync().finally(() => parentSync.close());
     disk.#quarantine = await Quarantine.open(options.path);
     disk.#storage = await readStorageMark(options.path);
     await disk.measure();
@@ -90,7 +90,7 @@ export class ChunkDisk {
     return this.#failure !== undefined;
   }
 
-  get takes(): boolean {
+  get acceptsChunks(): boolean {
     return !this.failed && !this.retiring;
   }
 
@@ -108,7 +108,7 @@ export class ChunkDisk {
     return join(this.path, 'chunks', chunk);
   }
 
-  pathAside(chunk: string): string {
+  stagingPath(chunk: string): string {
     return join(this.path, 'moving', chunk);
   }
 
@@ -124,12 +124,12 @@ export class ChunkDisk {
   }
 
   /** Errors: DiskFailed. */
-  async become(mark: StorageMark): Promise<void> {
+  async setStorageMark(mark: StorageMark): Promise<void> {
     try {
       await writeStorageMark(this.path, mark);
       this.#storage = mark;
     } catch (error) {
-      throw this.heard(diskError(error, `mark ${this.path}`));
+      throw this.recordError(diskError(error, `mark ${this.path}`));
     }
   }
 
@@ -144,30 +144,30 @@ export class ChunkDisk {
       await access(this.pathOf(chunk));
       return true;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return this.bringBack(chunk);
-      throw this.heard(diskError(error, `look for chunk ${chunk}`));
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return this.restore(chunk);
+      throw this.recordError(diskError(error, `look for chunk ${chunk}`));
     }
   }
 
   /** Restores a chunk from quarantine. @returns whether it was there. Errors: DiskFailed. */
-  async bringBack(chunk: string): Promise<boolean> {
+  async restore(chunk: string): Promise<boolean> {
     try {
-      const isBack = await this.#quarantine.bringBack(chunk);
-      if (isBack && this.files !== undefined) this.files++;
-      return isBack;
+      const restored = await this.#quarantine.restore(chunk);
+      if (restored && this.files !== undefined) this.files++;
+      return restored;
     } catch (error) {
-      throw this.heard(diskError(error, `restore chunk ${chunk}`));
+      throw this.recordError(diskError(error, `restore chunk ${chunk}`));
     }
   }
 
   /** Moves a chunk to quarantine. @returns whether it existed. Errors: DiskFailed. */
-  async setAside(chunk: string): Promise<boolean> {
+  async moveToQuarantine(chunk: string): Promise<boolean> {
     try {
-      const isAside = await this.#quarantine.take(chunk, this.#clock.nowMs());
-      if (isAside && this.files !== undefined) this.files--;
-      return isAside;
+      const quarantined = await this.#quarantine.add(chunk, this.#clock.nowMs());
+      if (quarantined && this.files !== undefined) this.files--;
+      return quarantined;
     } catch (error) {
-      throw this.heard(diskError(error, `move chunk ${chunk} to quarantine`));
+      throw this.recordError(diskError(error, `move chunk ${chunk} to quarantine`));
     }
   }
 
@@ -176,7 +176,7 @@ export class ChunkDisk {
     try {
       return await readdir(join(this.path, 'chunks'));
     } catch (error) {
-      throw this.heard(diskError(error, `list ${this.path}`));
+      throw this.recordError(diskError(error, `list ${this.path}`));
     }
   }
 
@@ -188,7 +188,7 @@ export class ChunkDisk {
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-      throw this.heard(diskError(error, `delete chunk ${chunk}`));
+      throw this.recordError(diskError(error, `delete chunk ${chunk}`));
     }
   }
 
@@ -196,27 +196,27 @@ export class ChunkDisk {
    * Records an error of an operation on this disk, and fails or checks the disk if the error calls for it. Must be called with every such error. One
    * that was already attributed to another disk is ignored. @returns the error
    */
-  heard<E>(error: E): E {
-    if (!(error instanceof ChunkError) || HEARD.has(error)) return error;
-    HEARD.add(error);
+  recordError<E>(error: E): E {
+    if (!(error instanceof ChunkError) || ATTRIBUTED_ERRORS.has(error)) return error;
+    ATTRIBUTED_ERRORS.add(error);
     const { cause } = error;
     if (cause === undefined || this.failed) return error;
     const fault = faultOf(cause as NodeJS.ErrnoException);
     if (fault !== 'none' && fault !== 'full') this.errors++;
     if (fault === 'fail' || (fault === 'read' && this.#readFaults.add(this.#clock.monotonicMs()))) this.fail(messageOf(error));
-    else if (fault === 'read' || fault === 'check') void this.look();
+    else if (fault === 'read' || fault === 'check') void this.check();
     // Until the next measurement, new chunks go to other disks.
     else if (fault === 'full') this.#measured = { ...this.#measured, freeBytes: 0 };
     return error;
   }
 
   /** Health check: marks the disk as failed if it was replaced, unmounted or is not writable. */
-  look(): Promise<void> {
+  check(): Promise<void> {
     if (this.failed) return Promise.resolve();
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined;
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined;
     });
-    return this.#looking;
+    return this.#checking;
   }
 
   fail(reason: string): void {
@@ -231,7 +231,7 @@ export class ChunkDisk {
       const [{ bavail, blocks, bsize }, { dev }] = await Promise.all([statfs(this.path), stat(this.path)]);
       this.#measured = { freeBytes: bavail * bsize, totalBytes: blocks * bsize, device: String(dev) };
     } catch (error) {
-      this.heard(diskError(error, `measure ${this.path}`));
+      this.recordError(diskError(error, `measure ${this.path}`));
     }
   }
 
@@ -239,10 +239,10 @@ export class ChunkDisk {
     this.#directory.close();
   }
 
-  async #look(): Promise<void> {
+  async #check(): Promise<void> {
     const answered = new AbortController();
-    const late = this.#clock.sleep(LOOK_MS_MAX, answered.signal, { ref: false }).then(
-      () => this.#whyLate(),
+    const late = this.#clock.sleep(CHECK_MS_MAX, answered.signal, { ref: false }).then(
+      () => this.#timeoutReason(),
       () => undefined,
     );
     const startedMs = this.#clock.monotonicMs();
@@ -253,10 +253,10 @@ export class ChunkDisk {
   }
 
   /** Whether a timed-out check is this disk's fault. File operations share a few threads, so it may not be if `/` does not answer either. */
-  async #whyLate(): Promise<string | undefined> {
-    const elsewhere = stat('/').then(() => `it has not answered for ${LOOK_MS_MAX / 1000} s, while other disks do`);
-    const nobody = this.#clock.sleep(OTHERS_MS_MAX, undefined, { ref: false }).then(() => undefined);
-    return Promise.race([elsewhere, nobody]);
+  async #timeoutReason(): Promise<string | undefined> {
+    const elsewhere = stat('/').then(() => `it has not answered for ${CHECK_MS_MAX / 1000} s, while other disks do`);
+    const timeout = this.#clock.sleep(OTHERS_MS_MAX, undefined, { ref: false }).then(() => undefined);
+    return Promise.race([elsewhere, timeout]);
   }
 
   async #problem(): Promise<string | undefined> {
@@ -292,6 +292,6 @@ export async function removeQuietly(disk: ChunkDisk, chunk: string): Promise<voi
 }
 
 /** Removes the temporary file of an interrupted move. */
-export async function removeAside(disk: ChunkDisk, chunk: string): Promise<void> {
-  await rm(disk.pathAside(chunk), { force: true });
+export async function removeStaged(disk: ChunkDisk, chunk: string): Promise<void> {
+  await rm(disk.stagingPath(chunk), { force: true });
 }

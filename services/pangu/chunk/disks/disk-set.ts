@@ -4,18 +4,18 @@ import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/log.ts';
 import { type Random, systemRandom } from '../../../base/random.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { drawDisk } from '../../core/disk-lottery.ts';
-import { type MeasuredDisk, type ServerSpace, sumUp } from '../../core/disk-space.ts';
+import { pickDisk } from '../../core/disk-lottery.ts';
+import { type MeasuredDisk, type ServerSpace, totalSpaceOf } from '../../core/disk-space.ts';
 import { type DiskCalls, nodeDisk } from '../disk.ts';
 import { ChunkDisk } from './chunk-disk.ts';
-import { type DisksOf, type FoundDisk, findDisks } from './find-disks.ts';
+import { type DiskConfig, type FoundDisk, findDisks } from './find-disks.ts';
 import { readIdentity } from './identity.ts';
-import { settleMoves } from './settle-moves.ts';
+import { recoverMoves } from './recover-moves.ts';
 
 /** Number of chunks whose disk is cached: 65536 of them take about 8 MiB. */
-const REMEMBERED_MAX = 65_536;
+const CACHED_MAX = 65_536;
 
-export interface DiskSetOptions extends DisksOf {
+export interface DiskSetOptions extends DiskConfig {
   log: Logger;
   calls?: DiskCalls;
   clock?: Clock;
@@ -39,7 +39,7 @@ export class DiskSet {
   /** Known disks that cannot be used. */
   #absent: FoundDisk[] = [];
   /** LRU cache of each chunk's disk. */
-  readonly #where = new Map<string, ChunkDisk>();
+  readonly #diskByChunk = new Map<string, ChunkDisk>();
   readonly #listeners: ((disk: ChunkDisk) => void)[] = [];
 
   private constructor(options: DiskSetOptions) {
@@ -51,8 +51,8 @@ export class DiskSet {
 
   static async open(options: DiskSetOptions): Promise<DiskSet> {
     const set = new DiskSet(options);
-    for (const found of await findDisks(options)) await set.#take(found);
-    await settleMoves(set.#disks, options.log);
+    for (const found of await findDisks(options)) await set.#add(found);
+    await recoverMoves(set.#disks, options.log);
     return set;
   }
 
@@ -85,7 +85,7 @@ export class DiskSet {
   }
 
   get space(): ServerSpace {
-    return sumUp(this.measured);
+    return totalSpaceOf(this.measured);
   }
 
   async measure(): Promise<void> {
@@ -93,28 +93,28 @@ export class DiskSet {
   }
 
   /** Runs each disk's health check, and takes missing disks back into use if they have reappeared. */
-  async look(): Promise<void> {
-    await Promise.all(this.#disks.map((disk) => disk.look()));
+  async check(): Promise<void> {
+    await Promise.all(this.#disks.map((disk) => disk.check()));
     for (const found of this.#absent.filter(({ state }) => state === 'missing')) {
       const identity = await readIdentity(found.path).catch(() => undefined);
       if (identity?.id !== found.id || identity.node !== this.#options.node) continue;
       this.#absent = this.#absent.filter((other) => other !== found);
-      await this.#take({ id: found.id, path: found.path, state: 'healthy' });
+      await this.#add({ id: found.id, path: found.path, state: 'healthy' });
       this.#options.log.info({ disk: found.id, path: found.path }, 'disk.back');
     }
   }
 
   /** Chooses a disk for a new chunk. Errors: DiskFailed (no disk accepts chunks). */
   choose(chunkBytes: number): ChunkDisk {
-    const takers = this.#disks.filter(({ takes }) => takes);
-    const disk = takers.length === 1 ? takers[0] : drawDisk(takers, chunkBytes, this.#random);
+    const candidates = this.#disks.filter(({ acceptsChunks: takes }) => takes);
+    const disk = candidates.length === 1 ? candidates[0] : pickDisk(candidates, chunkBytes, this.#random);
     if (!disk) throw new ChunkError('DiskFailed', `no disk of ${this.#options.node} accepts chunks`);
     return disk;
   }
 
   /** The disks that have a file of this chunk; usually one. Errors: DiskFailed (it is, or may be, on a disk that has failed or is missing). */
   async find(chunk: string): Promise<ChunkDisk[]> {
-    const known = this.#where.get(chunk);
+    const known = this.#diskByChunk.get(chunk);
     if (known) {
       if (known.failed) throw known.failure();
       return [known];
@@ -130,24 +130,24 @@ export class DiskSet {
 
   remember(chunk: string, disk: ChunkDisk): void {
     if (this.#disks.length < 2) return;
-    this.#where.delete(chunk);
-    this.#where.set(chunk, disk);
-    if (this.#where.size > REMEMBERED_MAX) this.#where.delete(this.#where.keys().next().value!);
+    this.#diskByChunk.delete(chunk);
+    this.#diskByChunk.set(chunk, disk);
+    if (this.#diskByChunk.size > CACHED_MAX) this.#diskByChunk.delete(this.#diskByChunk.keys().next().value!);
   }
 
   isKnown(chunk: string): boolean {
-    return this.#where.has(chunk);
+    return this.#diskByChunk.has(chunk);
   }
 
   forget(chunk: string): void {
-    this.#where.delete(chunk);
+    this.#diskByChunk.delete(chunk);
   }
 
   close(): void {
     for (const disk of this.#disks) disk.close();
   }
 
-  async #take(found: FoundDisk): Promise<void> {
+  async #add(found: FoundDisk): Promise<void> {
     const { log } = this.#options;
     const { id, path, state, reason } = found;
     if (state === 'missing' || state === 'refused') {
@@ -162,7 +162,7 @@ export class DiskSet {
     try {
       const options = { id, path, retiring: state === 'retiring', calls: this.#calls, clock: this.#clock, onFailed };
       const disk = await ChunkDisk.open(options);
-      await disk.look();
+      await disk.check();
       this.#disks.push(disk);
     } catch (error) {
       log.error({ disk: id, path, error: messageOf(error) }, 'disk.unusable');

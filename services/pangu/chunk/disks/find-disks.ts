@@ -24,7 +24,7 @@ export interface FoundDisk {
   reason?: string;
 }
 
-export interface DisksOf {
+export interface DiskConfig {
   node: string;
   cluster: string;
   dataDir: string;
@@ -32,10 +32,10 @@ export interface DisksOf {
   disks?: readonly string[];
 }
 
-export async function findDisks({ node, cluster, dataDir, disks }: DisksOf): Promise<FoundDisk[]> {
+export async function findDisks({ node, cluster, dataDir, disks }: DiskConfig): Promise<FoundDisk[]> {
   await mkdir(dataDir, { recursive: true });
   const remembered = await readRecord(dataDir);
-  const named = await namesOf(dataDir, disks, remembered);
+  const named = await configuredPaths(dataDir, disks, remembered);
   const own = await canonical(dataDir);
   const retiring = remembered.map(({ path }) => path);
   if (!named.includes(own) && (await readdir(join(own, 'chunks')).catch(() => [])).length > 0) retiring.push(own);
@@ -44,7 +44,7 @@ export async function findDisks({ node, cluster, dataDir, disks }: DisksOf): Pro
 
   const found: FoundDisk[] = [];
   const isFound = (id: string): boolean => found.some((disk) => disk.id === id && disk.state !== 'missing' && disk.state !== 'refused');
-  const judge = async (path: string, state: 'healthy' | 'retiring'): Promise<FoundDisk> => {
+  const classify = async (path: string, state: 'healthy' | 'retiring'): Promise<FoundDisk> => {
     const identity = identities.get(path);
     const before = remembered.find((disk) => disk.path === path && !isElsewhere(disk.id, path, identities));
     const id = before?.id ?? path;
@@ -52,7 +52,7 @@ export async function findDisks({ node, cluster, dataDir, disks }: DisksOf): Pro
     if (identity === undefined) {
       if (before && !(await isFreshMount(path)))
         return { id, path, state: 'missing', reason: `disk ${id} was at this path before, but is missing now` };
-      return beginDisk(path, state, { node, cluster });
+      return initializeDisk(path, state, { node, cluster });
     }
     const { id: own } = identity;
     if (identity.cluster !== cluster || identity.node !== node)
@@ -66,16 +66,16 @@ export async function findDisks({ node, cluster, dataDir, disks }: DisksOf): Pro
       return { id: `${own} (again)`, path, state: 'refused', reason: `disk ${own} exists twice; a copy of a disk cannot be used` };
     return { id: own, path, state };
   };
-  for (const path of named) found.push(await judge(path, 'healthy'));
+  for (const path of named) found.push(await classify(path, 'healthy'));
   for (const path of new Set(retiring)) {
     const isKnown = named.includes(path) || remembered.some((disk) => disk.path === path && isFound(disk.id));
-    if (!isKnown) found.push(await judge(path, 'retiring'));
+    if (!isKnown) found.push(await classify(path, 'retiring'));
   }
-  await remember(dataDir, remembered, found);
+  await updateRecord(dataDir, remembered, found);
   return found;
 }
 
-async function namesOf(dataDir: string, disks: readonly string[] | undefined, remembered: DiskRecord): Promise<string[]> {
+async function configuredPaths(dataDir: string, disks: readonly string[] | undefined, remembered: DiskRecord): Promise<string[]> {
   const given = disks && disks.length > 0 ? disks : remembered.length > 0 ? remembered.map(({ path }) => path) : [dataDir];
   const named = await Promise.all(given.map(canonical));
   return [...new Set(named)];
@@ -104,7 +104,7 @@ async function isFreshMount(path: string): Promise<boolean> {
   }
 }
 
-async function beginDisk(path: string, state: 'healthy' | 'retiring', owner: { node: string; cluster: string }): Promise<FoundDisk> {
+async function initializeDisk(path: string, state: 'healthy' | 'retiring', owner: { node: string; cluster: string }): Promise<FoundDisk> {
   try {
     await mkdir(path, { recursive: true });
     const { id } = await makeIdentity(path, owner);
@@ -115,7 +115,7 @@ async function beginDisk(path: string, state: 'healthy' | 'retiring', owner: { n
 }
 
 /** Updates the record of known disks. Missing disks stay in it, so that their path is not used for a new disk. */
-async function remember(dataDir: string, before: DiskRecord, found: readonly FoundDisk[]): Promise<void> {
+async function updateRecord(dataDir: string, before: DiskRecord, found: readonly FoundDisk[]): Promise<void> {
   const known = found.filter(({ id, path, state }) => state !== 'refused' && id !== path).map(({ id, path }) => ({ id, path }));
   const lost = before.filter((disk) => !found.some(({ id }) => id === disk.id));
   const record = [...known, ...lost];

@@ -35,14 +35,14 @@ export async function readRecord(dataDir: string): Promise<DiskRecord> {
   const text = await readFile(join(dataDir, RECORD_FILE), 'utf8').catch(nothingIfMissing);
   const written = text === undefined ? [] : recordSchema.parse(JSON.parse(text));
   const own = await realpath(dataDir).catch(() => resolve(dataDir));
-  return Promise.all(written.map(async ({ id, path }) => ({ id, path: (await movedAlong(own, id, path)) ?? resolve(own, path) })));
+  return Promise.all(written.map(async ({ id, path }) => ({ id, path: (await findRelocated(own, id, path)) ?? resolve(own, path) })));
 }
 
 /**
  * Finds a disk inside the server's directory after that was moved or copied. Older versions stored absolute paths, which still point to the old
  * location.
  */
-async function movedAlong(own: string, id: string, path: string): Promise<string | undefined> {
+async function findRelocated(own: string, id: string, path: string): Promise<string | undefined> {
   if (!isAbsolute(path) || isInside(own, path)) return undefined;
   const names = await readdir(own, { withFileTypes: true }).catch(() => []);
   for (const candidate of [own, ...names.filter((entry) => entry.isDirectory()).map(({ name }) => join(own, name))]) {
@@ -53,8 +53,8 @@ async function movedAlong(own: string, id: string, path: string): Promise<string
 }
 
 const isInside = (directory: string, path: string): boolean => {
-  const way = relative(directory, path);
-  return way === '' || !(way.startsWith('..') || isAbsolute(way));
+  const relativePath = relative(directory, path);
+  return relativePath === '' || !(relativePath.startsWith('..') || isAbsolute(relativePath));
 };
 
 export async function writeRecord(dataDir: string, record: DiskRecord): Promise<void> {

@@ -13,7 +13,7 @@ export async function keepBest(chunk: string, disks: readonly ChunkDisk[]): Prom
       const file = await ChunkFile.open(disk.pathOf(chunk), chunk, disk.syncDirectory, disk.calls);
       copies.push({ disk, file });
     } catch (error) {
-      disk.heard(error);
+      disk.recordError(error);
     }
   }
   // No file can be opened. The caller gets the error when it opens the first one.
@@ -27,7 +27,7 @@ export async function keepBest(chunk: string, disks: readonly ChunkDisk[]): Prom
     }
     return best.disk;
   } catch (error) {
-    best.disk.heard(error);
+    best.disk.recordError(error);
     return copies[1]?.disk ?? best.disk;
   } finally {
     for (const { file } of copies) await file.close();

@@ -6,7 +6,7 @@ import { ChunkFile } from '../chunk-file.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 import { DirectorySync } from '../directory-sync.ts';
 import { diskError } from '../disk.ts';
-import { type ChunkDisk, removeAside, removeQuietly } from './chunk-disk.ts';
+import { type ChunkDisk, removeQuietly, removeStaged } from './chunk-disk.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
@@ -16,7 +16,7 @@ export interface Pace {
   take(bytes: number): Promise<void>;
 }
 
-export function paceOf(bytesPerSecond: number, clock: Clock, signal: AbortSignal): Pace {
+export function createPace(bytesPerSecond: number, clock: Clock, signal: AbortSignal): Pace {
   let freeAtMs = clock.monotonicMs();
   return {
     take: async (bytes) => {
@@ -46,54 +46,54 @@ export async function moveChunk(
   to: ChunkDisk,
   options: { bytesMax: number; pace: Pace },
 ): Promise<MoveOutcome> {
-  const outcome = await store.useToMove(chunk, async (from, length, become) => {
+  const outcome = await store.useToMove(chunk, async (from, length, switchTo) => {
     if (from === to) return 'notNow';
     if (length > options.bytesMax) return 'tooLarge';
     try {
       // A leftover file in `moving` may be a hard link to a chunk that is in use: delete it instead of writing to it.
-      await removeAside(to, chunk);
-      await copyAside(chunk, from, to, length, options.pace);
-      await link(to.pathAside(chunk), to.pathOf(chunk)).catch((error) => {
+      await removeStaged(to, chunk);
+      await copyToStaging(chunk, from, to, length, options.pace);
+      await link(to.stagingPath(chunk), to.pathOf(chunk)).catch((error) => {
         throw diskError(error, `place chunk ${chunk}`);
       });
       await to.syncDirectory();
     } catch (error) {
-      await removeAside(to, chunk).catch(() => {});
-      throw to.heard(error);
+      await removeStaged(to, chunk).catch(() => {});
+      throw to.recordError(error);
     }
-    const became = become(to);
+    const switched = switchTo(to);
     if (to.files !== undefined) to.files++;
-    if (became) {
+    if (switched) {
       await removeQuietly(from, chunk);
       await from.syncDirectory();
     } else {
       await to.remove(chunk);
     }
-    await removeAside(to, chunk);
-    const aside = new DirectorySync(join(to.path, 'moving'), to.calls);
-    await aside.sync().finally(() => aside.close());
-    return became ? 'moved' : 'notNow';
+    await removeStaged(to, chunk);
+    const stagingSync = new DirectorySync(join(to.path, 'moving'), to.calls);
+    await stagingSync.sync().finally(() => stagingSync.close());
+    return switched ? 'moved' : 'notNow';
   });
   return outcome ?? 'notNow';
 }
 
-async function copyAside(chunk: string, from: ChunkDisk, to: ChunkDisk, length: number, pace: Pace): Promise<void> {
-  const ofSource = (error: unknown): never => {
-    throw from.heard(error);
+async function copyToStaging(chunk: string, from: ChunkDisk, to: ChunkDisk, length: number, pace: Pace): Promise<void> {
+  const blameSource = (error: unknown): never => {
+    throw from.recordError(error);
   };
-  const source = await from.calls.openFile(from.pathOf(chunk), constants.O_RDONLY).catch(ofSource);
+  const source = await from.calls.openFile(from.pathOf(chunk), constants.O_RDONLY).catch(blameSource);
   try {
-    const target = await to.calls.openFile(to.pathAside(chunk), constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC);
+    const target = await to.calls.openFile(to.stagingPath(chunk), constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC);
     try {
       const piece = Buffer.allocUnsafeSlow(PIECE_BYTES);
       for (let at = 0; ; ) {
-        const bytes = await from.calls.pread(source, piece, at).catch(ofSource);
+        const bytes = await from.calls.pread(source, piece, at).catch(blameSource);
         if (bytes === 0) break;
         await pace.take(bytes);
         await to.calls.pwrite(target, [piece.subarray(0, bytes)], at);
         at += bytes;
       }
-      const copy = await ChunkFile.open(to.pathAside(chunk), chunk, async () => {}, to.calls);
+      const copy = await ChunkFile.open(to.stagingPath(chunk), chunk, async () => {}, to.calls);
       await copy.verify(length).finally(() => copy.close());
       await to.calls.fdatasync(target);
     } finally {

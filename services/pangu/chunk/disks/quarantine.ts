@@ -34,7 +34,7 @@ export class Quarantine {
 
   /** Opens the quarantine for the chunk files in `<directory>/chunks`. */
   static async open(directory: string): Promise<Quarantine> {
-    const names = await readdir(join(directory, 'quarantine')).catch(nothingThere);
+    const names = await readdir(join(directory, 'quarantine')).catch(ignoreMissing);
     return new Quarantine(directory, names.filter((name) => DAY.test(name)).sort());
   }
 
@@ -43,7 +43,7 @@ export class Quarantine {
   }
 
   /** Moves a chunk file to quarantine. @returns false if it does not exist */
-  async take(chunk: string, nowMs: number): Promise<boolean> {
+  async add(chunk: string, nowMs: number): Promise<boolean> {
     const day = dayOf(nowMs);
     if (!this.#days.includes(day)) {
       await mkdir(join(this.#path, day), { recursive: true });
@@ -55,21 +55,21 @@ export class Quarantine {
       await rename(from, to);
       faultPoint('quarantine.taken');
       // `rename` does nothing if both names belong to the same file, so delete the old name.
-      await unlink(from).catch(nothingThere);
+      await unlink(from).catch(ignoreMissing);
       return true;
     } catch (error) {
-      nothingThere(error as NodeJS.ErrnoException);
+      ignoreMissing(error as NodeJS.ErrnoException);
       return false;
     }
   }
 
   /** Restores a chunk file. @returns false if it is not in quarantine, or if a file with its name exists */
-  async bringBack(chunk: string): Promise<boolean> {
+  async restore(chunk: string): Promise<boolean> {
     for (const day of [...this.#days].reverse()) {
-      const waiting = join(this.#path, day, chunk);
+      const quarantinedPath = join(this.#path, day, chunk);
       try {
         // Never overwrites a file that was created meanwhile.
-        await link(waiting, join(this.#chunks, chunk));
+        await link(quarantinedPath, join(this.#chunks, chunk));
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') continue;
         if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
@@ -77,7 +77,7 @@ export class Quarantine {
       }
       await syncDirectories(this.#chunks);
       faultPoint('quarantine.linked');
-      await unlink(waiting).catch(nothingThere);
+      await unlink(quarantinedPath).catch(ignoreMissing);
       return true;
     }
     return false;
@@ -86,7 +86,7 @@ export class Quarantine {
   /** Returns undefined if the chunk is not in quarantine. */
   async find(chunk: string): Promise<Quarantined | undefined> {
     for (const day of [...this.#days].reverse()) {
-      const isThere = await access(this.pathOf({ chunk, day })).then(() => true, nothingThere);
+      const isThere = await access(this.pathOf({ chunk, day })).then(() => true, ignoreMissing);
       if (isThere === true) return { chunk, day };
     }
     return undefined;
@@ -95,7 +95,7 @@ export class Quarantine {
   /** All quarantined chunks, oldest day first. */
   async *list(): AsyncIterable<Quarantined> {
     for (const day of this.#days)
-      for (const chunk of (await readdir(join(this.#path, day)).catch(nothingThere)).sort()) yield { chunk, day };
+      for (const chunk of (await readdir(join(this.#path, day)).catch(ignoreMissing)).sort()) yield { chunk, day };
   }
 
   pathOf({ chunk, day }: Quarantined): string {
@@ -112,35 +112,35 @@ export class Quarantine {
   }
 
   /** Deletes the oldest files until this many bytes are freed or none are left. @returns the number of deleted files, and their bytes on disk */
-  async makeRoom(bytes: number): Promise<{ files: number; bytes: number }> {
-    const went = { files: 0, bytes: 0 };
-    while (went.bytes < bytes && this.#days.length > 0) {
-      const { files, bytes: freed } = await this.#deleteOldest(bytes - went.bytes);
-      went.files += files;
-      went.bytes += freed;
+  async reclaimSpace(bytes: number): Promise<{ files: number; bytes: number }> {
+    const total = { files: 0, bytes: 0 };
+    while (total.bytes < bytes && this.#days.length > 0) {
+      const { files, bytes: freed } = await this.#deleteOldest(bytes - total.bytes);
+      total.files += files;
+      total.bytes += freed;
     }
-    return went;
+    return total;
   }
 
   /** Deletes files of the oldest day until enough bytes are freed. */
   async #deleteOldest(enoughBytes = Number.POSITIVE_INFINITY): Promise<{ files: number; bytes: number }> {
     const day = this.#days[0]!;
     const directory = join(this.#path, day);
-    const went = { files: 0, bytes: 0 };
-    for (const name of await readdir(directory).catch(nothingThere)) {
-      if (went.bytes >= enoughBytes) return went;
+    const total = { files: 0, bytes: 0 };
+    for (const name of await readdir(directory).catch(ignoreMissing)) {
+      if (total.bytes >= enoughBytes) return total;
       const path = join(directory, name);
       const { blocks } = await stat(path).catch(() => ({ blocks: 0 })); // in units of 512 bytes on every file system
-      await unlink(path).catch(nothingThere);
-      went.files++;
-      went.bytes += blocks * 512;
+      await unlink(path).catch(ignoreMissing);
+      total.files++;
+      total.bytes += blocks * 512;
     }
     this.#days = this.#days.slice(1); // so that the next file creates the directory again
     await rmdir(directory).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOTEMPTY') return nothingThere(error);
+      if (error.code !== 'ENOTEMPTY') return ignoreMissing(error);
       this.#days = [...new Set([day, ...this.#days])].sort();
     });
-    return went;
+    return total;
   }
 }
 
@@ -153,7 +153,7 @@ async function syncDirectories(...paths: string[]): Promise<void> {
   }
 }
 
-function nothingThere(error: NodeJS.ErrnoException): never[] {
+function ignoreMissing(error: NodeJS.ErrnoException): never[] {
   if (error.code === 'ENOENT') return [];
   throw error;
 }

@@ -59,7 +59,7 @@ export class LogChunk {
     try {
       await this.file.log.sync();
     } catch (error) {
-      this.file.lose(error as ChunkError);
+      this.file.markLost(error as ChunkError);
       throw error;
     }
   }

@@ -91,11 +91,11 @@ export class LogPrimary {
 
   /** Takes as many calls as fit, in order of arrival. */
   #nextBatch(): Call[] {
-    const room = Math.min(this.#lengthMax - this.#chunk.length, LOG_CALL_BYTES_MAX);
+    const freeBytes = Math.min(this.#lengthMax - this.#chunk.length, LOG_CALL_BYTES_MAX);
     let bytes = 0;
     let count = 0;
     for (const call of this.#waiting) {
-      if (bytes + call.bytes.length > room) break;
+      if (bytes + call.bytes.length > freeBytes) break;
       bytes += call.bytes.length;
       count++;
     }

@@ -13,7 +13,7 @@ export class LogRegion {
   readonly #offset: number;
   #end = 0;
   /** Whether the last read found more data after the valid frames. */
-  #hasRest = false;
+  #hasTrailingBytes = false;
 
   constructor(disk: DiskCalls, fd: number, offset: number) {
     this.#disk = disk;
@@ -21,7 +21,7 @@ export class LogRegion {
     this.#offset = offset;
   }
 
-  async isThere(): Promise<boolean> {
+  async exists(): Promise<boolean> {
     return (await this.#disk.fileBytes(this.#fd)) > this.#offset;
   }
 
@@ -30,7 +30,7 @@ export class LogRegion {
     await this.#disk.pread(this.#fd, bytes, this.#offset);
     const { frames, bytes: end } = decodeFrames(bytes, crc);
     this.#end = end;
-    this.#hasRest = bytes.length > end;
+    this.#hasTrailingBytes = bytes.length > end;
     return frames;
   }
 
@@ -48,13 +48,13 @@ export class LogRegion {
       tailCrc = sumBlocks(table, frame.offset, bytes, tailCrc, crc);
       length += frame.length;
     }
-    return { length, tailCrc, wasCut: this.#hasRest };
+    return { length, tailCrc, wasCut: this.#hasTrailingBytes };
   }
 
   /** Whether the frames that were just read describe, or may describe, more than `length` bytes of data. */
-  tellsOfMore(frames: readonly LogFrame[], length: number): boolean {
+  extendsBeyond(frames: readonly LogFrame[], length: number): boolean {
     const last = frames.at(-1);
-    return this.#hasRest || (last !== undefined && last.offset + last.length > length);
+    return this.#hasTrailingBytes || (last !== undefined && last.offset + last.length > length);
   }
 
   async add(frame: Uint8Array): Promise<void> {
@@ -71,6 +71,6 @@ export class LogRegion {
   /** Removes the frames when they are no longer needed. */
   async drop(fileLength: number): Promise<void> {
     this.#end = 0;
-    if (await this.isThere()) await this.#disk.ftruncate(this.#fd, fileLength);
+    if (await this.exists()) await this.#disk.ftruncate(this.#fd, fileLength);
   }
 }

@@ -72,10 +72,10 @@ export class Logs {
       const marks = [...open.chunk.marks].map(([writer, mark]) => ({ writer, ...mark }));
       return { marks: marks.filter(({ offset }) => offset < file.length), settledLength: open.chunk.settledLength, certain: true };
     }
-    if (!(await file.log.isThere())) return undefined;
+    if (!(await file.log.exists())) return undefined;
     const frames = await file.log.read();
     // Frames beyond the file's length mean that this replica once had more bytes.
-    const certain = file.memory !== 'cut' && !file.log.tellsOfMore(frames, file.length);
+    const certain = file.completeness !== 'cut' && !file.log.extendsBeyond(frames, file.length);
     return { marks: marksOf(frames, file.length), settledLength: frames.at(-1)?.offset ?? 0, certain };
   }
 

@@ -13,13 +13,13 @@ export async function append(context: ChunkServerContext, request: Request<'appe
   const { chunk, capacityBytes, offset, crcs, finish, durable } = request;
   // Read this before any wait, so that a chunk cannot be reported missing here and then be created.
   const make = !context.draining.on;
-  const below = forward(context, request, call);
+  const forwarding = forward(context, request, call);
   const work = (file: ChunkFile): Promise<void> => {
     file.origin = request.origin;
     return file.append(offset, call.attachment, crcs, finish, durable, call);
   };
-  const here = make ? context.store.useOrCreate(chunk, capacityBytes, offset === 0, work) : useOnly(context, chunk, work);
-  const [written, forwarded] = await Promise.allSettled([here, below]);
+  const writing = make ? context.store.useOrCreate(chunk, capacityBytes, offset === 0, work) : useExisting(context, chunk, work);
+  const [written, forwarded] = await Promise.allSettled([writing, forwarding]);
   if (written.status === 'rejected') throw written.reason;
   context.store.traffic.writtenBytes += call.attachment.length;
   if (forwarded.status === 'rejected') throw brokenChain(forwarded.reason, request.next[0]!.node);
@@ -29,7 +29,7 @@ export async function append(context: ChunkServerContext, request: Request<'appe
   return { length };
 }
 
-async function useOnly({ node, store }: ChunkServerContext, chunk: string, work: (file: ChunkFile) => Promise<void>): Promise<void> {
+async function useExisting({ node, store }: ChunkServerContext, chunk: string, work: (file: ChunkFile) => Promise<void>): Promise<void> {
   return store.use(chunk, work).catch((error) => {
     if (!hasCode(error, 'NoChunk')) throw error;
     throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`, { cause: error });

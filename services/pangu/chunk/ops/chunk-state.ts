@@ -6,6 +6,6 @@ export async function chunkState(context: ChunkServerContext, request: Request<'
   return context.store.use(request.chunk, async (file) => {
     const { length, sealed } = file;
     if (acknowledged !== undefined) return { length, acknowledgedLength: acknowledged, sealed, leads: true };
-    return { length, acknowledgedLength: length, sealed, certain: file.memory === 'all' };
+    return { length, acknowledgedLength: length, sealed, certain: file.completeness === 'all' };
   });
 }

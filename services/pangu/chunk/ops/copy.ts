@@ -20,12 +20,12 @@ const running = new WeakMap<ChunkServerContext, Map<string, Promise<{ copiedByte
  * a copy can continue after the bytes that an interrupted copy or an append left here.
  */
 export function copy(context: ChunkServerContext, request: Request<'copy'>, call: CallContext): Promise<{ copiedBytes: number }> {
-  const ofServer = running.get(context) ?? new Map<string, Promise<{ copiedBytes: number }>>();
-  running.set(context, ofServer);
-  let copying = ofServer.get(request.chunk);
+  const serverCopies = running.get(context) ?? new Map<string, Promise<{ copiedBytes: number }>>();
+  running.set(context, serverCopies);
+  let copying = serverCopies.get(request.chunk);
   if (!copying) {
-    copying = pull(context, request, call).finally(() => ofServer.delete(request.chunk));
-    ofServer.set(request.chunk, copying);
+    copying = pull(context, request, call).finally(() => serverCopies.delete(request.chunk));
+    serverCopies.set(request.chunk, copying);
   }
   return copying;
 }
@@ -40,16 +40,16 @@ async function pull(context: ChunkServerContext, request: Request<'copy'>, call:
   if (chunkRoomBytes < neededBytes)
     throw new ChunkError('NoSpace', `${node} has at most ${chunkRoomBytes} bytes free on a disk, but ${neededBytes} are needed`);
   return store.useForCopy(chunk, capacityBytes, async (file) => {
-    const there = Math.min(file.length, length);
+    const existingBytes = Math.min(file.length, length);
     if (file.sealed && file.length < length)
       throw new ChunkError('BadRange', `chunk ${chunk} is sealed at ${file.length} here, but ${length} bytes are expected`, {
         details: { length: file.length },
       });
-    if (there > 0) await file.verify(there);
+    if (existingBytes > 0) await file.verify(existingBytes);
     file.origin = request.origin;
     if (file.length < length) await append(context, file, request, call);
     if (!file.sealed) await file.seal(length, true);
-    return { copiedBytes: length - there };
+    return { copiedBytes: length - existingBytes };
   });
 }
 

@@ -24,7 +24,7 @@ export async function headers(
   const { store, random } = context;
   const found: ChunkHeader[] = [];
   const unreadable: { chunk: string; reason: string }[] = [];
-  const notThere: string[] = [];
+  const notFound: string[] = [];
   await inParallel(
     request.chunks,
     AT_ONCE,
@@ -33,15 +33,15 @@ export async function headers(
       try {
         const header = await readHeader(store, chunk);
         if (header) found.push(header);
-        else notThere.push(chunk);
+        else notFound.push(chunk);
       } catch (error) {
         unreadable.push({ chunk, reason: messageOf(error) });
       }
     },
   );
-  const ofRandomFiles = notThere.length > 0 ? new Set(await random.list()) : new Set();
-  for (const chunk of notThere)
-    if (ofRandomFiles.has(chunk) || (await random.quarantine?.find(chunk)))
+  const randomChunks = notFound.length > 0 ? new Set(await random.list()) : new Set();
+  for (const chunk of notFound)
+    if (randomChunks.has(chunk) || (await random.quarantine?.find(chunk)))
       unreadable.push({ chunk, reason: 'it belongs to a random file' });
   return { headers: found, unreadable };
 }
@@ -55,9 +55,9 @@ async function readHeader(store: ChunkStore, chunk: string): Promise<ChunkHeader
     if (header) return store.use(chunk, async ({ length, sealed }) => ({ ...header, length, sealed }));
   }
   for (const disk of store.disks.usable) {
-    const waiting = await disk.quarantine.find(chunk);
-    const header = waiting && (await readFrom(disk, disk.quarantine.pathOf(waiting), chunk));
-    if (header) return { ...header, quarantinedOn: waiting.day };
+    const quarantined = await disk.quarantine.find(chunk);
+    const header = quarantined && (await readFrom(disk, disk.quarantine.pathOf(quarantined), chunk));
+    if (header) return { ...header, quarantinedOn: quarantined.day };
   }
   return undefined;
 }

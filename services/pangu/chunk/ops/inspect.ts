@@ -16,10 +16,10 @@ interface Problem {
 export async function inspect(context: ChunkServerContext, request: Request<'inspect'>, call: Pick<CallContext, 'signal'>) {
   const { store, random } = context;
   const problems: Problem[] = [];
-  const check = async (chunk: string, look: () => Promise<void>): Promise<void> => {
+  const check = async (chunk: string, inspectOne: () => Promise<void>): Promise<void> => {
     try {
       // Try twice: a chunk can be moved to another disk, or be opened and written, during the first check.
-      await look().catch(() => look());
+      await inspectOne().catch(() => inspectOne());
     } catch (error) {
       if (!(error instanceof ChunkError)) throw error;
       problems.push({ chunk, code: error.code, reason: error.reason });

@@ -6,12 +6,12 @@ export async function list(context: ChunkServerContext, request: Request<'list'>
   const { after = '', limit, quarantined = false } = request;
   const plain = await context.store.list(after, limit);
   const random = (await context.random.list()).filter((chunk) => chunk > after);
-  const waiting = quarantined ? await waitingAfter(context, after, limit + 1) : [];
-  const chunks = [...new Set([...plain.chunks, ...random, ...waiting])].sort();
+  const inQuarantine = quarantined ? await quarantinedAfter(context, after, limit + 1) : [];
+  const chunks = [...new Set([...plain.chunks, ...random, ...inQuarantine])].sort();
   return { chunks: chunks.slice(0, limit), more: plain.more || chunks.length > limit };
 }
 
-async function waitingAfter({ store, random }: ChunkServerContext, after: string, limit: number): Promise<string[]> {
+async function quarantinedAfter({ store, random }: ChunkServerContext, after: string, limit: number): Promise<string[]> {
   const names: string[] = [];
   for (const { quarantine } of quarantinesOf(store, random))
     for await (const { chunk } of quarantine.list()) if (chunk > after) names.push(chunk);

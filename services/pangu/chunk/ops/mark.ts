@@ -17,6 +17,6 @@ async function markDisk(disk: ChunkDisk, mark: StorageMark, isClaimed: boolean):
   const sample = before || isClaimed ? [] : (await disk.names()).slice(0, SAMPLE);
   const fits = before ? before.id === mark.id && before.generation <= mark.generation : sample.length === 0;
   const marked = fits || isClaimed;
-  if (marked) await disk.become(mark);
+  if (marked) await disk.setStorageMark(mark);
   return { disk: id, marked, sample, ...(before ? { before } : {}) };
 }

@@ -6,7 +6,7 @@ export async function quarantine(context: ChunkServerContext, request: Request<'
   const { store, random } = context;
   const nowMs = systemClock.nowMs();
   for (const chunk of request.chunks) {
-    if (!(await store.setAside(chunk))) await random.setAside(chunk, nowMs);
+    if (!(await store.moveToQuarantine(chunk))) await random.moveToQuarantine(chunk, nowMs);
   }
   let deleted = 0;
   for (const { quarantine } of quarantinesOf(store, random)) deleted += await quarantine.deleteOld(nowMs, request.keepMs);

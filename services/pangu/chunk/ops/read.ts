@@ -10,7 +10,7 @@ export async function read(context: ChunkServerContext, request: Request<'read'>
     return { body: { crcs }, attachment: bytes };
   }
   // A small part of a block would keep the whole block in memory until it is sent, so copy it.
-  const few = Buffer.from(bytes);
+  const copy = Buffer.from(bytes);
   recycleAttachment(blocks);
-  return { body: { crcs }, attachment: few };
+  return { body: { crcs }, attachment: copy };
 }

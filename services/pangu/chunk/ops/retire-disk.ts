@@ -4,7 +4,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 export async function retireDisk({ store: { disks }, log }: ChunkServerContext, { path }: Request<'retireDisk'>) {
   const disk = disks.all.find((each) => each.path === path);
   if (!disk) throw new ChunkError('DiskFailed', `this server has no disk ${path}`);
-  if (!disks.all.some((other) => other !== disk && other.takes))
+  if (!disks.all.some((other) => other !== disk && other.acceptsChunks))
     throw new ChunkError('NoSpace', `no other disk of this server takes chunks`);
   disk.retiring = true;
   log.warn({ path }, 'disk.retiring');

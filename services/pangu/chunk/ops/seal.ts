@@ -14,7 +14,7 @@ export async function seal(context: ChunkServerContext, request: Request<'seal'>
       const records = await logs.recordsOf(file);
       if (request.forget) await file.dropLog();
       void logs.release(request.chunk);
-      return { length: file.length, certain: file.memory === 'all', ...records };
+      return { length: file.length, certain: file.completeness === 'all', ...records };
     });
   } catch (error) {
     // Report draining instead of NoChunk: the chunk will never be created here.

@@ -4,6 +4,6 @@ export async function verify(context: ChunkServerContext, request: Request<'veri
   if (await context.random.has(request.chunk)) {
     await context.random.assertComplete(request.chunk, request.stampMin);
     await context.random.verify(request.chunk);
-  } else await context.store.useAnew(request.chunk, (file) => file.verify(request.length));
+  } else await context.store.useRechecked(request.chunk, (file) => file.verify(request.length));
   return {};
 }

@@ -26,7 +26,7 @@ export interface Commit {
   done: boolean;
 }
 
-interface Waiting extends Commit {
+interface PendingRecord extends Commit {
   record: JournalRecord;
   position: number;
   durable: boolean;
@@ -38,9 +38,9 @@ export interface JournalOptions {
   /** @default SEGMENT_BYTES_DEFAULT */
   segmentBytes?: number;
   /** Called on rotation, when this generation is complete and no record is being added: its blocks can now be checkpointed to their chunk files. */
-  onTurn: () => void;
+  onRotate: () => void;
   /** Resolves when all blocks of the generation at the last `onRotate` are on disk in their chunk files. */
-  settled: () => Promise<void>;
+  checkpointed: () => Promise<void>;
 }
 
 /**
@@ -59,9 +59,9 @@ export class Journal {
   #position = RECORDS_OFFSET;
   #writtenBytes = RECORDS_OFFSET;
   #syncedBytes = RECORDS_OFFSET;
-  #queue: Waiting[] = [];
+  #queue: PendingRecord[] = [];
   #running: Promise<void> | undefined;
-  #turning: Promise<void> | undefined;
+  #rotating: Promise<void> | undefined;
   #failure: ChunkError | undefined;
 
   private constructor(path: string, options: JournalOptions) {
@@ -81,7 +81,7 @@ export class Journal {
   }
 
   /** True if the journal existed before. The replayed blocks must be in the chunk files before `begin`. */
-  get hasPast(): boolean {
+  get wasReplayed(): boolean {
     return this.#generation > 0;
   }
 
@@ -99,18 +99,18 @@ export class Journal {
    * Returns undefined if a record of this size fits in this tick. Otherwise returns a promise: await it, then call again. Errors: NoSpace,
    * DiskFailed.
    */
-  room(bytes: number): Promise<void> | undefined {
+  waitForSpace(bytes: number): Promise<void> | undefined {
     if (this.#failure) return Promise.reject(this.#failure);
-    if (this.#turning) return this.#turning;
+    if (this.#rotating) return this.#rotating;
     const end = this.#position + bytes;
-    if (end > this.#options.segmentBytes) return this.#turn();
+    if (end > this.#options.segmentBytes) return this.#rotate();
     return end > this.#grownBytes[this.#generation % 2]! ? this.#grow(end) : undefined;
   }
 
   /** Adds a record. Call this only in a tick in which `waitForSpace` returned undefined. */
   add(record: JournalRecord, durable: boolean): Commit {
     const bytes = recordBytes(record.chunk, record.blocks.length);
-    assertInvariant(!this.#turning && this.#position + bytes <= this.#options.segmentBytes, 'the record fits in the segment');
+    assertInvariant(!this.#rotating && this.#position + bytes <= this.#options.segmentBytes, 'the record fits in the segment');
     let resolve!: () => void;
     let reject!: (error: unknown) => void;
     const promise = new Promise<void>((res, rej) => {
@@ -118,7 +118,7 @@ export class Journal {
       reject = rej;
     });
     promise.catch(() => {}); // handled by the callers that wait for it
-    const waiting: Waiting = { record, position: this.#position, durable, promise, done: false, resolve, reject };
+    const waiting: PendingRecord = { record, position: this.#position, durable, promise, done: false, resolve, reject };
     this.#position += bytes;
     this.#queue.push(waiting);
     this.#running ??= this.#run();
@@ -141,8 +141,8 @@ export class Journal {
   }
 
   /** Starts a new generation now, even if there is space left. */
-  async turn(): Promise<void> {
-    await (this.#turning ?? this.#turn());
+  async rotate(): Promise<void> {
+    await (this.#rotating ?? this.#rotate());
     if (this.#failure) throw this.#failure;
   }
 
@@ -185,10 +185,10 @@ export class Journal {
     }
   }
 
-  async #write(group: readonly Waiting[]): Promise<void> {
+  async #write(group: readonly PendingRecord[]): Promise<void> {
     const pieces = group.flatMap(({ record, position }) => {
-      const place = { generation: this.#generation, position, syncedBytes: this.#syncedBytes };
-      return [encodeRecordHead(record, place, crc), ...record.blocks];
+      const location = { generation: this.#generation, position, syncedBytes: this.#syncedBytes };
+      return [encodeRecordHead(record, location, crc), ...record.blocks];
     });
     const first = group[0]!.position;
     await pwrite(this.#fd, pieces, first);
@@ -201,35 +201,35 @@ export class Journal {
     this.#syncedBytes = Math.max(this.#syncedBytes, written);
   }
 
-  #turn(): Promise<void> {
-    this.#turning ??= this.#turnOnce()
+  #rotate(): Promise<void> {
+    this.#rotating ??= this.#rotateOnce()
       .catch((error) => {
         this.#failure ??= error as ChunkError;
       })
       .finally(() => {
-        this.#turning = undefined;
+        this.#rotating = undefined;
       });
-    return this.#turning;
+    return this.#rotating;
   }
 
-  async #turnOnce(): Promise<void> {
+  async #rotateOnce(): Promise<void> {
     while (this.#running) await this.#running;
     if (this.#failure) return;
     if (this.#syncedBytes < this.#writtenBytes) await this.#sync();
     // The other segment can be reused when its blocks are in the chunk files.
-    await this.#options.settled();
-    this.#options.onTurn();
+    await this.#options.checkpointed();
+    this.#options.onRotate();
     this.#previousBytes = this.#position;
     await this.#startSegment();
   }
 
   async #startSegment(): Promise<void> {
     this.#generation++;
-    const turn = this.#generation % 2;
-    this.#fds[turn] ??= await openFile(join(this.#path, String(turn)), constants.O_RDWR | constants.O_CREAT);
+    const slot = this.#generation % 2;
+    this.#fds[slot] ??= await openFile(join(this.#path, String(slot)), constants.O_RDWR | constants.O_CREAT);
     await pwrite(this.#fd, [encodeSegmentHeader({ generation: this.#generation, previousBytes: this.#previousBytes }, crc)], 0);
     await fdatasync(this.#fd);
-    this.#grownBytes[turn] = Math.max(this.#grownBytes[turn]!, RECORDS_OFFSET);
+    this.#grownBytes[slot] = Math.max(this.#grownBytes[slot]!, RECORDS_OFFSET);
     this.#position = RECORDS_OFFSET;
     this.#writtenBytes = RECORDS_OFFSET;
     this.#syncedBytes = RECORDS_OFFSET;
@@ -239,12 +239,12 @@ export class Journal {
 
   /** Fills the segment with zeros in advance, so that a full disk is noticed before a record is accepted. */
   #grow(end: number): Promise<void> {
-    const turn = this.#generation % 2;
+    const slot = this.#generation % 2;
     this.#growing ??= (async () => {
-      const from = this.#grownBytes[turn]!;
+      const from = this.#grownBytes[slot]!;
       const to = Math.min(this.#options.segmentBytes, Math.max(end, from + GROW_BYTES));
-      await pwrite(this.#fds[turn]!, [Buffer.alloc(to - from)], from);
-      this.#grownBytes[turn] = to;
+      await pwrite(this.#fds[slot]!, [Buffer.alloc(to - from)], from);
+      this.#grownBytes[slot] = to;
     })().finally(() => {
       this.#growing = undefined;
     });
@@ -256,7 +256,7 @@ export class Journal {
   }
 
   async #replay(replay: (record: JournalRecord) => Promise<void>): Promise<void> {
-    const segments = await Promise.all([0, 1].map((turn) => this.#readSegment(turn)));
+    const segments = await Promise.all([0, 1].map((slot) => this.#readSegment(slot)));
     const found = segments
       .flatMap((segment) => {
         const header = decodeSegmentHeader(segment, crc);
@@ -275,13 +275,13 @@ export class Journal {
     }
   }
 
-  async #readSegment(turn: number): Promise<Buffer> {
-    const path = join(this.#path, String(turn));
+  async #readSegment(slot: number): Promise<Buffer> {
+    const path = join(this.#path, String(slot));
     const fd = await openFile(path, constants.O_RDWR | constants.O_CREAT);
-    this.#fds[turn] = fd;
+    this.#fds[slot] = fd;
     const segment = Buffer.allocUnsafeSlow(this.#options.segmentBytes);
     const read = await pread(fd, segment, 0);
-    this.#grownBytes[turn] = read;
+    this.#grownBytes[slot] = read;
     return segment.subarray(0, read);
   }
 }

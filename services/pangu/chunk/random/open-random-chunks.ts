@@ -5,7 +5,7 @@ import { hasCode } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import { diskError } from '../disk.ts';
 import { Quarantine } from '../disks/quarantine.ts';
-import { hasSoundFile } from './has-sound-file.ts';
+import { quickCheckFile } from './quick-check-file.ts';
 import { type Expected, RandomChunk } from './random-chunk.ts';
 import type { SharedFiles } from './shared-files.ts';
 
@@ -37,12 +37,12 @@ export class OpenRandomChunks {
   }
 
   /** Errors: NoChunk. */
-  async setAside(chunk: string, nowMs: number): Promise<boolean> {
+  async moveToQuarantine(chunk: string, nowMs: number): Promise<boolean> {
     await this.use(chunk, async (file) => {
       await file.unshare(); // the quarantine keeps one file for each chunk
       this.forget(file);
     });
-    return (await this.quarantine?.take(chunk, nowMs)) ?? false;
+    return (await this.quarantine?.add(chunk, nowMs)) ?? false;
   }
 
   isOnDisk(chunk: string): boolean {
@@ -68,38 +68,38 @@ export class OpenRandomChunks {
 
   /** Errors: NoChunk, BadChecksum, DiskFailed, and those of `work`. */
   async use<T>(chunk: string, work: (file: RandomChunk) => Promise<T>): Promise<T> {
-    const file = this.#open.get(chunk) ?? (await this.#orBringBack(chunk, () => this.load(chunk)));
+    const file = this.#open.get(chunk) ?? (await this.#openOrRestore(chunk, () => this.load(chunk)));
     file.users++;
     try {
       if (file.deleted) throw new ChunkError('NoChunk', `chunk ${chunk} was deleted`);
       return await work(file);
     } finally {
-      this.leave(file);
+      this.release(file);
     }
   }
 
   /** Checks a chunk without reading its data. If the chunk was not open, it is closed again at once, so that it does not evict others. */
   async inspect(chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<void> {
     if (this.#opening.has(chunk)) return this.use(chunk, (file) => file.inspect(expected));
-    if (await this.#orBringBack(chunk, () => hasSoundFile(this.#file(chunk), chunk, capacityBytes, expected))) return;
+    if (await this.#openOrRestore(chunk, () => quickCheckFile(this.#file(chunk), chunk, capacityBytes, expected))) return;
     const file = await RandomChunk.open(this.#files, chunk, this.#bases.get(chunk));
     await file.inspect(expected).finally(() => file.close());
   }
 
   /** Opens a chunk's file, and first restores it if it is in quarantine. */
-  async #orBringBack<T>(chunk: string, open: () => Promise<T>): Promise<T> {
+  async #openOrRestore<T>(chunk: string, open: () => Promise<T>): Promise<T> {
     try {
       return await open();
     } catch (error) {
-      if (!hasCode(error, 'NoChunk') || !(await this.quarantine?.bringBack(chunk))) throw error;
+      if (!hasCode(error, 'NoChunk') || !(await this.quarantine?.restore(chunk))) throw error;
       return open();
     }
   }
 
-  leave(file: RandomChunk): void {
+  release(file: RandomChunk): void {
     file.users--;
     if (file.users === 0 && file.deleted) file.close();
-    if (this.#open.size > OPEN_MAX) this.#putAwayOldest();
+    if (this.#open.size > OPEN_MAX) this.#evictOldest();
   }
 
   /** Opens a chunk, or returns it if it is open. `base`: the checkpoint named in a journal record. */
@@ -150,7 +150,7 @@ export class OpenRandomChunks {
     this.#bases.clear();
   }
 
-  #putAwayOldest(): void {
+  #evictOldest(): void {
     for (const id of this.#opening.keys()) {
       const file = this.#open.get(id);
       if (!file || file.users > 0 || !file.isClean) continue;

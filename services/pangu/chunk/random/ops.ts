@@ -13,7 +13,7 @@ import { pull } from './pull.ts';
 type Handlers = Pick<ServiceHandlers<ChunkServerContract>, keyof typeof randomChunkMethods>;
 
 /** Sent with replies, so that writers detect a reboot: unsynced data survives the end of this process, but not a reboot. */
-const BOOT = bootOf();
+const BOOT = readBootId();
 /** How long a write waits for the copy-on-write of a shared chunk: far less than the time after which its writer gives up on this server. */
 const COPY_WAIT_MS = 1_000;
 
@@ -80,7 +80,7 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
 }
 
 /** The host's boot id. Falls back to an id of this process, which changes more often than necessary. */
-function bootOf(): string {
+function readBootId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
   } catch {

@@ -10,7 +10,7 @@ const READ_TIMEOUT_MS = 10_000;
 const BLOCKS_MAX = RANDOM_TRANSFER_BYTES_MAX / RANDOM_BLOCK_BYTES;
 
 /** The version of a replica that is not valid yet. */
-const UNCOUNTED_VERSION = 0;
+const INCOMPLETE_VERSION = 0;
 
 /**
  * Brings this replica up to date from another one: compares their checksums, then fetches the blocks that differ and writes them through the journal
@@ -19,23 +19,23 @@ const UNCOUNTED_VERSION = 0;
 export async function pull({ node, random: store, draining, chunkServerAt }: ChunkServerContext, request: Request<'randomPull'>) {
   const { chunk, capacityBytes, from, stampMin = 0, ownVersion } = request;
   const source = chunkServerAt(from.address);
-  const asked = { node: from.node, chunk, version: request.version, stampMin };
+  const sourceRequest = { node: from.node, chunk, version: request.version, stampMin };
   if (ownVersion !== undefined) await store.assertCurrent(chunk, { version: ownVersion });
-  if (!(await isSound(() => store.has(chunk)))) await store.delete(chunk);
+  if (!(await canOpen(() => store.has(chunk)))) await store.delete(chunk);
   if (!(await store.has(chunk))) {
     if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
-    await store.make(chunk, capacityBytes, UNCOUNTED_VERSION);
+    await store.make(chunk, capacityBytes, INCOMPLETE_VERSION);
   }
   const own = await store.sums(chunk);
   const version = ownVersion ?? own.version;
-  const there = await ofSource(from.node, () => source.randomSums(asked, { timeoutMs: READ_TIMEOUT_MS }));
-  const theirs = readTable(there.attachment, blocksIn(capacityBytes));
+  const sourceSums = await callSource(from.node, () => source.randomSums(sourceRequest, { timeoutMs: READ_TIMEOUT_MS }));
+  const theirs = readTable(sourceSums.attachment, blocksIn(capacityBytes));
   let copiedBytes = 0;
   for (const { block, count } of differingRanges(own.sums, theirs, BLOCKS_MAX)) {
     const offset = block * RANDOM_BLOCK_BYTES;
     const length = count * RANDOM_BLOCK_BYTES;
-    const { attachment: bytes, body } = await ofSource(from.node, () =>
-      source.randomRead({ ...asked, offset, length }, { timeoutMs: READ_TIMEOUT_MS }),
+    const { attachment: bytes, body } = await callSource(from.node, () =>
+      source.randomRead({ ...sourceRequest, offset, length }, { timeoutMs: READ_TIMEOUT_MS }),
     );
     if (bytes.length !== length || crc(bytes) !== body.crc)
       throw new ChunkError('BadChecksum', `bytes of chunk ${chunk} from ${from.node} do not match their checksums`, {
@@ -45,14 +45,14 @@ export async function pull({ node, random: store, draining, chunkServerAt }: Chu
     copiedBytes += length;
   }
   // Set the stamp last, so that an interrupted pull does not look complete.
-  await store.setEnd(chunk, { version, end: there.body.end, stamp: Math.max(there.body.stamp ?? 0, stampMin, FIRST_STAMP) });
+  await store.setEnd(chunk, { version, end: sourceSums.body.end, stamp: Math.max(sourceSums.body.stamp ?? 0, stampMin, FIRST_STAMP) });
   const { stamp, end, digest } = await store.sums(chunk);
   return { stamp, end, digest, copiedBytes };
 }
 
 /** False for a file that is damaged and cannot be opened. */
-function isSound(look: () => Promise<unknown>): Promise<boolean> {
-  return look().then(
+function canOpen(open: () => Promise<unknown>): Promise<boolean> {
+  return open().then(
     () => true,
     (error) => {
       if (hasCode(error, 'BadChecksum')) return false;
@@ -61,9 +61,9 @@ function isSound(look: () => Promise<unknown>): Promise<boolean> {
   );
 }
 
-async function ofSource<T>(node: string, ask: () => Promise<T>): Promise<T> {
+async function callSource<T>(node: string, call: () => Promise<T>): Promise<T> {
   try {
-    return await ask();
+    return await call();
   } catch (error) {
     const cause = error instanceof FeitianError ? error.code : 'Internal';
     throw new ChunkError('SourceFailed', `${node}: ${messageOf(error)}`, { cause: error, details: { node, cause } });

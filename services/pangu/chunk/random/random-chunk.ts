@@ -19,7 +19,7 @@ import { readChunkFile } from './read-chunk-file.ts';
 import type { SharedFiles, StoredChunk } from './shared-files.ts';
 
 /** A block in memory that is not in the chunk file yet. Without `bytes` it is all zeros. */
-export interface HeldBlock {
+export interface BufferedBlock {
   bytes: Uint8Array | undefined;
   sum: number;
   /** The journal record that contains it. */
@@ -30,7 +30,7 @@ const ZERO_BLOCK = new Uint8Array(RANDOM_BLOCK_BYTES);
 /** Maximum number of blocks in one write to the chunk's file. */
 const RUN_BLOCKS_MAX = 256;
 /** Maximum number of attempts of a read that races with checkpoints. */
-const READ_LOOKS = 3;
+const READ_ATTEMPTS = 3;
 
 /** The version and minimum stamp (write counter) that a request expects of a replica. */
 export interface Expected {
@@ -38,8 +38,8 @@ export interface Expected {
   stampMin?: number | undefined;
 }
 
-interface Sinking {
-  blocks: Map<number, HeldBlock>;
+interface Checkpoint {
+  blocks: Map<number, BufferedBlock>;
   state: RandomState;
 }
 
@@ -64,12 +64,12 @@ export class RandomChunk {
   users = 0;
   #sequence: number;
   #table: Uint32Array;
-  #fresh = new Map<number, HeldBlock>();
-  #sinking: Sinking | undefined;
+  #fresh = new Map<number, BufferedBlock>();
+  #checkpoint: Checkpoint | undefined;
   /** The state in memory differs from the one in the file. */
   #changed = false;
   /** Number of completed checkpoints and other changes of the file. */
-  #sunk = 0;
+  #fileChangeCount = 0;
   readonly #files: SharedFiles;
   #fd: number | undefined;
   /** Set before sharing starts, and cleared after it has ended. So after a failure it may be set for an ordinary file. */
@@ -116,14 +116,14 @@ export class RandomChunk {
    * damaged on disk.
    * Errors: NoChunk, BadChecksum, DiskFailed.
    */
-  lookAgain(): Promise<void> {
-    return this.#whileSettled(async () => (await RandomChunk.open(this.#files, this.id)).close());
+  recheckFile(): Promise<void> {
+    return this.#checkIfStable(async () => (await RandomChunk.open(this.#files, this.id)).close());
   }
 
   /** Checks that the file exists by name and is long enough for all blocks in its table. Errors: NoChunk, StaleVersion, BadRange, DiskFailed. */
   async inspect({ version = this.version, stampMin }: Partial<Expected>): Promise<void> {
     this.assertCurrent({ version, stampMin });
-    await this.#whileSettled(async () => {
+    await this.#checkIfStable(async () => {
       const blocks = this.#table.findLastIndex((sum) => sum !== 0) + 1;
       const expected = randomDataOffset(this.capacityBytes) + blocks * RANDOM_BLOCK_BYTES;
       const bytes = await fileBytesAt(await this.#files.dataPath(this.id));
@@ -135,25 +135,29 @@ export class RandomChunk {
    * Runs a check of the file. Skips it if the file does not exist yet or a checkpoint is being written, because the journal then has the missing
    * data.
    */
-  async #whileSettled(check: () => Promise<void>): Promise<void> {
-    const sunk = this.#sunk;
-    const isUnsettled = (): boolean =>
-      this.#fd === undefined || this.#sinking !== undefined || this.#changes > 0 || this.#sunk !== sunk || this.deleted;
-    if (isUnsettled()) return;
+  async #checkIfStable(check: () => Promise<void>): Promise<void> {
+    const fileChangeCount = this.#fileChangeCount;
+    const isChanging = (): boolean =>
+      this.#fd === undefined ||
+      this.#checkpoint !== undefined ||
+      this.#changes > 0 ||
+      this.#fileChangeCount !== fileChangeCount ||
+      this.deleted;
+    if (isChanging()) return;
     try {
       await check();
     } catch (error) {
-      if (!isUnsettled()) throw error;
+      if (!isChanging()) throw error;
     }
   }
 
   /** Sequence number of the checkpoint that precedes the current changes. */
   get base(): number {
-    return this.#sinking?.state.sequence ?? this.#sequence;
+    return this.#checkpoint?.state.sequence ?? this.#sequence;
   }
 
-  get sunk(): number {
-    return this.#sunk;
+  get fileChangeCount(): number {
+    return this.#fileChangeCount;
   }
 
   get isShared(): boolean {
@@ -162,7 +166,7 @@ export class RandomChunk {
 
   /** Whether all changes are in the chunk's file. */
   get isClean(): boolean {
-    return this.#fresh.size === 0 && !this.#sinking && !this.#changed;
+    return this.#fresh.size === 0 && !this.#checkpoint && !this.#changed;
   }
 
   /** Errors: StaleVersion, NoChunk. */
@@ -184,12 +188,12 @@ export class RandomChunk {
   }
 
   /** Returns a block that is in memory or all zeros; undefined if it must be read from the file. */
-  held(block: number): HeldBlock | undefined {
-    return this.#fresh.get(block) ?? this.#sinking?.blocks.get(block) ?? (this.#table[block] === 0 ? HOLE : undefined);
+  buffered(block: number): BufferedBlock | undefined {
+    return this.#fresh.get(block) ?? this.#checkpoint?.blocks.get(block) ?? (this.#table[block] === 0 ? HOLE : undefined);
   }
 
-  hold(block: number, held: HeldBlock): void {
-    this.#fresh.set(block, held);
+  buffer(block: number, buffered: BufferedBlock): void {
+    this.#fresh.set(block, buffered);
     this.#changed = true;
   }
 
@@ -202,15 +206,15 @@ export class RandomChunk {
   }
 
   /** Sets this block and all later ones to zeros. */
-  forgetFrom(block: number): void {
-    for (let at = block; at < this.#table.length; at++) if (this.held(at) !== HOLE) this.#fresh.set(at, HOLE);
+  zeroFrom(block: number): void {
+    for (let at = block; at < this.#table.length; at++) if (this.buffered(at) !== HOLE) this.#fresh.set(at, HOLE);
     this.#changed = true;
   }
 
   /** The checksums of all blocks, including those in memory. */
   sums(): Uint32Array {
     const sums = this.#table.slice();
-    for (const held of [this.#sinking?.blocks, this.#fresh]) for (const [block, { sum }] of held ?? []) sums[block] = sum;
+    for (const buffered of [this.#checkpoint?.blocks, this.#fresh]) for (const [block, { sum }] of buffered ?? []) sums[block] = sum;
     return sums;
   }
 
@@ -221,20 +225,20 @@ export class RandomChunk {
 
   /** Returns the current content of a block, including uncommitted changes, for a read-modify-write. */
   async block(block: number): Promise<Uint8Array> {
-    const held = this.held(block);
-    if (held) return held.bytes ?? ZERO_BLOCK;
+    const buffered = this.buffered(block);
+    if (buffered) return buffered.bytes ?? ZERO_BLOCK;
     return this.#readFile(block, 1);
   }
 
   /** Reads bytes [offset, offset + length) and verifies each block. Errors: BadChecksum, DiskFailed, NoChunk. */
   async read(offset: number, length: number): Promise<Buffer> {
-    for (let look = 1; ; look++) {
-      const sunk = this.#sunk;
+    for (let attempt = 1; ; attempt++) {
+      const fileChangeCount = this.#fileChangeCount;
       try {
         return await this.#read(offset, length);
       } catch (error) {
         // The checksums may have changed during the read.
-        if (sunk === this.#sunk || look === READ_LOOKS) throw error;
+        if (fileChangeCount === this.#fileChangeCount || attempt === READ_ATTEMPTS) throw error;
       }
     }
   }
@@ -242,24 +246,24 @@ export class RandomChunk {
   async #read(offset: number, length: number): Promise<Buffer> {
     const first = Math.floor(offset / RANDOM_BLOCK_BYTES);
     const last = Math.ceil((offset + length) / RANDOM_BLOCK_BYTES);
-    const found: (HeldBlock | undefined)[] = [];
+    const found: (BufferedBlock | undefined)[] = [];
     for (let block = first; block < last; block++) {
-      const held = this.held(block);
-      if (held?.commit && !held.commit.done) await held.commit.promise;
-      found.push(held);
+      const buffered = this.buffered(block);
+      if (buffered?.commit && !buffered.commit.done) await buffered.commit.promise;
+      found.push(buffered);
     }
     const bytes = Buffer.alloc((last - first) * RANDOM_BLOCK_BYTES);
     const from = found.indexOf(undefined);
     if (from >= 0)
       bytes.set(await this.#readFile(first + from, found.lastIndexOf(undefined) - from + 1, found.slice(from)), from * RANDOM_BLOCK_BYTES);
-    found.forEach((held, i) => {
-      if (held) bytes.set(held.bytes ?? ZERO_BLOCK, i * RANDOM_BLOCK_BYTES);
+    found.forEach((buffered, i) => {
+      if (buffered) bytes.set(buffered.bytes ?? ZERO_BLOCK, i * RANDOM_BLOCK_BYTES);
     });
     return bytes.subarray(offset - first * RANDOM_BLOCK_BYTES, offset - first * RANDOM_BLOCK_BYTES + length);
   }
 
   /** Blocks that were `found` in memory may be outdated in the file, so they are not verified. */
-  async #readFile(first: number, count: number, found: readonly (HeldBlock | undefined)[] = []): Promise<Buffer> {
+  async #readFile(first: number, count: number, found: readonly (BufferedBlock | undefined)[] = []): Promise<Buffer> {
     const bytes = Buffer.alloc(count * RANDOM_BLOCK_BYTES);
     const sums = this.#table.slice(first, first + count);
     if (this.#fd === undefined) throw new ChunkError('NoChunk', `chunk ${this.id} is not open`);
@@ -275,25 +279,25 @@ export class RandomChunk {
   }
 
   /** Freezes everything in memory as the next checkpoint; `flushCheckpoint` writes it. */
-  turn(): void {
-    if (this.isClean || this.#sinking) return;
-    this.#sinking = { blocks: this.#fresh, state: this.#stateAt(this.#sequence + 1) };
+  beginCheckpoint(): void {
+    if (this.isClean || this.#checkpoint) return;
+    this.#checkpoint = { blocks: this.#fresh, state: this.#stateAt(this.#sequence + 1) };
     this.#fresh = new Map();
     this.#changed = false;
   }
 
   /** Writes the frozen checkpoint to the chunk's file. Can be retried after a failure. `syncDirectory` is called if the file is new. */
-  sink(syncDirectory: () => Promise<void>): Promise<void> {
+  flushCheckpoint(syncDirectory: () => Promise<void>): Promise<void> {
     return this.#changeFile(async () => {
-      const sinking = this.#sinking;
-      if (!sinking || this.deleted) return;
+      const checkpoint = this.#checkpoint;
+      if (!checkpoint || this.deleted) return;
       // A replayed journal can have blocks from before the chunk was shared.
-      if (sinking.blocks.size > 0) await this.#unshare();
-      if (this.#isShared) await this.#files.writeStub({ ...this.#stored(), state: sinking.state });
-      else await this.#writeCheckpoint(sinking, syncDirectory);
-      this.#sequence = sinking.state.sequence;
-      this.#sinking = undefined;
-      this.#sunk++;
+      if (checkpoint.blocks.size > 0) await this.#unshare();
+      if (this.#isShared) await this.#files.writeStub({ ...this.#stored(), state: checkpoint.state });
+      else await this.#writeCheckpoint(checkpoint, syncDirectory);
+      this.#sequence = checkpoint.state.sequence;
+      this.#checkpoint = undefined;
+      this.#fileChangeCount++;
     });
   }
 
@@ -302,13 +306,13 @@ export class RandomChunk {
     return this.#changeFile(async () => {
       // Read the header again, so that a file that was lost or damaged while it was open is not passed on.
       (await RandomChunk.open(this.#files, this.id)).close();
-      if (this.#fresh.size > 0 || this.#sinking?.blocks.size)
+      if (this.#fresh.size > 0 || this.#checkpoint?.blocks.size)
         throw new ChunkError('StaleVersion', `chunk ${this.id} was written while it was being cloned`, {
           details: { version: this.version },
         });
       this.#isShared = true;
       await this.#files.clone(this.#stored(), { chunk, version: FIRST_VERSION });
-      this.#sunk++;
+      this.#fileChangeCount++;
     });
   }
 
@@ -323,7 +327,7 @@ export class RandomChunk {
     const shared = this.#fd;
     this.#fd = await openFile(this.#files.chunkPath(this.id), constants.O_RDWR);
     this.#isShared = false;
-    this.#sunk++;
+    this.#fileChangeCount++;
     await Promise.allSettled(this.#reads);
     if (shared !== undefined) closeFile(shared);
   }
@@ -344,7 +348,7 @@ export class RandomChunk {
     return done;
   }
 
-  async #writeCheckpoint({ blocks, state }: Sinking, syncDirectory: () => Promise<void>): Promise<void> {
+  async #writeCheckpoint({ blocks, state }: Checkpoint, syncDirectory: () => Promise<void>): Promise<void> {
     const isNew = this.#fd === undefined;
     this.#fd ??= await openFile(this.#files.chunkPath(this.id), constants.O_RDWR | constants.O_CREAT);
     const table = this.#table.slice();
@@ -364,10 +368,10 @@ export class RandomChunk {
   }
 }
 
-const HOLE: HeldBlock = { bytes: undefined, sum: 0, commit: undefined };
+const HOLE: BufferedBlock = { bytes: undefined, sum: 0, commit: undefined };
 
 /** Groups adjacent blocks, so that each group is one write. */
-function runsOf(blocks: Map<number, HeldBlock>): { block: number; pieces: Uint8Array[] }[] {
+function runsOf(blocks: Map<number, BufferedBlock>): { block: number; pieces: Uint8Array[] }[] {
   const runs: { block: number; pieces: Uint8Array[] }[] = [];
   const written = [...blocks].filter(([, { bytes }]) => bytes).sort(([a], [b]) => a - b);
   for (const [block, { bytes }] of written) {

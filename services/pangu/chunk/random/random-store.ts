@@ -4,17 +4,17 @@ import { hasCode, messageOf } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/log.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import { FIRST_STAMP, RANDOM_BLOCK_BYTES, sumOf } from '../../core/random-format.ts';
-import { hasRoomForStamp, type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
+import { canHoldStamp, type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
 import type { Quarantine } from '../disks/quarantine.ts';
+import { Checkpointer } from './checkpointer.ts';
 import { diskBytesOf } from './disk-bytes-of.ts';
 import { type Commit, Journal } from './journal.ts';
-import { JournalOpening } from './journal-opening.ts';
+import { LazyJournal } from './lazy-journal.ts';
 import { OpenRandomChunks } from './open-random-chunks.ts';
 import { badRange, type Expected, type RandomChunk } from './random-chunk.ts';
 import { SharedFiles } from './shared-files.ts';
-import { Sinking } from './sinking.ts';
 import { SpareSpace } from './spare-space.ts';
 
 export interface RandomStoreOptions {
@@ -43,8 +43,8 @@ export class RandomStore {
   readonly #segmentBytes: number;
   #chunks: OpenRandomChunks;
   readonly #directory: DirectorySync;
-  readonly #journal = new JournalOpening(() => this.#openJournal());
-  readonly #sinking: Sinking;
+  readonly #journal = new LazyJournal(() => this.#openJournal());
+  readonly #checkpointer: Checkpointer;
   readonly #space: SpareSpace;
   readonly #files: SharedFiles;
 
@@ -53,7 +53,7 @@ export class RandomStore {
     this.#segmentBytes = segmentBytes;
     this.#log = log;
     this.#directory = new DirectorySync(join(path, 'chunks'));
-    this.#sinking = new Sinking(() => this.#directory.sync(), log);
+    this.#checkpointer = new Checkpointer(() => this.#directory.sync(), log);
     this.#space = new SpareSpace(path, SPARE_SEGMENTS * this.#segmentBytes);
     this.#files = new SharedFiles(path, this.#space);
     this.#chunks = new OpenRandomChunks(path, this.#files);
@@ -65,8 +65,8 @@ export class RandomStore {
    */
   static async open(path: string, options: RandomStoreOptions = {}): Promise<RandomStore> {
     const store = new RandomStore(path, options);
-    const there = await readdir(join(path, 'journal')).catch(() => []);
-    if (there.length > 0) {
+    const existing = await readdir(join(path, 'journal')).catch(() => []);
+    if (existing.length > 0) {
       // Do not fail here: requests for a chunk get this error, and readers use another replica. The files stay on disk for inspection.
       await store.#journal.begin().catch((error) => store.#log.error({ path, error: messageOf(error) }, 'random.journal.failed'));
     }
@@ -83,14 +83,14 @@ export class RandomStore {
 
   /** Does nothing if the chunk exists with this version. Errors: StaleVersion (it exists with another version), NoSpace. */
   async make(chunk: string, capacityBytes: number, version: number): Promise<void> {
-    if (!this.#journal.isWanted) await this.#assertRoom();
+    if (!this.#journal.isStarted) await this.#assertFreeSpace();
     await this.#journal.begin();
     if (await this.has(chunk)) {
-      await this.#use(chunk, async (there) => there.assertCurrent({ version }));
+      await this.#use(chunk, async (existing) => existing.assertCurrent({ version }));
       return this.sync();
     }
-    await this.#assertRoom();
-    const commit = await this.#withRoom(recordBytes(chunk, 0), (journal) => {
+    await this.#assertFreeSpace();
+    const commit = await this.#withJournalSpace(recordBytes(chunk, 0), (journal) => {
       if (this.#chunks.isOpen(chunk)) return undefined;
       const made = this.#chunks.make(chunk, capacityBytes, version);
       return this.#record(journal, made, { kind: 'make' }, true);
@@ -104,7 +104,7 @@ export class RandomStore {
   async prepareClones(chunks: readonly string[]): Promise<void> {
     for (const chunk of chunks) {
       // `clone` reports the errors of single chunks.
-      if (await this.#use(chunk, async (file) => !file.isShared).catch(() => false)) return this.#settle(await this.#journal.get());
+      if (await this.#use(chunk, async (file) => !file.isShared).catch(() => false)) return this.#checkpointAll(await this.#journal.get());
     }
   }
 
@@ -128,7 +128,7 @@ export class RandomStore {
       const end = offset + bytes.length;
       if (end > file.capacityBytes) throw badRange(file, `${end} bytes exceed the capacity of ${file.capacityBytes}`);
       if (bytes.length === 0) return this.#stampOnly(file, write);
-      await this.#assertRoom();
+      await this.#assertFreeSpace();
       if (file.isShared && copyWaitMs !== undefined)
         await awaitCopy(
           chunk,
@@ -181,7 +181,7 @@ export class RandomStore {
     return this.#use(chunk, async (file) => {
       file.assertCurrent({ version: Math.min(version, file.version), stampMin });
       if (file.version < version) {
-        await this.#withRoom(recordBytes(chunk, 0), (journal) => {
+        await this.#withJournalSpace(recordBytes(chunk, 0), (journal) => {
           if (file.version >= version) return;
           file.change({ version, stamp: file.stamp || Math.max(stampMin ?? 0, FIRST_STAMP) });
           this.#record(journal, file, { kind: 'version' }, true);
@@ -216,7 +216,7 @@ export class RandomStore {
   /** Sets the chunk's end and stamp when all its blocks are up to date, and syncs everything. */
   async setEnd(chunk: string, { version, end, stamp }: { version: number; end: number; stamp?: number }): Promise<void> {
     await this.#use(chunk, (file) =>
-      this.#withRoom(recordBytes(chunk, 0), async (journal) => {
+      this.#withJournalSpace(recordBytes(chunk, 0), async (journal) => {
         file.assertCurrent({ version });
         file.change({ end, stamp });
         await this.#record(journal, file, { kind: 'version' }, true).promise;
@@ -234,7 +234,7 @@ export class RandomStore {
 
   /** Syncs everything that was acknowledged so far. */
   async sync(): Promise<void> {
-    if (this.#journal.isWanted) await (await this.#journal.get()).sync();
+    if (this.#journal.isStarted) await (await this.#journal.get()).sync();
   }
 
   /** Checks the chunk's header and the size of its file, without reading its data. Errors: NoChunk, StaleVersion, BadChecksum, BadRange, DiskFailed. */
@@ -245,7 +245,7 @@ export class RandomStore {
   /** Reads and verifies the whole chunk; calls `pause` after each piece. Errors: BadChecksum. */
   verify(chunk: string, pause = async (_bytes: number): Promise<void> => {}): Promise<void> {
     return this.#use(chunk, async (file) => {
-      await file.lookAgain();
+      await file.recheckFile();
       const step = 256 * RANDOM_BLOCK_BYTES;
       for (let at = 0; at < file.capacityBytes; at += step)
         await pause((await file.read(at, Math.min(step, file.capacityBytes - at))).length);
@@ -253,10 +253,10 @@ export class RandomStore {
   }
 
   async delete(chunk: string): Promise<void> {
-    if (!this.#journal.isWanted) return;
+    if (!this.#journal.isStarted) return;
     try {
       await this.#use(chunk, async (file) => {
-        const commit = await this.#withRoom(recordBytes(chunk, 0), (journal) => {
+        const commit = await this.#withJournalSpace(recordBytes(chunk, 0), (journal) => {
           if (file.deleted) return undefined;
           this.#chunks.forget(file);
           return this.#record(journal, file, { kind: 'delete' }, true);
@@ -271,13 +271,13 @@ export class RandomStore {
   }
 
   /** Moves a chunk that has no row in the database to quarantine. The next request for it restores it. @returns whether it existed */
-  async setAside(chunk: string, nowMs: number): Promise<boolean> {
+  async moveToQuarantine(chunk: string, nowMs: number): Promise<boolean> {
     if (!(await this.has(chunk))) return false;
-    await this.#settle(await this.#journal.get());
-    return this.#chunks.setAside(chunk, nowMs);
+    await this.#checkpointAll(await this.#journal.get());
+    return this.#chunks.moveToQuarantine(chunk, nowMs);
   }
 
-  async figures(): Promise<{ chunkBytes: number; journalBytes: number }> {
+  async usage(): Promise<{ chunkBytes: number; journalBytes: number }> {
     const chunkBytes = (await diskBytesOf(join(this.#path, 'chunks'))) + (await diskBytesOf(join(this.#path, 'shared')));
     return { chunkBytes, journalBytes: await this.#journal.usedBytes() };
   }
@@ -296,10 +296,10 @@ export class RandomStore {
 
   /** Copies everything from the journal to the chunk files. No operation may be running or follow. */
   async close(): Promise<void> {
-    this.#sinking.close();
-    const journal = this.#journal.isWanted ? await this.#journal.get().catch(() => undefined) : undefined;
+    this.#checkpointer.close();
+    const journal = this.#journal.isStarted ? await this.#journal.get().catch(() => undefined) : undefined;
     if (journal) {
-      await this.#settle(journal).catch(() => {});
+      await this.#checkpointAll(journal).catch(() => {});
       journal.close();
     }
     for (const file of this.#chunks.all()) file.close();
@@ -318,25 +318,25 @@ export class RandomStore {
     { count, head, tail }: BlockRange,
     change: (head: Uint8Array | undefined, tail: Uint8Array | undefined) => Pick<JournalRecord, 'kind' | 'firstBlock' | 'blocks'>,
   ): Promise<number> {
-    const now = (block: number | undefined, read: Uint8Array | undefined): Uint8Array | undefined => {
-      const held = block === undefined ? undefined : file.held(block);
+    const currentBytes = (block: number | undefined, read: Uint8Array | undefined): Uint8Array | undefined => {
+      const held = block === undefined ? undefined : file.buffered(block);
       return held ? (held.bytes ?? ZERO_BLOCK) : read;
     };
     for (;;) {
       if (file.isShared) await file.unshare();
-      const sunk = file.sunk;
+      const fileChangeCount = file.fileChangeCount;
       const [headRead, tailRead] = await Promise.all([head, tail].map((block) => (block === undefined ? undefined : file.block(block))));
-      const stampBefore = await this.#withRoom(recordBytes(file.id, count) + recordBytes(file.id, 0), (journal) => {
+      const stampBefore = await this.#withJournalSpace(recordBytes(file.id, count) + recordBytes(file.id, 0), (journal) => {
         file.assertCurrent(request);
-        if (file.sunk !== sunk || file.isShared) return undefined;
-        return this.#recordStamped(journal, file, request, change(now(head, headRead), now(tail, tailRead)));
+        if (file.fileChangeCount !== fileChangeCount || file.isShared) return undefined;
+        return this.#recordStamped(journal, file, request, change(currentBytes(head, headRead), currentBytes(tail, tailRead)));
       });
       if (stampBefore !== undefined) return stampBefore;
     }
   }
 
   async #stampOnly(file: RandomChunk, request: Change): Promise<number> {
-    return await this.#withRoom(recordBytes(file.id, 0), (journal) => {
+    return await this.#withJournalSpace(recordBytes(file.id, 0), (journal) => {
       file.assertCurrent(request);
       return this.#recordStamped(journal, file, request, { kind: 'version' });
     });
@@ -347,7 +347,7 @@ export class RandomStore {
     const stampBefore = file.stamp;
     file.change({ stamp: Math.max(stampBefore, stamp) });
     const commit = this.#record(journal, file, record, durable);
-    const isStamped = hasRoomForStamp(file.id, record.blocks?.length ?? 0);
+    const isStamped = canHoldStamp(file.id, record.blocks?.length ?? 0);
     await (isStamped ? commit : this.#record(journal, file, { kind: 'version' }, durable)).promise;
     return stampBefore;
   }
@@ -365,9 +365,9 @@ export class RandomStore {
   #apply(file: RandomChunk, { kind, firstBlock, blocks, sums }: JournalRecord, commit: Commit | undefined): void {
     if (kind !== 'write' && kind !== 'cut') return;
     blocks.forEach((bytes, i) => {
-      file.hold(firstBlock + i, { bytes: sums[i] === 0 ? undefined : bytes, sum: sums[i]!, commit });
+      file.buffer(firstBlock + i, { bytes: sums[i] === 0 ? undefined : bytes, sum: sums[i]!, commit });
     });
-    if (kind === 'cut') file.forgetFrom(firstBlock + blocks.length);
+    if (kind === 'cut') file.zeroFrom(firstBlock + blocks.length);
   }
 
   async #replay(record: JournalRecord): Promise<void> {
@@ -395,18 +395,18 @@ export class RandomStore {
     this.#chunks = new OpenRandomChunks(this.#path, this.#files);
     await mkdir(join(this.#path, 'chunks'), { recursive: true });
     await this.#chunks.openQuarantine();
-    await this.#files.tidy(async (chunk) => (await this.quarantine?.find(chunk)) !== undefined);
+    await this.#files.removeGarbage(async (chunk) => (await this.quarantine?.find(chunk)) !== undefined);
     const above = new DirectorySync(this.#path);
     const journal = await Journal.open(
       join(this.#path, 'journal'),
-      { segmentBytes: this.#segmentBytes, settled: () => this.#sinking.done, onTurn: () => this.#turn() },
+      { segmentBytes: this.#segmentBytes, checkpointed: () => this.#checkpointer.done, onRotate: () => this.#beginCheckpoint() },
       (record) => this.#replay(record),
     );
     await above.sync();
     above.close();
-    if (journal.hasPast) {
-      this.#turn();
-      await this.#sinking.done;
+    if (journal.wasReplayed) {
+      this.#beginCheckpoint();
+      await this.#checkpointer.done;
     }
     this.#chunks.replayed();
     await journal.begin();
@@ -417,32 +417,32 @@ export class RandomStore {
   }
 
   /** Runs `work` in a tick in which the journal has space. Errors: NoSpace, DiskFailed, and those of `work`. */
-  async #withRoom<T>(bytes: number, work: (journal: Journal) => T): Promise<T> {
+  async #withJournalSpace<T>(bytes: number, work: (journal: Journal) => T): Promise<T> {
     const journal = await this.#journal.get();
     for (;;) {
-      const room = journal.room(bytes);
-      if (!room) return work(journal);
-      this.#sinking.throwIfFailed();
-      await room;
+      const waiting = journal.waitForSpace(bytes);
+      if (!waiting) return work(journal);
+      this.#checkpointer.throwIfFailed();
+      await waiting;
     }
   }
 
   /** Checkpoints everything to the chunk files. Two rotations leave no relevant record in either segment, so the next start replays nothing. */
-  async #settle(journal: Journal): Promise<void> {
-    for (let i = 0; i < 2; i++) await journal.turn();
-    await this.#sinking.done;
+  async #checkpointAll(journal: Journal): Promise<void> {
+    for (let i = 0; i < 2; i++) await journal.rotate();
+    await this.#checkpointer.done;
   }
 
   /** Starts a checkpoint of all dirty chunks. */
-  #turn(): void {
-    this.#sinking.begin(
+  #beginCheckpoint(): void {
+    this.#checkpointer.begin(
       [...this.#chunks.all()].filter((file) => !file.isClean),
       this.#chunks,
     );
   }
 
-  async #assertRoom(): Promise<void> {
-    this.#sinking.throwIfFailed();
+  async #assertFreeSpace(): Promise<void> {
+    this.#checkpointer.throwIfFailed();
     await this.#space.assert();
   }
 

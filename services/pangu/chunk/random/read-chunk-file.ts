@@ -55,7 +55,7 @@ export async function readChunkFile(paths: { path: string; linkPath: string }, c
 export async function findTable(fd: number, { chunk, capacityBytes, tableCrc }: Stub): Promise<{ turn: number; table: Uint32Array }> {
   const regions = await readRegions(fd, capacityBytes);
   const [found] = regions
-    .flatMap(({ whole }, turn) => (whole && crc(tableBytes(whole.table)) === tableCrc ? [{ ...whole, turn }] : []))
+    .flatMap(({ whole }, slot) => (whole && crc(tableBytes(whole.table)) === tableCrc ? [{ ...whole, turn: slot }] : []))
     .sort(newestFirst);
   if (!found) throw damaged(chunk);
   return found;
@@ -86,9 +86,9 @@ async function readNewest(fd: number, firstPage: Buffer, chunk: string, base: nu
 
 function readRegions(fd: number, capacityBytes: number): Promise<{ whole: Region | undefined; empty: boolean }[]> {
   return Promise.all(
-    [0, 1].map(async (turn) => {
+    [0, 1].map(async (slot) => {
       const bytes = Buffer.alloc(regionBytes(capacityBytes));
-      await pread(fd, bytes, regionOffset(capacityBytes, turn));
+      await pread(fd, bytes, regionOffset(capacityBytes, slot));
       return { whole: decodeRegion(bytes, crc), empty: bytes.every((byte) => byte === 0) };
     }),
   );

@@ -95,7 +95,7 @@ export class SharedFiles {
   async unshare(stored: StoredChunk): Promise<void> {
     const { chunk } = stored.state;
     if (await this.#isStub(chunk)) {
-      const { nlink } = await onDisk(stat(this.linkPath(chunk)));
+      const { nlink } = await withDiskError(stat(this.linkPath(chunk)));
       await this.#replace(stored, (path) => (nlink === 1 ? this.#takeOver(stored, path) : this.#copy(stored, path)));
       faultPoint('unshare.replaced');
     } else await this.#chunksSync.sync();
@@ -103,11 +103,11 @@ export class SharedFiles {
   }
 
   removeLink(chunk: string): Promise<void> {
-    return onDisk(rm(this.linkPath(chunk), { force: true }));
+    return withDiskError(rm(this.linkPath(chunk), { force: true }));
   }
 
   /** Removes temporary files and links without a stub. A crash leaves them, and so does an older version that deletes a chunk. Call it at startup. */
-  async tidy(isQuarantined: (chunk: string) => Promise<boolean>): Promise<void> {
+  async removeGarbage(isQuarantined: (chunk: string) => Promise<boolean>): Promise<void> {
     const names = await readdir(this.#shared).catch(() => []);
     if (names.length > 0) await this.#chunksSync.sync();
     for (const name of names) {
@@ -134,12 +134,12 @@ export class SharedFiles {
 
   async #link(file: string, chunk: string): Promise<void> {
     if (!this.#hasDirectory) {
-      await onDisk(mkdir(this.#shared, { recursive: true }));
+      await withDiskError(mkdir(this.#shared, { recursive: true }));
       await withFile(dirname(this.#shared), constants.O_RDONLY, fsync);
       this.#hasDirectory = true;
     }
     await this.removeLink(chunk);
-    await onDisk(link(file, this.linkPath(chunk)));
+    await withDiskError(link(file, this.linkPath(chunk)));
     await this.#sharedSync.sync();
   }
 
@@ -182,7 +182,7 @@ export class SharedFiles {
         const read = await pread(from, buffer.subarray(0, count * RANDOM_BLOCK_BYTES), at);
         await pwrite(to, [buffer.subarray(0, read)], at);
       }
-      for (const turn of [0, 1]) await writeRegion(to, stored, turn);
+      for (const slot of [0, 1]) await writeRegion(to, stored, slot);
       await fdatasync(to);
     };
     const bytes = dataOffset + ranges.reduce((sum, { count }) => sum + count, 0) * RANDOM_BLOCK_BYTES;
@@ -197,8 +197,8 @@ export class SharedFiles {
     await this.#sharedSync.sync(); // the links of other chunks must not come back after a power failure
     await withFile(shared, constants.O_RDWR, async (fd) => {
       const { turn: inUse } = await findTable(fd, { ...stored.state, tableCrc: crc(tableBytes(stored.table)) });
-      for (const turn of [1 - inUse, inUse]) {
-        await writeRegion(fd, stored, turn);
+      for (const slot of [1 - inUse, inUse]) {
+        await writeRegion(fd, stored, slot);
         await fdatasync(fd);
         faultPoint('unshare.region-written');
       }
@@ -208,12 +208,12 @@ export class SharedFiles {
 }
 
 /** The region of the current checkpoint gets that checkpoint's sequence number; the other region gets the previous number. */
-function writeRegion(fd: number, { state, table }: StoredChunk, turn: number): Promise<void> {
-  const sequence = state.sequence % 2 === turn ? state.sequence : state.sequence - 1;
-  return pwrite(fd, [encodeRegion({ ...state, sequence }, table, crc)], regionOffset(state.capacityBytes, turn));
+function writeRegion(fd: number, { state, table }: StoredChunk, slot: number): Promise<void> {
+  const sequence = state.sequence % 2 === slot ? state.sequence : state.sequence - 1;
+  return pwrite(fd, [encodeRegion({ ...state, sequence }, table, crc)], regionOffset(state.capacityBytes, slot));
 }
 
-function onDisk<T>(call: Promise<T>): Promise<T> {
+function withDiskError<T>(call: Promise<T>): Promise<T> {
   return call.catch((error) => {
     throw diskError(error, 'share a chunk file');
   });

@@ -4,13 +4,13 @@ import { ChunkError } from '../../chunk-contract.ts';
 import { diskError } from '../disk.ts';
 
 /** How long a measurement of free space is cached. Two journal segments cannot fill up in less time. */
-const LOOK_MS = 1_000;
+const MEASURE_MS = 1_000;
 
 /** Reserves disk space for acknowledged writes that are not in the chunk files yet. */
 export class SpareSpace {
   readonly #path: string;
   readonly #spareBytes: number;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #measuredAtMs = Number.NEGATIVE_INFINITY;
   #freeBytes = Number.POSITIVE_INFINITY;
   #reservedBytes = 0;
 
@@ -20,15 +20,15 @@ export class SpareSpace {
   }
 
   async freeBytes(): Promise<number> {
-    const { bavail, bsize } = await this.#look();
+    const { bavail, bsize } = await this.#statfs();
     return bavail * bsize;
   }
 
   /** Errors: NoSpace. */
   async assert(): Promise<void> {
     const nowMs = performance.now();
-    if (nowMs - this.#lookedAtMs > LOOK_MS) {
-      this.#lookedAtMs = nowMs;
+    if (nowMs - this.#measuredAtMs > MEASURE_MS) {
+      this.#measuredAtMs = nowMs;
       this.#freeBytes = await this.freeBytes();
     }
     if (this.#freeBytes < this.#spareBytes)
@@ -53,7 +53,7 @@ export class SpareSpace {
   }
 
   /** Creates the directory if nothing was stored yet. */
-  async #look(): Promise<StatsFs> {
+  async #statfs(): Promise<StatsFs> {
     try {
       await mkdir(this.#path, { recursive: true });
       return await statfs(this.#path);

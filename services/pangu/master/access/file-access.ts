@@ -12,26 +12,26 @@ import type { MasterContext } from '../context.ts';
  * A removed file has no path to check. Its random id is only known to clients that opened it while they had permission. They can continue to read
  * it, but it cannot be written.
  */
-export type Named = { file: string } | { chunk: string };
+export type FileRef = { file: string } | { chunk: string };
 
 /** Paths have at most 4,096 bytes, so at most half as many names. */
 const DEPTH_MAX = 2_048;
 
 /** Checks the caller's permission for the file's path; throws KuafuError PermissionDenied. Without authentication, everything is allowed. */
-export async function assertMay(context: MasterContext, caller: Caller, operation: string, named: Named): Promise<void> {
+export async function assertPermitted(context: MasterContext, caller: Caller, operation: string, ref: FileRef): Promise<void> {
   if (caller === NOBODY || caller.refusal(operation, pathResource('/', context.cluster)) === undefined) return;
-  const path = await pathOf(context, named);
+  const path = await pathOf(context, ref);
   if (path === undefined) return;
   const reason = caller.refusal(operation, pathResource(path, context.cluster));
   if (reason === undefined) return;
   // The caller gets neither the path nor the reason, because both would reveal where another user's file is.
-  const details = { operation, ...named };
+  const details = { operation, ...ref };
   throw new KuafuError('PermissionDenied', `this caller may not ${operation} that file`, { details, cause: new Error(reason) });
 }
 
 /** The current or future path of a file. Undefined if it does not exist or is not in the tree. */
-export async function pathOf({ db }: MasterContext, named: Named): Promise<string | undefined> {
-  const file = 'file' in named ? sql`${named.file}` : sql`(select file from pangu.chunks where id = ${named.chunk})`;
+export async function pathOf({ db }: MasterContext, ref: FileRef): Promise<string | undefined> {
+  const file = 'file' in ref ? sql`${ref.file}` : sql`(select file from pangu.chunks where id = ${ref.chunk})`;
   // The rows lead from the file up to the root. If the last row is the root, the file is in the tree.
   const up = await rows<{ id: string; name: string; target: string | null }>(
     db,

@@ -6,12 +6,14 @@ import type { MasterContext } from '../context.ts';
 
 /** Adds a ticket for the caller to the locations of chunks. The caller's permission was checked before. */
 function ticketFor({ tickets }: MasterContext, { caller }: CallContext, operation: TicketOperation) {
-  return <T extends { chunk: string }>(place: T): T & { ticket?: string } =>
-    tickets ? { ...place, ticket: tickets.make({ chunk: place.chunk, operation, token: caller.token }, systemClock.nowMs()) } : place;
+  return <T extends { chunk: string }>(location: T): T & { ticket?: string } =>
+    tickets
+      ? { ...location, ticket: tickets.make({ chunk: location.chunk, operation, token: caller.token }, systemClock.nowMs()) }
+      : location;
 }
 
 /** Wraps a handler whose reply lists chunks, and adds a read ticket to each. */
-export function readers(context: MasterContext) {
+export function withReadTickets(context: MasterContext) {
   return <Request, Reply extends { chunks: LocatedChunk[] }>(handle: (request: Request, call: CallContext) => Promise<Reply>) =>
     async (request: Request, call: CallContext): Promise<Reply> => {
       const reply = await handle(request, call);
@@ -29,5 +31,5 @@ function withTicket(operation: TicketOperation) {
       ticketFor(context, call, operation)(await handle(request, call));
 }
 
-export const reader = withTicket('read');
-export const writers = withTicket('write');
+export const withReadTicket = withTicket('read');
+export const withWriteTicket = withTicket('write');

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { lt } from 'drizzle-orm';
 import type { Clock } from '../../../base/clock.ts';
-import { type Database, isDatabaseAway } from '../../../base/database.ts';
+import { type Database, isDatabaseUnavailable } from '../../../base/database.ts';
 import type { Logger } from '../../../base/log.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import { TICKET_KEY_MS, TICKET_MS, ticketKeyId } from '../../core/ticket.ts';
@@ -9,7 +9,7 @@ import { ticketKeys } from '../../tables.ts';
 import type { TicketKey, Tickets } from '../../tickets.ts';
 
 /** How often a master checks for a new daily key. Until then it signs tickets with the previous one. */
-const LOOK_MS = 60_000;
+const CHECK_MS = 60_000;
 
 /** Returns the keys in the table, including today's, which is created if no other master has done so. Deletes keys whose tickets have all expired. */
 export async function loadTicketKeys(db: Database, nowMs: number): Promise<{ keys: TicketKey[]; current: string }> {
@@ -32,5 +32,5 @@ export async function followTicketKeys(options: { db: Database; tickets: Tickets
     tickets.setKeys(keys, current);
   };
   await round();
-  return startLoop({ name: 'ticket-keys', intervalMs: LOOK_MS, clock, log, isPassing: isDatabaseAway, round });
+  return startLoop({ name: 'ticket-keys', intervalMs: CHECK_MS, clock, log, isPassing: isDatabaseUnavailable, round });
 }

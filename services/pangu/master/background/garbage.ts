@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
-import { type Database, inTransaction, isDatabaseAway, type Queryable, rows } from '../../../base/database.ts';
+import { type Database, inTransaction, isDatabaseUnavailable, type Queryable, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import { DELETE_MAX } from '../../chunk-contract.ts';
@@ -9,7 +9,7 @@ import { unlessHeld } from '../chunks/hold-deletions.ts';
 import type { MasterContext } from '../context.ts';
 import { endRemovedLogs } from '../logs/removed-logs.ts';
 import { discardLateCopies } from '../replicas/copy-replica.ts';
-import { judgeSpares, type Undecided } from './spares.ts';
+import { checkSpares, type Undecided } from './spares.ts';
 
 /**
  * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
@@ -46,14 +46,14 @@ export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pau
     return emptyRounds === 0 ? 0 : pauseMs * (emptyRounds < IDLE.afterRounds ? 1 : IDLE.factor);
   };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
-  return startLoop({ name: 'garbage', ...timing, log: context.log, isPassing: isDatabaseAway, round });
+  return startLoop({ name: 'garbage', ...timing, log: context.log, isPassing: isDatabaseUnavailable, round });
 }
 
 /** Runs one round; returns true if there may be more to do at once. */
 export async function collectOnce(context: MasterContext, graceMs: number, undecided: Undecided = new Map()): Promise<boolean> {
   await endRemovedLogs(context);
   const collected = await collectInodes(context.db, graceMs);
-  const judged = await judgeSpares(context, undecided);
+  const judged = await checkSpares(context, undecided);
   const deleted = (await unlessHeld(context.db, () => deleteChunks(context))) ?? false;
   await discardLateCopies(context.db);
   await context.db.execute(sql`delete from pangu.requests where keep_until < now()`);

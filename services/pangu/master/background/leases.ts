@@ -1,9 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
-import { isDatabaseAway, rows } from '../../../base/database.ts';
+import { isDatabaseUnavailable, rows } from '../../../base/database.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
-import { type PlacementWish, placeReplicas } from '../../core/placement.ts';
+import { type PlacementRequest, placeReplicas } from '../../core/placement.ts';
 import type { MasterContext } from '../context.ts';
 import { NO_WRITER } from '../files/lease.ts';
 import { recoverFile } from '../files/recover-file.ts';
@@ -38,12 +38,12 @@ const MARK_KEEP_HOURS = 24;
 export function startLeaseLoop(context: MasterContext, writers: WatchedWriters, { intervalMs = 10_000 }: LeaseOptions = {}): Loop {
   const round = async (signal: AbortSignal): Promise<void> => {
     await recoverOnce(context, writers, signal);
-    await endLeftLogs(context);
-    await endShortLogs(context);
+    await sealLogsOnLeavingServers(context);
+    await sealUnderReplicatedLogs(context);
     await limitLogs(context);
     await context.db.execute(sql`delete from pangu.log_marks where at < now() - make_interval(hours => ${MARK_KEEP_HOURS})`);
   };
-  const loop = startLoop({ name: 'leases', intervalMs, clock: systemClock, log: context.log, isPassing: isDatabaseAway, round });
+  const loop = startLoop({ name: 'leases', intervalMs, clock: systemClock, log: context.log, isPassing: isDatabaseUnavailable, round });
   writers.onGone(loop.wake);
   return loop;
 }
@@ -68,7 +68,7 @@ async function recoverOnce(context: MasterContext, writers: WatchedWriters, sign
 }
 
 /** Seals chunks of logs that have a replica on a server that is draining, or that was down for too long to be restarting. */
-async function endLeftLogs(context: MasterContext): Promise<void> {
+async function sealLogsOnLeavingServers(context: MasterContext): Promise<void> {
   const { db, chunkServers } = context;
   const away = await rows<{ id: string }>(
     db,
@@ -77,16 +77,16 @@ async function endLeftLogs(context: MasterContext): Promise<void> {
   const draining = chunkServers.list().filter((server) => server.draining);
   const left = [...away.filter(({ id }) => !chunkServers.get(id)), ...draining].map(({ id }) => id);
   if (left.length === 0) return;
-  const there = sql`exists (
+  const hasReplicaThere = sql`exists (
     select from pangu.replicas r where r.chunk = c.id and r.node in (select jsonb_array_elements_text(${JSON.stringify(left)}::jsonb))
   )`;
-  await endOpenLogs(context, there, `${left.join(', ')}: down or draining`);
+  await endOpenLogs(context, hasReplicaThere, `${left.join(', ')}: down or draining`);
 }
 
 /** Seals under-replicated chunks of logs if the next chunk would get more replicas. */
-async function endShortLogs(context: MasterContext): Promise<void> {
+async function sealUnderReplicatedLogs(context: MasterContext): Promise<void> {
   const { db, chunkServers, random } = context;
-  const short = await rows<PlacementWish & { chunk: string; held: number }>(
+  const short = await rows<PlacementRequest & { chunk: string; held: number }>(
     db,
     sql`
       select chunk, held, replicas, "chunkBytes" from (
@@ -96,8 +96,8 @@ async function endShortLogs(context: MasterContext): Promise<void> {
       ) open where held < replicas limit ${BATCH}`,
   );
   const servers = chunkServers.list();
-  const longer = short.flatMap(({ chunk, held, ...wish }) => {
-    const now = placeReplicas(servers, wish, random);
+  const longer = short.flatMap(({ chunk, held, ...request }) => {
+    const now = placeReplicas(servers, request, random);
     return now.kind === 'placed' && now.nodes.length > held ? [chunk] : [];
   });
   if (longer.length === 0) return;

@@ -1,13 +1,13 @@
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
-import { type Database, isDatabaseAway, rows } from '../../../base/database.ts';
+import { type Database, isDatabaseUnavailable, rows } from '../../../base/database.ts';
 import { startLoop } from '../../../base/loop.ts';
 import { CHUNK_STATES } from '../../core/states.ts';
 import { SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /** A snapshot of cluster-wide statistics from the tables. */
-export interface Figures {
+export interface ClusterStats {
   files: number;
   fileBytes: number;
   chunksByState: Record<string, number>;
@@ -18,15 +18,15 @@ export interface Figures {
 
 const MEASURE_MS = 5_000;
 /** The pause is at least this many times the duration of the queries, so on a large cluster they use at most a twentieth of one core. */
-const PAUSE_SHARE = 19;
+const PAUSE_FACTOR = 19;
 
 /** Queries the statistics periodically, so that scrapes do not wait for the database. @returns the last values; none while Postgres is down */
 export function startMeasuring(
   context: MasterContext,
   { pauseMs = MEASURE_MS }: { pauseMs?: number } = {},
-): { figures(): Figures | undefined; stop(): Promise<void> } {
+): { figures(): ClusterStats | undefined; stop(): Promise<void> } {
   const { db, chunkServers, log } = context;
-  let figures: Figures | undefined;
+  let figures: ClusterStats | undefined;
   const round = async (): Promise<number> => {
     const startedMs = performance.now();
     const nodes = chunkServers.list().map(({ id }) => id);
@@ -34,10 +34,10 @@ export function startMeasuring(
       figures = undefined;
       throw error;
     });
-    return Math.max(pauseMs, (performance.now() - startedMs) * PAUSE_SHARE);
+    return Math.max(pauseMs, (performance.now() - startedMs) * PAUSE_FACTOR);
   };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
-  const { stop } = startLoop({ name: 'measure', ...timing, log, isPassing: isDatabaseAway, round });
+  const { stop } = startLoop({ name: 'measure', ...timing, log, isPassing: isDatabaseUnavailable, round });
   return { figures: () => figures, stop };
 }
 
@@ -45,7 +45,7 @@ export function startMeasuring(
  * Each query reads its table once. A chunk is under-replicated if it has fewer replicas than its file wants, whatever the number of nodes.
  * Removed files and open chunks, whose writers manage the replicas, do not count.
  */
-export async function measure(db: Database, nodes: readonly string[]): Promise<Figures> {
+export async function measure(db: Database, nodes: readonly string[]): Promise<ClusterStats> {
   const [[files], chunks, [replication], replicas] = await Promise.all([
     rows<{ files: number; bytes: number }>(
       db,

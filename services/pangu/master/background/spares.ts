@@ -5,7 +5,7 @@ import { noteReplicas } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { DEAD } from '../replicas/dead-nodes.ts';
-import { isUseless, judgeReplica, type Verdict } from '../replicas/judge-replica.ts';
+import { isUnusable, type Verdict, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
  * A spare is a replica that a writer dropped because its server did not answer. The remaining replicas are not verified yet, so the spare stays on
@@ -25,13 +25,13 @@ interface Spare {
 const BATCH = 8;
 const SEAL_TIMEOUT_MS = 10_000;
 /** Pause before an undecided spare is checked again, because this reads whole chunks. */
-const AGAIN_MS = 60_000;
+const RECHECK_MS = 60_000;
 
 /** The time until which an undecided spare is skipped, by `<chunk>/<node>`, in monotonic ms. */
 export type Undecided = Map<string, number>;
 
 /** Checks a batch of spares, and releases or reinstates each. @returns whether there may be more to do at once */
-export async function judgeSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
+export async function checkSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
   const { db, chunkServers, log } = context;
   // Spares of removed files are not needed. A replica of a random file is only dropped for a write, so it is stale.
   await db.execute(sql`
@@ -56,8 +56,8 @@ export async function judgeSpares(context: MasterContext, undecided: Undecided):
     const key = `${chunk}/${node}`;
     if (undecided.has(key)) continue;
     try {
-      undecided.set(key, nowMs + AGAIN_MS);
-      if (!(await mayGo(context, spare))) continue;
+      undecided.set(key, nowMs + RECHECK_MS);
+      if (!(await canDelete(context, spare))) continue;
       await db.execute(sql`update pangu.garbage set spare = false where chunk = ${chunk} and node = ${node}`);
       settled++;
     } catch (error) {
@@ -70,27 +70,27 @@ export async function judgeSpares(context: MasterContext, undecided: Undecided):
 }
 
 /** Returns whether the spare can be deleted. If the other replicas are unusable, it becomes a replica again and is kept. */
-async function mayGo(context: MasterContext, spare: Spare): Promise<boolean> {
+async function canDelete(context: MasterContext, spare: Spare): Promise<boolean> {
   const { chunk, length, nodes } = spare;
-  if (spare.isShort && (await judgeReplica(context, chunk, spare.node, length)).kind === 'good')
-    return !(await countAgain(context, spare, 'it missed nothing, and the chunk lacks replicas'));
+  if (spare.isShort && (await verifyReplica(context, chunk, spare.node, length)).kind === 'good')
+    return !(await reinstate(context, spare, 'it missed nothing, and the chunk lacks replicas'));
   const verdicts: Verdict[] = [];
   for (const node of nodes) {
-    const verdict = await judgeReplica(context, chunk, node, length);
+    const verdict = await verifyReplica(context, chunk, node, length);
     if (verdict.kind === 'good') return true;
     verdicts.push(verdict);
   }
   // Replicas on servers that are down may be valid.
-  if (!verdicts.every(isUseless) && (await judgeReplica(context, chunk, spare.node, length)).kind !== 'good') return false;
-  if (!(await countAgain(context, spare, 'none of the remaining replicas was found valid'))) return true;
+  if (!verdicts.every(isUnusable) && (await verifyReplica(context, chunk, spare.node, length)).kind !== 'good') return false;
+  if (!(await reinstate(context, spare, 'none of the remaining replicas was found valid'))) return true;
   for (const [i, node] of nodes.entries()) {
-    if (isUseless(verdicts[i]!)) await reportBadReplica(context, { chunk, node, reason: verdicts[i]!.reason });
+    if (isUnusable(verdicts[i]!)) await reportBadReplica(context, { chunk, node, reason: verdicts[i]!.reason });
   }
   return false;
 }
 
 /** Makes a spare a replica again. @returns false if its server has no bytes of the chunk */
-async function countAgain(
+async function reinstate(
   { db, chunkServers, chunkServerAt, log }: MasterContext,
   { chunk, node, length }: Spare,
   cause: string,
@@ -100,8 +100,8 @@ async function countAgain(
   if (found.length === 0) return false;
   if (found.length > length) await call.seal({ node, chunk, length, durable: true }, { timeoutMs: SEAL_TIMEOUT_MS });
   await inTransaction(db, async (tx) => {
-    const there = await rows(tx, sql`select id from pangu.chunks where id = ${chunk} and length = ${length} for update`);
-    if (there.length === 0) return;
+    const locked = await rows(tx, sql`select id from pangu.chunks where id = ${chunk} and length = ${length} for update`);
+    if (locked.length === 0) return;
     const kept = await rows(tx, sql`delete from pangu.garbage where chunk = ${chunk} and node = ${node} and spare returning chunk`);
     if (kept.length === 0) return; // another master has handled it
     await tx.execute(sql`insert into pangu.replicas (chunk, node) values (${chunk}, ${node}) on conflict do nothing`);

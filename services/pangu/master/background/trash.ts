@@ -1,5 +1,5 @@
 import { systemClock } from '../../../base/clock.ts';
-import { isDatabaseAway } from '../../../base/database.ts';
+import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import type { MasterContext } from '../context.ts';
 import { trashRetentionMs } from '../settings.ts';
@@ -20,5 +20,5 @@ export function startTrashLoop(context: MasterContext, { intervalMs = 60_000 }: 
     const emptied = await emptyTrash(context, { beforeMs: systemClock.nowMs() - (await trashRetentionMs(db)) });
     if (emptied > 0) log.info({ emptied }, 'trash.emptied');
   };
-  return startLoop({ name: 'trash', intervalMs, firstMs: 0, clock: systemClock, log, isPassing: isDatabaseAway, round });
+  return startLoop({ name: 'trash', intervalMs, firstMs: 0, clock: systemClock, log, isPassing: isDatabaseUnavailable, round });
 }

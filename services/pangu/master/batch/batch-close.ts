@@ -2,12 +2,12 @@ import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
 import { type Database, rows } from '../../../base/database.ts';
 import type { masterService } from '../../master-contract.ts';
-import { INODE_COLUMNS, type Inode, takenForOne } from '../tree/inodes.ts';
-import { appearInBatch } from './batch-appear.ts';
+import { INODE_COLUMNS, type Inode, singleRowHint } from '../tree/inodes.ts';
+import { commitHiddenInBatch } from './batch-commit-hidden.ts';
 
 type Request = z.output<(typeof masterService.methods.commit)['request']>;
 
-export interface CommitAsked {
+export interface CloseRequest {
   readonly file: string;
   readonly epoch: number;
   readonly chunk: string;
@@ -15,7 +15,7 @@ export interface CommitAsked {
 }
 
 /** Converts a `commit` request for the batched fast path; undefined unless it closes a file of one sealed chunk without lost replicas. */
-export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | undefined {
+export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRequest | undefined {
   const [written, ...more] = chunks;
   if (!close || !written || more.length > 0 || epoch === undefined) return undefined;
   const { chunk, offset, length, state, lost } = written;
@@ -28,20 +28,20 @@ export function toClose({ file, chunks, close, epoch }: Request): CommitAsked | 
  * added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks before closing. The
  * row is locked, so it can be found again by its `ctid`.
  */
-export async function closeInBatch(db: Database, asked: CommitAsked[]): Promise<(Inode | undefined)[]> {
-  const closed = await closeAtPaths(db, asked);
-  const left = asked.filter(({ file }) => !closed.has(file));
-  for (const inode of left.length > 0 ? await appearInBatch(db, left) : []) if (inode) closed.set(inode.id, inode);
-  return asked.map(({ file }) => closed.get(file));
+export async function closeInBatch(db: Database, requests: CloseRequest[]): Promise<(Inode | undefined)[]> {
+  const closed = await closeAtPaths(db, requests);
+  const left = requests.filter(({ file }) => !closed.has(file));
+  for (const inode of left.length > 0 ? await commitHiddenInBatch(db, left) : []) if (inode) closed.set(inode.id, inode);
+  return requests.map(({ file }) => closed.get(file));
 }
 
-async function closeAtPaths(db: Database, asked: CommitAsked[]): Promise<Map<string, Inode>> {
+async function closeAtPaths(db: Database, requests: CloseRequest[]): Promise<Map<string, Inode>> {
   const closed = await rows<Inode>(
     db,
     sql`
       with requested as materialized (
-        select * from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
-        where ${sql.raw(takenForOne('file'))} order by file
+        select * from jsonb_to_recordset(${JSON.stringify(requests)}::jsonb) as requested (file text, epoch bigint, chunk text, length bigint)
+        where ${sql.raw(singleRowHint('file'))} order by file
       ), file as materialized (
         select i.id, i.row_id, requested.chunk, requested.length from requested cross join lateral (
           select i.id, i.ctid as row_id from pangu.inodes i

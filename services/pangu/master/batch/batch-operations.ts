@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
-import { acceptedSettings, type Database, isDatabaseAway, type OpenDatabase, openDatabase } from '../../../base/database.ts';
+import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
 import { Gather } from '../../../base/gather.ts';
 import type { ParsedPath } from '../../core/path.ts';
 import type { masterService } from '../../master-contract.ts';
@@ -9,7 +9,7 @@ import type { MasterContext } from '../context.ts';
 import { type Created, createdOf, insertFiles, newFile } from '../files/new-file.ts';
 import { CHUNKS, type WithChunks } from '../ops/open.ts';
 import { chunkBytesBelow, type Found, type Inode, walk, walkToEnds } from '../tree/inodes.ts';
-import { type CommitAsked, closeInBatch } from './batch-close.ts';
+import { type CloseRequest, closeInBatch } from './batch-close.ts';
 
 /**
  * Request batching. For small files, most of a master's work is the SQL statement: the round trip to Postgres, its plan and its commit. So concurrent
@@ -17,12 +17,12 @@ import { type CommitAsked, closeInBatch } from './batch-close.ts';
  * in time between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the unbatched
  * operation, which handles all cases and reports errors.
  */
-export interface Together {
+export interface BatchedOperations {
   readonly stat: Gather<Names, Found<Inode>>;
   readonly open: Gather<Names, Found<Inode & WithChunks>>;
   /** An undefined result means that the caller must run the unbatched operation. */
-  readonly create: Gather<CreateAsked, Created | undefined>;
-  readonly close: Gather<CommitAsked, Inode | undefined>;
+  readonly create: Gather<CreateRequest, Created | undefined>;
+  readonly close: Gather<CloseRequest, Inode | undefined>;
 }
 
 type Names = readonly string[];
@@ -30,16 +30,17 @@ type Names = readonly string[];
 /** Concurrent statements. While they run, the next batch is collected. Two use both processors of a small host. */
 const AT_ONCE = 2;
 /** Larger batches save nothing, and delay their first request. */
-const MOST = 64;
+const BATCH_MAX = 64;
 const NOTHING = sql``;
 
-export function batchOperations(context: MasterContext, db: Database): Together {
+export function batchOperations(context: MasterContext, db: Database): BatchedOperations {
   const gather = <Item, Result>(
     work: (items: Item[]) => Promise<Result[]>,
     alone: (item: Item) => Promise<Result>,
   ): Gather<Item, Result> => {
-    const unlessAway = (item: Item, error: unknown): Promise<Result> => (isDatabaseAway(error) ? Promise.reject(error) : alone(item));
-    return new Gather({ work, alone: unlessAway, atOnce: AT_ONCE, most: MOST });
+    const retryAlone = (item: Item, error: unknown): Promise<Result> =>
+      isDatabaseUnavailable(error) ? Promise.reject(error) : alone(item);
+    return new Gather({ work, onItemFailed: retryAlone, concurrency: AT_ONCE, batchSizeMax: BATCH_MAX });
   };
   const stat = (paths: Names[]) => walkToEnds<object>(db, paths, NOTHING);
   const open = (paths: Names[]) => walkToEnds<WithChunks>(db, paths, CHUNKS);
@@ -47,8 +48,8 @@ export function batchOperations(context: MasterContext, db: Database): Together 
   return {
     stat: gather(stat, async (names) => (await stat([names]))[0]!),
     open: gather(open, async (names) => (await open([names]))[0]!),
-    create: gather((asked) => createInBatch(context, db, asked), notDone),
-    close: gather((asked) => closeInBatch(db, asked), notDone),
+    create: gather((requests) => createInBatch(context, db, requests), notDone),
+    close: gather((requests) => closeInBatch(db, requests), notDone),
   };
 }
 
@@ -70,7 +71,7 @@ const QUICK_SETTINGS = {
   lock_timeout: '100ms',
 };
 
-interface CreateAsked {
+interface CreateRequest {
   readonly request: z.output<(typeof masterService.methods.create)['request']>;
   readonly parsed: ParsedPath;
   readonly owner: string;
@@ -80,12 +81,12 @@ interface CreateAsked {
  * Creates files whose directory exists and whose name is free (or, in mode `w`, belongs to a file). One statement checks all of them, and one
  * creates them with their first chunks. Returns undefined for files that were not created.
  */
-async function createInBatch(context: MasterContext, db: Database, asked: CreateAsked[]): Promise<(Created | undefined)[]> {
+async function createInBatch(context: MasterContext, db: Database, requests: CreateRequest[]): Promise<(Created | undefined)[]> {
   const walked = await walk(
     db,
-    asked.map(({ parsed }) => parsed.names),
+    requests.map(({ parsed }) => parsed.names),
   );
-  const planned = asked.map(({ request, parsed, owner }, i) => {
+  const planned = requests.map(({ request, parsed, owner }, i) => {
     const { names } = parsed;
     const inodes = walked[i]!;
     const parent = names.length > 0 ? inodes[names.length - 1] : undefined;
@@ -93,7 +94,7 @@ async function createInBatch(context: MasterContext, db: Database, asked: Create
     if (parent?.type !== 'directory' || existing?.id === request.file) return undefined;
     if (existing && (request.mode === 'wx' || existing.type !== 'file')) return undefined;
     const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes);
-    const placed = placeOrNot(context, { ...request, chunkBytes });
+    const placed = tryPlaceChunk(context, { ...request, chunkBytes });
     if (!placed) return undefined;
     return newFile(request, { parent: parent.id, name: names.at(-1)!, chunkBytes, owner }, placed);
   });
@@ -104,9 +105,9 @@ async function createInBatch(context: MasterContext, db: Database, asked: Create
 }
 
 /** Places a chunk, or returns undefined; the unbatched operation then reports why placement failed. */
-function placeOrNot(context: MasterContext, wish: Parameters<typeof placeChunk>[1]): PlacedChunk | undefined {
+function tryPlaceChunk(context: MasterContext, request: Parameters<typeof placeChunk>[1]): PlacedChunk | undefined {
   try {
-    return placeChunk(context, wish);
+    return placeChunk(context, request);
   } catch {
     return undefined;
   }

@@ -4,7 +4,7 @@ import { newId } from '../../../base/ids.ts';
 import { quantity } from '../../../base/units.ts';
 import { PanguError } from '../../contract.ts';
 import type { LedgerKind } from '../../core/ledger.ts';
-import { type PlacementWish, placeReplicas } from '../../core/placement.ts';
+import { type PlacementRequest, placeReplicas } from '../../core/placement.ts';
 import { type Distance, distanceOf } from '../../core/replica-order.ts';
 import type { Allocation, LocatedChunk, Replica } from '../../master-contract.ts';
 import type { MasterContext } from '../context.ts';
@@ -19,9 +19,9 @@ export interface PlacedChunk {
 }
 
 /** Chooses the id and the nodes of a new chunk, without writing anything. Errors: ENOSPC, EIO (no chunk server is available). */
-export function placeChunk({ chunkServers, random }: MasterContext, wish: PlacementWish & { minReplicas?: number }): PlacedChunk {
-  const { minReplicas = 1 } = wish;
-  const placement = placeReplicas(chunkServers.list(), wish, random);
+export function placeChunk({ chunkServers, random }: MasterContext, request: PlacementRequest & { minReplicas?: number }): PlacedChunk {
+  const { minReplicas = 1 } = request;
+  const placement = placeReplicas(chunkServers.list(), request, random);
   switch (placement.kind) {
     case 'placed':
       if (placement.nodes.length < minReplicas)
@@ -29,17 +29,17 @@ export function placeChunk({ chunkServers, random }: MasterContext, wish: Placem
           'EIO',
           `only ${quantity(placement.nodes.length, 'chunk server is available', 'chunk servers are available')}, but the file needs at least ${minReplicas}`,
           {
-            details: { excluded: wish.exclude ?? [], minReplicas },
+            details: { excluded: request.exclude ?? [], minReplicas },
           },
         );
       return { chunk: newId('c'), nodes: placement.nodes };
     case 'noSpace':
       throw new PanguError(
         'ENOSPC',
-        `no chunk server has ${wish.chunkBytes} bytes free, which a chunk of this file needs; the space of removed files is freed within a minute`,
+        `no chunk server has ${request.chunkBytes} bytes free, which a chunk of this file needs; the space of removed files is freed within a minute`,
       );
     case 'noServer':
-      throw new PanguError('EIO', 'no chunk server is available', { details: { excluded: wish.exclude ?? [] } });
+      throw new PanguError('EIO', 'no chunk server is available', { details: { excluded: request.exclude ?? [] } });
   }
 }
 
@@ -63,7 +63,7 @@ export async function findAllocation(context: MasterContext, file: string, index
  */
 export async function locateChunks(context: MasterContext, file: string, near?: string): Promise<LocatedChunk[]> {
   const [found] = await rows<{ chunks: FoundChunk[] }>(context.db, sql`select ${chunksOf(sql`${file}::text`)} as chunks`);
-  return located(context, found!.chunks, near);
+  return toLocatedChunks(context, found!.chunks, near);
 }
 
 export interface FoundChunk {
@@ -87,7 +87,7 @@ export function chunksOf(file: SQL): SQL {
     from pangu.chunks c where c.file = ${file} and (c.length > 0 or c.primary_node is not null))`;
 }
 
-export function located(context: MasterContext, found: readonly FoundChunk[], near: string | undefined): LocatedChunk[] {
+export function toLocatedChunks(context: MasterContext, found: readonly FoundChunk[], near: string | undefined): LocatedChunk[] {
   return found.map(({ nodes, open, primary, ...chunk }) => ({
     ...chunk,
     ...(open ? { open } : {}),
@@ -109,7 +109,7 @@ export async function discardReplicas(
   why?: { kind: LedgerKind; cause: string },
 ): Promise<void> {
   if (replicas.length === 0) return;
-  const gone = await rows<{ chunk: string; node: string }>(
+  const discarded = await rows<{ chunk: string; node: string }>(
     tx,
     sql`
       with gone as (
@@ -120,7 +120,7 @@ export async function discardReplicas(
       )
       select chunk, node from gone`,
   );
-  if (why) await noteReplicas(tx, why.kind, gone, why.cause);
+  if (why) await noteReplicas(tx, why.kind, discarded, why.cause);
 }
 
 /** SQL condition: no writer is writing chunk `c` of file `i`, so masters manage its replicas. An open random file's writer manages its own. */

@@ -23,7 +23,7 @@ export async function noteDamaged(db: Database, chunk: string, length: number): 
   );
 }
 
-export async function noteWhole(db: Database, chunk: string): Promise<void> {
+export async function noteAvailable(db: Database, chunk: string): Promise<void> {
   await note(
     db,
     chunk,

@@ -53,8 +53,8 @@ export async function freezeChunk(
     }),
   );
   const waiting = new AbortController();
-  const patience = firstAnswer.then(() => delay(STRAGGLER_MS, undefined, { signal: waiting.signal })).catch(() => {});
-  await Promise.race([all, patience]);
+  const stragglerTimeout = firstAnswer.then(() => delay(STRAGGLER_MS, undefined, { signal: waiting.signal })).catch(() => {});
+  await Promise.race([all, stragglerTimeout]);
   waiting.abort();
   const inTime = [...replicas];
   return { replicas: inTime, silent: nodes.filter((node) => !inTime.some((replica) => replica.node === node)) };

@@ -12,7 +12,7 @@ import type { DeletionHold } from '../../backup-contract.ts';
  */
 const HOLDS = 'deletion-holds';
 /** Key of the advisory lock: an arbitrary number, the same in every master of every version. */
-const DELETING = 7_203_684;
+const DELETION_LOCK = 7_203_684;
 const NOW_MS = sql`(extract(epoch from clock_timestamp()) * 1000)::bigint`;
 
 /** Sets or renews a hold; `forMs` 0 ends it. @returns all holds */
@@ -23,7 +23,7 @@ export async function holdDeletions(db: Database, holder: string, forMs: number)
       select coalesce(jsonb_object_agg(key, value), '{}')::text from jsonb_each(settings.value::jsonb || excluded.value::jsonb)
       where value::bigint > ${NOW_MS}
     )`);
-  if (forMs > 0) await db.execute(sql`select pg_advisory_xact_lock(${DELETING})`);
+  if (forMs > 0) await db.execute(sql`select pg_advisory_xact_lock(${DELETION_LOCK})`);
   return deletionHolds(db);
 }
 
@@ -39,7 +39,7 @@ export function deletionHolds(db: Queryable): Promise<DeletionHold[]> {
 /** Runs `work`, which deletes chunk files. Returns undefined instead if there is a hold. */
 export function unlessHeld<T>(db: Database, work: () => Promise<T>): Promise<T | undefined> {
   return db.transaction(async (tx) => {
-    await tx.execute(sql`select pg_advisory_xact_lock_shared(${DELETING})`);
+    await tx.execute(sql`select pg_advisory_xact_lock_shared(${DELETION_LOCK})`);
     return (await deletionHolds(tx)).length > 0 ? undefined : work();
   });
 }

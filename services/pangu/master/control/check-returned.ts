@@ -7,7 +7,7 @@ import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { dropLost } from '../ops/report-replicas.ts';
 import { type InspectedChunk, inspectReplicas } from '../replicas/inspect-replicas.ts';
 import type { ControlContext } from './context.ts';
-import type { Misfits } from './mark-storage.ts';
+import type { Mismatches } from './mark-storage.ts';
 
 /**
  * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of `random` files
@@ -38,13 +38,13 @@ export class ReturnedServers {
     this.#chunks = chunks;
   }
 
-  async check(control: ControlContext, misfits: Misfits): Promise<void> {
+  async check(control: ControlContext, mismatches: Mismatches): Promise<void> {
     const up = control.chunkServers.list();
     const servers = up.map(({ registration }) => registration).join();
     for (const { id: node, registration } of up) {
       const last = this.#checks.get(node);
       const isChecked = last !== undefined && last.registration === registration && (last.servers ?? servers) === servers;
-      if (isChecked || misfits.all || misfits.nodes.has(node)) continue;
+      if (isChecked || mismatches.all || mismatches.nodes.has(node)) continue;
       try {
         const hasProblems = await checkServer(control, node, this.#chunks);
         this.#checks.set(node, { registration, servers: hasProblems ? servers : undefined });

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
-import { isDatabaseAway } from '../../../base/database.ts';
+import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { startLoop } from '../../../base/loop.ts';
@@ -15,11 +15,11 @@ import type { ControlContext } from './context.ts';
 import { findDeviations } from './deviations.ts';
 import { ControlLost, takeControl } from './fence.ts';
 import { healingMetrics } from './healing-metrics.ts';
-import { tellLacking } from './lacking.ts';
-import { type Misfits, markStorage } from './mark-storage.ts';
-import { mend } from './mend.ts';
+import { recordLacking } from './lacking.ts';
+import { type Mismatches, markStorage } from './mark-storage.ts';
 import { watchNodes } from './missed-nodes.ts';
 import { moveApart } from './move-apart.ts';
+import { repairChunks } from './repair-chunks.ts';
 import { type Suspects, sweep } from './sweep.ts';
 import { trimChunk } from './trim.ts';
 
@@ -32,7 +32,7 @@ export interface ControlOptions {
   /** Interval between checks for missing servers. @default 1_000 */
   watchMs?: number;
   /** Interval between checks for missing replicas: on average, a repair starts after half of it. @default 5_000 */
-  mendMs?: number;
+  repairMs?: number;
   /** Interval between generations of the storage. A database that was restored from a copy older than this is detected. @default 60_000 */
   markMs?: number;
 }
@@ -42,7 +42,7 @@ export const CONTROL_PATH = '/pangu/control';
 /** Maximum number of chunks per query. Copying them takes at least some seconds, finding them takes one query. */
 const BATCH = 2_000;
 /** The pause is at least this many times the duration of the query. So on a large cluster it uses a twentieth of one core. */
-const PAUSE_SHARE = 19;
+const PAUSE_FACTOR = 19;
 const RETRY_MS = 1_000;
 const TRIM_MS = 5_000;
 const TRIMS_AT_ONCE = 4;
@@ -54,7 +54,7 @@ const TRIMS_AT_ONCE = 4;
 export function startControl(
   context: MasterContext,
   { name, connect }: { name: string; connect: () => Promise<NuwaClient> },
-  { watchMs = 1_000, mendMs = 5_000, markMs = 60_000 }: ControlOptions = {},
+  { watchMs = 1_000, repairMs = 5_000, markMs = 60_000 }: ControlOptions = {},
 ): { stop(): Promise<void> } {
   const { log } = context;
   const stopping = new AbortController();
@@ -72,15 +72,15 @@ export function startControl(
           healingMetrics.controls.set(1);
           log.info({ holder }, 'control.taken');
           const control: ControlContext = { ...context, holder, ending, healing: () => healingOf(context.db) };
-          const duties = dutiesOf(control, { watchMs, mendMs, markMs });
+          const duties = dutiesOf(control, { watchMs, repairMs, markMs });
           await Promise.all(duties.map((duty) => repeat(control, duty, () => lost.abort())));
         } finally {
-          forget();
+          resetControlMetrics();
           log.info({ holder }, 'control.left');
         }
       } catch (error) {
         if (stopping.signal.aborted) return;
-        log[isDatabaseAway(error) ? 'info' : 'warn']({ error: messageOf(error) }, 'control.failed');
+        log[isDatabaseUnavailable(error) ? 'info' : 'warn']({ error: messageOf(error) }, 'control.failed');
         await pause(RETRY_MS, stopping.signal);
       } finally {
         // This ends its session, so that another master can take control.
@@ -98,7 +98,7 @@ export function startControl(
 }
 
 /** Resets the metrics that only the master in control reports. */
-function forget(): void {
+function resetControlMetrics(): void {
   healingMetrics.controls.set(0);
   healingMetrics.nodesMissed.reset();
   healingMetrics.lackingBytes.reset();
@@ -107,7 +107,7 @@ function forget(): void {
 }
 
 /** While the set of chunk servers is stable and complete, the tables are read only once in this many rounds. */
-const CALM_ROUNDS = 10;
+const STABLE_ROUNDS = 10;
 
 interface Duty {
   name: string;
@@ -115,17 +115,17 @@ interface Duty {
   run(): Promise<number>;
 }
 
-function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required<ControlOptions>): Duty[] {
+function dutiesOf(control: ControlContext, { watchMs, repairMs, markMs }: Required<ControlOptions>): Duty[] {
   const pace = new Pace(Number.POSITIVE_INFINITY);
   const suspects: Suspects = new Map();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
-  let misfits: Misfits | undefined;
-  let calm = { up: '', untilMs: 0 };
+  let mismatches: Mismatches | undefined;
+  let stable = { up: '', untilMs: 0 };
   return [
     {
       name: 'mark',
       run: async () => {
-        misfits = await markStorage(control);
+        mismatches = await markStorage(control);
         return markMs;
       },
     },
@@ -136,23 +136,23 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
           .list()
           .map(({ id }) => id)
           .join();
-        if (up === calm.up && performance.now() < calm.untilMs) return watchMs;
-        calm = { up, untilMs: (await watch(control)) > 0 ? 0 : performance.now() + CALM_ROUNDS * watchMs };
+        if (up === stable.up && performance.now() < stable.untilMs) return watchMs;
+        stable = { up, untilMs: (await watch(control)) > 0 ? 0 : performance.now() + STABLE_ROUNDS * watchMs };
         return watchMs;
       },
     },
     {
       name: 'mend',
       run: async () => {
-        const { worked, lookMs } = await mendOnce(control, pace);
-        return worked ? 0 : Math.max(mendMs, lookMs * PAUSE_SHARE);
+        const { worked, lookMs: queryMs } = await repairOnce(control, pace);
+        return worked ? 0 : Math.max(repairMs, queryMs * PAUSE_FACTOR);
       },
     },
     ...[new ReturnedServers('random'), new ReturnedServers('sealed')].map((returned) => ({
       name: 'check',
       run: async () => {
-        if (misfits) await returned.check(control, misfits);
-        return mendMs;
+        if (mismatches) await returned.check(control, mismatches);
+        return repairMs;
       },
     })),
     {
@@ -160,9 +160,9 @@ function dutiesOf(control: ControlContext, { watchMs, mendMs, markMs }: Required
       run: async () => {
         // Read the setting each time, so that a new interval takes effect soon.
         const { sweepMs } = await control.healing();
-        if (!misfits) return watchMs;
-        if (performance.now() < sweptAtMs + sweepMs) return Math.min(sweepMs, mendMs);
-        await sweepOnce(control, suspects, misfits);
+        if (!mismatches) return watchMs;
+        if (performance.now() < sweptAtMs + sweepMs) return Math.min(sweepMs, repairMs);
+        await sweepOnce(control, suspects, mismatches);
         sweptAtMs = performance.now();
         return watchMs;
       },
@@ -183,7 +183,7 @@ function repeat({ ending, log }: ControlContext, { name, run }: Duty, lose: () =
     }
   };
   const timing = { intervalMs: RETRY_MS, firstMs: 0, clock: systemClock, signal: ending };
-  return startLoop({ name: 'control.duty', ...timing, log: log.child({ duty: name }), isPassing: isDatabaseAway, round }).ended;
+  return startLoop({ name: 'control.duty', ...timing, log: log.child({ duty: name }), isPassing: isDatabaseUnavailable, round }).ended;
 }
 
 /** @returns how many chunk servers are missing */
@@ -197,18 +197,18 @@ async function watch(control: ControlContext): Promise<number> {
   return missed!.away + missed!.dead;
 }
 
-async function mendOnce(control: ControlContext, pace: Pace): Promise<{ worked: boolean; lookMs: number }> {
+async function repairOnce(control: ControlContext, pace: Pace): Promise<{ worked: boolean; lookMs: number }> {
   const startedMs = performance.now();
   const { lacking, lackingChunks, lackingBytes, over, crowded } = await findDeviations(control, BATCH);
-  const lookMs = performance.now() - startedMs;
+  const queryMs = performance.now() - startedMs;
   healingMetrics.lackingBytes.set(lackingBytes);
-  await tellLacking(control.db, { chunks: lackingChunks, bytes: lackingBytes, atMs: Date.now() });
+  await recordLacking(control.db, { chunks: lackingChunks, bytes: lackingBytes, atMs: Date.now() });
   const claimed = lacking.length > 0 && (await repairClaim(control.db)) !== undefined;
-  const { made } = claimed ? { made: 0 } : await mend(control, lacking, pace);
+  const { made } = claimed ? { made: 0 } : await repairChunks(control, lacking, pace);
   const trimmed = await trim(control, over);
   // Spread replicas over racks only when no repair is pending.
-  const parted = lacking.length === 0 ? await moveApart(control, crowded, pace) : 0;
-  return { worked: trimmed > 0 || made > 0 || parted > 0, lookMs };
+  const movedApart = lacking.length === 0 ? await moveApart(control, crowded, pace) : 0;
+  return { worked: trimmed > 0 || made > 0 || movedApart > 0, lookMs: queryMs };
 }
 
 /** Removes surplus replicas for a limited time, because each chunk costs a read and repairs must not wait. @returns the number removed */
@@ -227,9 +227,9 @@ async function trim(control: ControlContext, over: readonly string[]): Promise<n
   return trimmed;
 }
 
-async function sweepOnce(control: ControlContext, suspects: Suspects, misfits: Misfits): Promise<void> {
+async function sweepOnce(control: ControlContext, suspects: Suspects, mismatches: Mismatches): Promise<void> {
   const { ledgerKeepMs } = await control.healing();
-  const { orphans, lost } = await sweep(control, suspects, misfits);
+  const { orphans, lost } = await sweep(control, suspects, mismatches);
   healingMetrics.orphansRemoved.inc(orphans);
   if (orphans + lost > 0) control.log.info({ orphans, lost }, 'disks.swept');
   await control.db.execute(sql`delete from pangu.ledger where at < now() - make_interval(secs => ${ledgerKeepMs / 1000})`);

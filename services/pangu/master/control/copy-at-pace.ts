@@ -1,15 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Pace, paceOfOne } from '../../core/pace.ts';
+import { type Pace, ratePerCopy } from '../../core/pace.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
-import { type CopyWish, copyReplica } from '../replicas/copy-replica.ts';
+import { type CopyRequest, copyReplica } from '../replicas/copy-replica.ts';
 import type { ControlContext } from './context.ts';
 
 /** Starts a copy when the rate limit permits it, and copies at its share of the rate. `atOnce`: number of parallel copies. */
 export async function copyAtPace(
   control: ControlContext,
   { pace, atOnce, length }: { pace: Pace; atOnce: number; length: number },
-  wish: Omit<CopyWish, 'seal' | 'bytesPerSecond'>,
+  request: Omit<CopyRequest, 'seal' | 'bytesPerSecond'>,
 ): Promise<CopyOutcome> {
   await delay(pace.take(length, performance.now()), undefined, { signal: control.ending });
-  return await copyReplica(control, { ...wish, seal: false, bytesPerSecond: paceOfOne(pace.bytesPerSecond, atOnce) });
+  return await copyReplica(control, { ...request, seal: false, bytesPerSecond: ratePerCopy(pace.bytesPerSecond, atOnce) });
 }

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import type { Lacking } from '../../core/pick-copy.ts';
+import type { UnderReplicatedChunk } from '../../core/pick-copy.ts';
 import { SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
 import { HELD_BYTES, SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
@@ -11,18 +11,18 @@ import type { MasterContext } from '../context.ts';
  * `crowded`: enough replicas, but in fewer racks than possible.
  */
 export interface Deviations {
-  lacking: (Lacking & { up: number })[];
+  lacking: (UnderReplicatedChunk & { up: number })[];
   /** The total number of under-replicated chunks; `lacking` may list only some. */
   lackingChunks: number;
   lackingBytes: number;
   over: string[];
-  crowded: Lacking[];
+  crowded: UnderReplicatedChunk[];
 }
 
 /** Maximum number of crowded chunks per query. They are chosen at random, so that chunks that fit in no other rack do not block the others. */
 const CROWDED_MAX = 200;
 /** A server with less free space accepts no chunks of random files. */
-const RANDOM_ROOM_BYTES = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;
+const RANDOM_FREE_BYTES_MIN = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;
 
 export async function findDeviations({ db, chunkServers }: MasterContext, limit: number): Promise<Deviations> {
   const servers = chunkServers.list().map(({ id, rack, draining = false }) => ({ node: id, rack, draining }));
@@ -35,7 +35,7 @@ export async function findDeviations({ db, chunkServers }: MasterContext, limit:
       -- A server that has registered again is not dead, even if pangu.nodes still says so.
       dead as (select id from pangu.nodes where dead_at is not null and id not in (select node from server)),
       counts as (
-        select c.id, c.length, ${HELD_BYTES} as held, i.kind, i.replicas as wanted, i.created_at, case when i.kind = 'random' then greatest(c.length, ${RANDOM_ROOM_BYTES}::bigint) else c.length end as needed_bytes,
+        select c.id, c.length, ${HELD_BYTES} as held, i.kind, i.replicas as wanted, i.created_at, case when i.kind = 'random' then greatest(c.length, ${RANDOM_FREE_BYTES_MIN}::bigint) else c.length end as needed_bytes,
           count(*) filter (where r.node is not null and dead.id is null)::int as counted,
           count(server.node)::int as up,
           count(*) filter (where server.node is not null and not server.draining)::int as staying,

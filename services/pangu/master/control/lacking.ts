@@ -4,18 +4,18 @@ import { type Queryable, rows } from '../../../base/database.ts';
 /** The `settings` row with the under-replication found by the control loop's last check. Read to start workflows, and for status displays. */
 const LACKING = 'lacking';
 
-export interface LackingSeen {
+export interface LackingSummary {
   chunks: number;
   bytes: number;
   atMs: number;
 }
 
-export async function tellLacking(db: Queryable, seen: LackingSeen): Promise<void> {
+export async function recordLacking(db: Queryable, summary: LackingSummary): Promise<void> {
   await db.execute(sql`
-    insert into pangu.settings (name, value) values (${LACKING}, ${JSON.stringify(seen)}) on conflict (name) do update set value = excluded.value`);
+    insert into pangu.settings (name, value) values (${LACKING}, ${JSON.stringify(summary)}) on conflict (name) do update set value = excluded.value`);
 }
 
-export async function lackingSeen(db: Queryable): Promise<LackingSeen | undefined> {
+export async function readLacking(db: Queryable): Promise<LackingSummary | undefined> {
   const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${LACKING}`);
-  return row && (JSON.parse(row.value) as LackingSeen);
+  return row && (JSON.parse(row.value) as LackingSummary);
 }

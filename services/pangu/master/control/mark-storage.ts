@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import type { DiskMark } from '../../chunk-contract.ts';
-import { type Standing, type StorageMark, standingOf, storageMarkSchema } from '../../core/storage-mark.ts';
+import { type MarkStatus, markStatusOf, type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 import { type ConfirmedPart, confirmedParts, confirmPart, diskPart, raiseGeneration } from '../chunks/storage-parts.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
@@ -18,12 +18,12 @@ const MARK_TIMEOUT_MS = 10_000;
 const KNOWN_SHARE_MIN = 0.5;
 
 /** Parts whose mark does not match the database. `nodes`: nodes with such a disk; `all`: Nuwa's mark does not match, which affects all nodes. */
-export interface Misfits {
+export interface Mismatches {
   all: boolean;
   nodes: ReadonlySet<string>;
 }
 
-export async function markStorage(control: ControlContext): Promise<Misfits> {
+export async function markStorage(control: ControlContext): Promise<Mismatches> {
   const { db, chunkServers, holder, log } = control;
   const mark = await inTransaction(db, async (tx) => {
     await assertControl(tx, holder);
@@ -35,9 +35,9 @@ export async function markStorage(control: ControlContext): Promise<Misfits> {
   await Promise.all(
     chunkServers.list().map(async ({ id: node }) => {
       try {
-        const misfits = await markServer(control, node, mark, confirmed);
-        for (const { disk, standing } of misfits) log.error({ node, disk, standing, database: mark }, 'storage.disk-does-not-fit');
-        if (misfits.length > 0) nodes.add(node);
+        const mismatches = await markServer(control, node, mark, confirmed);
+        for (const { disk, standing } of mismatches) log.error({ node, disk, standing, database: mark }, 'storage.disk-does-not-fit');
+        if (mismatches.length > 0) nodes.add(node);
       } catch (error) {
         log.warn({ node, error: messageOf(error) }, 'storage.not-marked');
       }
@@ -49,14 +49,14 @@ export async function markStorage(control: ControlContext): Promise<Misfits> {
   return { all: nuwa !== 'fits', nodes };
 }
 
-async function markNuwa({ db, nuwa }: ControlContext, mark: StorageMark, confirmed: ConfirmedPart | undefined): Promise<Standing> {
+async function markNuwa({ db, nuwa }: ControlContext, mark: StorageMark, confirmed: ConfirmedPart | undefined): Promise<MarkStatus> {
   if (!nuwa) return 'fits';
   const found = await nuwa.get(NUWA_MARK_PATH).catch((error) => {
     if (hasCode(error, 'NoNode')) return undefined;
     throw error;
   });
   const before = found && storageMarkSchema.safeParse(JSON.parse(Buffer.from(found.value).toString())).data;
-  const standing = confirmed?.claimed ? 'new' : standingOf(before, mark, confirmed?.generation);
+  const standing = confirmed?.claimed ? 'new' : markStatusOf(before, mark, confirmed?.generation);
   if (standing !== 'fits' && standing !== 'new') return standing;
   const value = Buffer.from(JSON.stringify(mark));
   if (found) await nuwa.set(NUWA_MARK_PATH, value);
@@ -65,9 +65,9 @@ async function markNuwa({ db, nuwa }: ControlContext, mark: StorageMark, confirm
   return 'fits';
 }
 
-interface Misfit {
+interface DiskMismatch {
   disk: string;
-  standing: Standing | 'unknown';
+  standing: MarkStatus | 'unknown';
 }
 
 async function markServer(
@@ -75,7 +75,7 @@ async function markServer(
   node: string,
   mark: StorageMark,
   confirmed: ReadonlyMap<string, ConfirmedPart>,
-): Promise<Misfit[]> {
+): Promise<DiskMismatch[]> {
   const { db, chunkServers, chunkServerAt } = control;
   const server = chunkServers.get(node);
   if (!server) return [];
@@ -89,14 +89,14 @@ async function markServer(
     if (!marked && sample.length > 0 && (await areKnown(control, node, sample))) ours.push(disk);
   if (ours.length > 0) await call(ours);
 
-  const misfits: Misfit[] = [];
+  const mismatches: DiskMismatch[] = [];
   for (const { disk, marked, before } of found) {
     const name = diskPart(disk);
     // A disk that was restored from an older copy is accepted: its missing and stale replicas are never read, and are repaired (check-returned.ts).
     if (marked || ours.includes(disk)) await confirmPart(db, { name, node, generation: mark.generation });
-    else misfits.push({ disk, standing: before ? standingOf(before, mark, confirmed.get(name)?.generation) : 'unknown' });
+    else mismatches.push({ disk, standing: before ? markStatusOf(before, mark, confirmed.get(name)?.generation) : 'unknown' });
   }
-  return misfits;
+  return mismatches;
 }
 
 async function areKnown({ db }: ControlContext, node: string, chunks: readonly string[]): Promise<boolean> {

@@ -18,14 +18,14 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
   const isUp = (column: SQL): SQL => sql`${column} in (select jsonb_array_elements_text(${up}::jsonb))`;
   const late = sql`dead_at is null and gone_at <= now() - make_interval(secs => ${deadAfterMs / 1000})`;
 
-  const [look] = await rows<{ work: boolean }>(
+  const [check] = await rows<{ work: boolean }>(
     db,
     sql`
       with recursive ${HOLDERS}
       select exists (select from holder where node is not null and not ${isUp(sql`node`)} and node not in (select id from pangu.nodes))
         or exists (select from pangu.nodes where ${isUp(sql`id`)} or ${late} or id not in (select node from holder where node is not null)) as work`,
   );
-  if (!look!.work) return { changed: false };
+  if (!check!.work) return { changed: false };
   const { dead, back } = await inTransaction(db, async (tx) => {
     await assertControl(tx, holder);
     await tx.execute(sql`

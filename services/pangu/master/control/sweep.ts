@@ -10,7 +10,7 @@ import { dropLost } from '../ops/report-replicas.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 import { healingMetrics } from './healing-metrics.ts';
-import type { Misfits } from './mark-storage.ts';
+import type { Mismatches } from './mark-storage.ts';
 
 /**
  * The sweep compares the chunk files on the disks with the tables, server by server.
@@ -35,15 +35,19 @@ const CHUNK_ID = /^[0-9a-z-]{1,64}$/;
 export type Suspects = Map<string, number>;
 
 /** `mismatches`: parts of the storage that do not belong to this database, which are skipped. */
-export async function sweep(control: ControlContext, suspects: Suspects, misfits: Misfits): Promise<{ orphans: number; lost: number }> {
+export async function sweep(
+  control: ControlContext,
+  suspects: Suspects,
+  mismatches: Mismatches,
+): Promise<{ orphans: number; lost: number }> {
   const total = { orphans: 0, lost: 0 };
   const seen = new Set<string>();
   for (const { id: node } of control.chunkServers.list()) {
-    if (misfits.all || misfits.nodes.has(node)) continue;
+    if (mismatches.all || mismatches.nodes.has(node)) continue;
     try {
       const { unknown, files, lost } = await compare(control, node, suspects, seen);
       total.lost += lost;
-      total.orphans += await settleUnknown(control, node, { unknown, files, suspects });
+      total.orphans += await handleUnknown(control, node, { unknown, files, suspects });
     } catch (error) {
       control.ending.throwIfAborted();
       control.log.warn({ node, error: messageOf(error) }, 'sweep.failed');
@@ -90,7 +94,7 @@ async function compare(
 }
 
 /** @returns the number of files that were moved to quarantine or became spares */
-async function settleUnknown(
+async function handleUnknown(
   control: ControlContext,
   node: string,
   { unknown, files, suspects }: { unknown: readonly string[]; files: number; suspects: Suspects },

@@ -5,7 +5,7 @@ import { discardReplicas } from '../chunks/chunks.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { keepReplicas, repairReplicas } from '../random/random-replicas.ts';
 import { findRandomChunk } from '../random/random-rows.ts';
-import { believed, isUseless, judgeReplica } from '../replicas/judge-replica.ts';
+import { confirmedHolders, isUnusable, verifyReplica } from '../replicas/verify-replica.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 
@@ -26,17 +26,17 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
   if (random) return random.open ? 0 : trimRandomChunk(control, chunk);
   const [found] = await rows<Replicas>(control.db, replicasOf(chunk));
   if (!found) return 0;
-  const there = await believed(control, chunk, found.nodes);
-  const missing = found.nodes.filter((node) => !there.includes(node) && control.chunkServers.get(node));
+  const present = await confirmedHolders(control, chunk, found.nodes);
+  const missing = found.nodes.filter((node) => !present.includes(node) && control.chunkServers.get(node));
   for (const node of missing) await reportBadReplica(control, { chunk, node, reason: 'its server does not have it' });
-  const surplus = surplusOf(control, { ...found, nodes: there });
-  const staying = there.filter((node) => !surplus.includes(node));
-  if (surplus.length === 0 || !(await isOneWhole(control, { ...found, nodes: staying }))) return 0;
-  const gone = await inTransaction(control.db, async (tx) => {
+  const surplus = surplusOf(control, { ...found, nodes: present });
+  const staying = present.filter((node) => !surplus.includes(node));
+  if (surplus.length === 0 || !(await hasValidReplica(control, { ...found, nodes: staying }))) return 0;
+  const removed = await inTransaction(control.db, async (tx) => {
     await assertControl(tx, control.holder);
     await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
     const [now] = await rows<Replicas>(tx, replicasOf(chunk));
-    if (now?.wanted !== found.wanted || there.some((node) => !now.nodes.includes(node))) return false;
+    if (now?.wanted !== found.wanted || present.some((node) => !now.nodes.includes(node))) return false;
     await discardReplicas(
       tx,
       surplus.map((node) => ({ chunk, node })),
@@ -44,18 +44,18 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
     );
     return true;
   });
-  if (gone) control.log.debug({ chunk, nodes: surplus }, 'chunk.trimmed');
-  return gone ? surplus.length : 0;
+  if (removed) control.log.debug({ chunk, nodes: surplus }, 'chunk.trimmed');
+  return removed ? surplus.length : 0;
 }
 
 /** Only replicas with the current version count when the surplus is determined. */
 async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
   const { row, current } = await repairReplicas(control, chunk);
   const { version, nodes, epoch, open, wanted } = row;
-  const there = current.map(({ node }) => node);
-  const surplus = surplusOf(control, { wanted, nodes: there });
-  const staying = there.filter((node) => !surplus.includes(node));
-  if (open || surplus.length === 0 || !(await isOneWhole(control, { ...row, nodes: staying }))) return 0;
+  const present = current.map(({ node }) => node);
+  const surplus = surplusOf(control, { wanted, nodes: present });
+  const staying = present.filter((node) => !surplus.includes(node));
+  if (open || surplus.length === 0 || !(await hasValidReplica(control, { ...row, nodes: staying }))) return 0;
   const survivors = nodes.filter((node) => !surplus.includes(node));
   const why = { kind: 'replicaOver', cause: `only ${wanted} are wanted` } as const;
   await keepReplicas(control, { chunk, version, survivors, epoch, leastReplicas: wanted, why });
@@ -75,11 +75,11 @@ function surplusOf({ chunkServers }: ControlContext, { nodes, wanted }: Pick<Rep
 }
 
 /** Whether one of these replicas is valid. Stops at a damaged one and reports it, so that the next trim does not choose to keep it. */
-async function isOneWhole(control: ControlContext, { chunk, length, nodes }: Omit<Replicas, 'wanted'>): Promise<boolean> {
+async function hasValidReplica(control: ControlContext, { chunk, length, nodes }: Omit<Replicas, 'wanted'>): Promise<boolean> {
   for (const node of nodes) {
-    const verdict = await judgeReplica(control, chunk, node, length);
+    const verdict = await verifyReplica(control, chunk, node, length);
     if (verdict.kind === 'good') return true;
-    if (isUseless(verdict)) {
+    if (isUnusable(verdict)) {
       await reportBadReplica(control, { chunk, node, reason: 'it was to be kept when surplus replicas were removed, but is damaged' });
       return false;
     }

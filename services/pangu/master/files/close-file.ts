@@ -38,8 +38,8 @@ export async function recordChunks(tx: Queryable, inode: Inode, chunks: Request<
 }
 
 /** Closes the file. Its epoch stays the same until the next writer. Errors: EINVAL. */
-export async function closeFile(tx: Queryable, file: string, place?: { parent: string; name: string }): Promise<Inode> {
-  const moved = place ? sql`, parent = ${place.parent}, name = ${place.name}, target = null` : sql``;
+export async function closeFile(tx: Queryable, file: string, destination?: { parent: string; name: string }): Promise<Inode> {
+  const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
   const close = () =>
     rows<Inode>(
       tx,

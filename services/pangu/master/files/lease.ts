@@ -30,7 +30,7 @@ export function assertEpoch(inode: { epoch: number }, epoch: number | undefined)
 }
 
 /** The error for a writer whose file was removed. `details.file` shows that the file itself is missing, not a directory above it. */
-export function removed(file: string): PanguError {
+export function removedError(file: string): PanguError {
   return new PanguError('ENOENT', 'the file was removed while it was being written', { details: { file } });
 }
 
@@ -45,7 +45,7 @@ export async function takeLease(tx: Queryable, inode: Inode, writer: string | un
   return row!.epoch;
 }
 
-export function busy(inode: Inode, path: string): PanguError {
+export function busyError(inode: Inode, path: string): PanguError {
   const why = inode.writer === NO_WRITER ? 'is being closed because its writer has failed' : `is being written by ${inode.writer}`;
   return new PanguError('EBUSY', `${path} ${why}`, { details: { holder: inode.writer } });
 }

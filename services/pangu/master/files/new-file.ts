@@ -14,8 +14,8 @@ export type NewFile = ReturnType<typeof newFile>;
 /** Mode `wx`: the file is at its path at once. Mode `w`: it is hidden, and its row has its future path. */
 export function newFile(request: Request, at: { parent: string; name: string; chunkBytes: number; owner: string }, placed: PlacedChunk) {
   const { file, path, mode, replicas, minReplicas = 1, writer = null } = request;
-  const place = mode === 'wx' ? { parent: at.parent, target: null } : { parent: null, target: path };
-  return { id: file, ...at, ...place, replicas, minReplicas, writer, ...placed };
+  const location = mode === 'wx' ? { parent: at.parent, target: null } : { parent: null, target: path };
+  return { id: file, ...at, ...location, replicas, minReplicas, writer, ...placed };
 }
 
 /**

@@ -13,10 +13,10 @@ import { closeFile, recordChunks } from './close-file.ts';
 import {
   type ClaimedFile,
   claimFile,
+  type ExpectedLease,
   type RecoveryOptions,
   type RecoveryOutcome,
   recordClaimed,
-  type SeenWith,
   unclaim,
 } from './recovery-claim.ts';
 
@@ -47,7 +47,7 @@ interface Found {
 export async function recoverFile(
   context: MasterContext,
   file: string,
-  was: SeenWith,
+  was: ExpectedLease,
   { force = false }: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
   const claimed = await claimFile(context, { file, kind: 'append', was, force, claimMs: CLAIM_MS });

@@ -13,7 +13,7 @@ import { NO_WRITER } from './lease.ts';
 export type RecoveryOutcome = 'closed' | 'removed' | 'moved' | 'underway' | 'missing';
 
 /** The writer or epoch that the caller expects the file to have. If it has changed, there is nothing to do (outcome `moved`). */
-export interface SeenWith {
+export interface ExpectedLease {
   writer?: string | null;
   epoch?: number;
 }
@@ -37,7 +37,7 @@ export interface ClaimedFile {
  */
 export function claimFile(
   { db }: MasterContext,
-  { file, kind, was, force, claimMs }: { file: string; kind: FileKind; was: SeenWith; force: boolean; claimMs: number },
+  { file, kind, was, force, claimMs }: { file: string; kind: FileKind; was: ExpectedLease; force: boolean; claimMs: number },
 ): Promise<ClaimedFile | RecoveryOutcome> {
   return inTransaction(db, async (tx) => {
     const [inode] = await rows<Inode & { claimed: boolean }>(

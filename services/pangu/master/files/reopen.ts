@@ -5,19 +5,19 @@ import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
 import { REQUEST_KEEP_MS } from '../once.ts';
 import { find, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
-import { busy, NO_WRITER, takeLease } from './lease.ts';
-import { isAbandoned, type RecoveryOptions, type RecoveryOutcome, type SeenWith } from './recovery-claim.ts';
+import { busyError, NO_WRITER, takeLease } from './lease.ts';
+import { type ExpectedLease, isAbandoned, type RecoveryOptions, type RecoveryOutcome } from './recovery-claim.ts';
 
 /** Polling for a recovery by another master, which is normally brief. If that master has failed, this one takes over. */
-const LOOKS_MAX = 20;
+const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 100;
-const TAKE_OVER_AT_LOOK = 15;
+const TAKE_OVER_AT_ATTEMPT = 15;
 
 /** The steps of `reopen` that depend on the kind of file. */
 interface Reopening<T> {
   /** Throws if the file is of another kind. */
   check(inode: Inode): void;
-  recover(context: MasterContext, file: string, was: SeenWith, options: RecoveryOptions): Promise<RecoveryOutcome>;
+  recover(context: MasterContext, file: string, was: ExpectedLease, options: RecoveryOptions): Promise<RecoveryOutcome>;
   /** The error message for a file that cannot be recovered now. */
   missing: string;
   /** Returns the reply to the new writer, in the transaction that gives it the file. */
@@ -33,22 +33,22 @@ export async function reopen<T>(
   { requestId, path, writer }: { requestId: string; path: string; writer?: string },
   kind: Reopening<T>,
 ): Promise<T> {
-  for (let look = 1; ; look++) {
+  for (let attempt = 1; ; attempt++) {
     const inode = await find(context.db, path);
     if (inode.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
     kind.check(inode);
-    const opened = await take(context, inode, requestId, writer, kind);
+    const opened = await tryTakeLease(context, inode, requestId, writer, kind);
     if (opened) return opened;
-    if (look === LOOKS_MAX || !(await isAbandoned(context, inode))) throw busy(inode, path);
+    if (attempt === ATTEMPTS_MAX || !(await isAbandoned(context, inode))) throw busyError(inode, path);
     const was = { writer: inode.writer, epoch: inode.epoch };
-    const outcome = await kind.recover(context, inode.id, was, { force: look >= TAKE_OVER_AT_LOOK });
+    const outcome = await kind.recover(context, inode.id, was, { force: attempt >= TAKE_OVER_AT_ATTEMPT });
     if (outcome === 'missing') throw new PanguError('EIO', `${path}: ${kind.missing}`, { details: { file: inode.id } });
     if (outcome === 'underway') await delay(PAUSE_MS);
   }
 }
 
 /** Takes the lease; undefined while another writer has it. A retry after a lost reply succeeds again. Errors: ENOENT, ESTALE. */
-function take<T>(
+function tryTakeLease<T>(
   { db }: MasterContext,
   { id }: Inode,
   requestId: string,
@@ -59,10 +59,10 @@ function take<T>(
   return inTransaction(db, async (tx) => {
     const [inode] = await rows<Inode>(tx, sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${id} for update`);
     if (!inode || inode.deleted) throw new PanguError('ENOENT', 'the file was removed');
-    const again = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
-    if (inode.state === 'open' && (again.length === 0 || inode.writer === NO_WRITER)) return undefined;
+    const earlierCalls = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
+    if (inode.state === 'open' && (earlierCalls.length === 0 || inode.writer === NO_WRITER)) return undefined;
     // A duplicate of a call that was answered long ago, delayed by a suspended master. No client waits for its reply, so the file would stay open.
-    if (inode.state === 'closed' && again.length > 0)
+    if (inode.state === 'closed' && earlierCalls.length > 0)
       throw new PanguError('ESTALE', 'this call has already opened the file, which was closed since');
     const epoch = inode.state === 'open' ? inode.epoch : await takeLease(tx, inode, writer);
     await tx.execute(sql`

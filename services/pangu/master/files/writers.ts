@@ -23,16 +23,16 @@ export async function watchWriters(nuwa: NuwaClient, log: Logger): Promise<Watch
   await keepFollowing(nuwa, WRITERS_PATH, {
     signal: stopping.signal,
     log,
-    take(news) {
-      if (news.kind === 'snapshot') {
+    take(update) {
+      if (update.kind === 'snapshot') {
         present.clear();
-        for (const { path } of news.nodes) present.add(idOf(path));
+        for (const { path } of update.nodes) present.add(idOf(path));
         listener();
-      } else if (news.event.kind === 'deleted') {
-        present.delete(idOf(news.event.path));
+      } else if (update.event.kind === 'deleted') {
+        present.delete(idOf(update.event.path));
         listener();
       } else {
-        present.add(idOf(news.event.path));
+        present.add(idOf(update.event.path));
       }
     },
   });
@@ -46,8 +46,8 @@ export async function watchWriters(nuwa: NuwaClient, log: Logger): Promise<Watch
           throw error;
         },
       ),
-    onGone: (heard) => {
-      listener = heard;
+    onGone: (callback) => {
+      listener = callback;
     },
     stop: () => stopping.abort(),
   };

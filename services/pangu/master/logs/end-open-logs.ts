@@ -3,7 +3,7 @@ import { rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import type { MasterContext } from '../context.ts';
-import { endLogChunk } from './log-places.ts';
+import { endLogChunk } from './log-locations.ts';
 
 const BATCH = 1_000;
 const PARALLEL_MAX = 8;

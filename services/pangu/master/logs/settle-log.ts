@@ -1,5 +1,5 @@
 import type { MasterContext } from '../context.ts';
-import { endLogChunk, openChunkOf } from './log-places.ts';
+import { endLogChunk, openChunkOf } from './log-locations.ts';
 
 const ASK_TIMEOUT_MS = 2_000;
 

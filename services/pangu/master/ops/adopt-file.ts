@@ -2,9 +2,9 @@ import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
 import { PanguError } from '../../contract.ts';
-import { endOf, gapsOf, recoveredPlaces } from '../../core/adoption.ts';
+import { endOf, gapsOf, restorePaths } from '../../core/adoption.ts';
 import { formatPath, parsePath } from '../../core/path.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { adoptedIds } from '../restore/adopted-ids.ts';
 import { walk } from '../tree/inodes.ts';
@@ -27,13 +27,13 @@ export async function adoptFile({ db }: MasterContext, request: Request<'adoptFi
   const found: ChunkRow[] = chunks.map(({ chunk: id, ...rest }) => ({ id, ...rest }));
   const all = [...found, ...missing.map((gap) => ({ id: newId('c'), ...gap, nodes: [] }))].sort((a, b) => a.offset - b.offset);
   return inTransaction(db, async (tx) => {
-    const there = await pathOfAdopted(
+    const existingPath = await pathOfAdopted(
       tx,
       chunks.map(({ chunk }) => chunk),
     );
-    if (there !== undefined) return { path: there };
+    if (existingPath !== undefined) return { path: existingPath };
     const id = await freeId(tx, request.file);
-    const names = await placeFor(tx, request, id, owner);
+    const names = await choosePath(tx, request, id, owner);
     const parent = await makeDirectories(tx, names.slice(0, -1), owner);
     await insertFile(tx, request, { id, parent, name: names.at(-1)!, owner, size: endOf(all) });
     await insertChunks(tx, id, all);
@@ -85,18 +85,18 @@ async function freeId(tx: Queryable, file: string | undefined): Promise<string> 
   return ids.find((id) => !taken.some((inode) => inode.id === id)) ?? newId('f');
 }
 
-async function placeFor(tx: Queryable, request: Request<'adoptFile'>, file: string, owner: string): Promise<string[]> {
+async function choosePath(tx: Queryable, request: Request<'adoptFile'>, file: string, owner: string): Promise<string[]> {
   const into = parsePath(request.into).names;
   await makeDirectories(tx, into, owner);
   const id = request.path === undefined ? request.chunks[0]!.chunk : file;
-  const places = recoveredPlaces(into, { id, path: request.path, isPathCut: request.isPathCut, madeAtMs: request.createdAtMs });
-  const walked = await walk(tx, places);
-  const free = places.find((names, i) => {
+  const candidates = restorePaths(into, { id, path: request.path, isPathCut: request.isPathCut, madeAtMs: request.createdAtMs });
+  const walked = await walk(tx, candidates);
+  const free = candidates.find((names, i) => {
     const found = walked[i]!;
     return found.length <= names.length && found.at(-1)!.type === 'directory';
   });
-  if (!free) throw new PanguError('EEXIST', `${formatPath(places.at(-1)!)} exists`);
-  checkFilePlace(free);
+  if (!free) throw new PanguError('EEXIST', `${formatPath(candidates.at(-1)!)} exists`);
+  checkFilePath(free);
   return free;
 }
 
@@ -112,10 +112,10 @@ async function insertFile(
 }
 
 async function insertChunks(tx: Queryable, file: string, chunks: readonly ChunkRow[]): Promise<void> {
-  const asked = JSON.stringify(chunks.map((chunk, index) => ({ ...chunk, index })));
+  const chunksJson = JSON.stringify(chunks.map((chunk, index) => ({ ...chunk, index })));
   await tx.execute(sql`
     with requested as materialized (
-      select * from jsonb_to_recordset(${asked}::jsonb) as requested (id text, index int, "offset" bigint, length bigint, nodes jsonb)
+      select * from jsonb_to_recordset(${chunksJson}::jsonb) as requested (id text, index int, "offset" bigint, length bigint, nodes jsonb)
     ), chunk as (
       insert into pangu.chunks (id, file, index, "offset", length, state)
       select id, ${file}, index, "offset", length, 'sealed' from requested order by index returning id

@@ -4,9 +4,9 @@ import { PanguError } from '../../contract.ts';
 import type { Allocation } from '../../master-contract.ts';
 import { findAllocation, placeChunk, toReplica } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { assertEpoch, removed } from '../files/lease.ts';
-import { assertRoom } from '../tree/quotas.ts';
-import { countsAt } from '../tree/reserve.ts';
+import { assertEpoch, removedError } from '../files/lease.ts';
+import { assertWithinQuota } from '../tree/quotas.ts';
+import { quotaPositionOf } from '../tree/reserve.ts';
 
 /** Adds a chunk to an open file and chooses its nodes. A repeated call with the same `index` returns the same chunk. */
 export async function allocate(context: MasterContext, request: Request<'allocate'>): Promise<Allocation> {
@@ -25,11 +25,11 @@ export async function allocate(context: MasterContext, request: Request<'allocat
       select chunk_bytes as "chunkBytes", replicas, min_replicas as "minReplicas", epoch, parent, target, size from pangu.inodes
       where id = ${file} and type = 'file' and deleted_at is null`,
   );
-  if (!inode) throw removed(file);
+  if (!inode) throw removedError(file);
   assertEpoch(inode, epoch);
   if (request.written !== undefined) {
-    const place = await countsAt(context.db, inode);
-    if (place) await assertRoom(context.db, { ...place, written: request.written });
+    const location = await quotaPositionOf(context.db, inode);
+    if (location) await assertWithinQuota(context.db, { ...location, written: request.written });
   }
   const { chunk, nodes } = placeChunk(context, { ...inode, preferNode, exclude });
   // Lock the inode in share mode, so that no chunk is added to a file that is being closed.

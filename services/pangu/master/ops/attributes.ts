@@ -22,8 +22,8 @@ export async function setAttribute({ db }: MasterContext, request: { path: strin
   await inTransaction(db, async (tx) => {
     const { id } = await find(tx, path);
     // Lock the row, so that two concurrent calls cannot exceed the limit together.
-    const there = await rows(tx, sql`select id from pangu.inodes where id = ${id} for no key update`);
-    if (there.length === 0) throw new PanguError('ENOENT', `${path} does not exist`);
+    const locked = await rows(tx, sql`select id from pangu.inodes where id = ${id} for no key update`);
+    if (locked.length === 0) throw new PanguError('ENOENT', `${path} does not exist`);
     const [others] = await rows<{ bytes: number }>(
       tx,
       sql`

@@ -3,41 +3,41 @@ import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
-import { closeInBatch, toClose } from '../batch/batch-close.ts';
+import { closeInBatch, toCloseRequest } from '../batch/batch-close.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { closeFile, recordChunks } from '../files/close-file.ts';
-import { assertEpoch, removed } from '../files/lease.ts';
+import { assertEpoch, removedError } from '../files/lease.ts';
 import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
 import { detach } from '../tree/tree.ts';
 
 /** Records a writer's chunks, and optionally closes the file. Idempotent, because it sets absolute values. A closed file is not changed. */
-export async function commit({ db, together }: MasterContext, request: Request<'commit'>) {
+export async function commit({ db, batched: together }: MasterContext, request: Request<'commit'>) {
   const { file, chunks, close, epoch } = request;
-  const small = toClose(request);
-  const atOnce = small && (together ? await together.close.ask(small) : (await closeInBatch(db, [small]))[0]);
-  if (atOnce) {
+  const small = toCloseRequest(request);
+  const closed = small && (together ? await together.close.add(small) : (await closeInBatch(db, [small]))[0]);
+  if (closed) {
     faultPoint('commit.recorded');
-    return statOf(atOnce);
+    return statOf(closed);
   }
   return inTransaction(db, async (tx) => {
     const [inode] = await rows<Inode>(
       tx,
       sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} and i.type = 'file' for update`,
     );
-    if (!inode) throw removed(file);
+    if (!inode) throw removedError(file);
     assertEpoch(inode, epoch);
-    if (inode.deleted) throw removed(file);
+    if (inode.deleted) throw removedError(file);
     if (inode.state === 'closed') return statOf(inode);
     if (chunks.length > 0) await recordChunks(tx, inode, chunks);
-    const place = close && inode.target ? await makeRoomAtTarget(tx, inode.target) : undefined;
-    const now = close ? await closeFile(tx, file, place) : await updateSize(tx, file);
+    const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
+    const now = close ? await closeFile(tx, file, destination) : await updateSize(tx, file);
     faultPoint('commit.recorded');
     return statOf(now);
   });
 }
 
 /** Resolves the target path of a hidden file and removes the file that is there. Directories may have moved since the file was opened. */
-export async function makeRoomAtTarget(tx: Queryable, path: string): Promise<{ parent: string; name: string }> {
+export async function clearTarget(tx: Queryable, path: string): Promise<{ parent: string; name: string }> {
   const parsed = parsePath(path);
   const [inodes] = await walk(tx, [parsed.names]);
   const parent = parentOf(inodes!, parsed, path);

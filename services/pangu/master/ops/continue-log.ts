@@ -3,35 +3,35 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { PanguError } from '../../contract.ts';
-import type { LogPlaced } from '../../log-contract.ts';
+import type { LogLocation } from '../../log-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { endLogChunk } from '../logs/log-places.ts';
-import { placeOf } from './open-log.ts';
+import { endLogChunk } from '../logs/log-locations.ts';
+import { locateLog } from './open-log.ts';
 
 /** When a chunk ends, all of its writers call at the same time. One call ends the chunk, the others poll. */
 const PAUSE_MS = 20;
-const LOOKS_MAX = 400;
+const ATTEMPTS_MAX = 400;
 /** After this many attempts, the master with the claim counts as failed. */
-const TAKE_OVER_AT_LOOK = 300;
+const TAKE_OVER_AT_ATTEMPT = 300;
 
 export async function continueLog(
   context: MasterContext,
   { file, chunk, writer, exclude, bytes = 0 }: Request<'continueLog'>,
-): Promise<LogPlaced> {
-  for (let look = 1; ; look++) {
-    const outcome = await endLogChunk(context, { file, chunk, next: { bytes, exclude }, force: look >= TAKE_OVER_AT_LOOK });
+): Promise<LogLocation> {
+  for (let attempt = 1; ; attempt++) {
+    const outcome = await endLogChunk(context, { file, chunk, next: { bytes, exclude }, force: attempt >= TAKE_OVER_AT_ATTEMPT });
     if (outcome === 'missing')
       throw new PanguError('EIO', `no server of chunk ${chunk} answers, and only they have its acknowledged records`, {
         details: { chunk, file },
       });
     // Do this also for the outcome `moved`: another call may have ended the chunk.
-    const place = await placeOf(context, file, bytes, exclude).catch(async (error) => {
+    const location = await locateLog(context, file, bytes, exclude).catch(async (error) => {
       // The records of the writer's last call may still be in the log.
       if (hasCode(error, 'EDQUOT')) Object.assign(error.details, await markOf(context, file, writer));
       throw error;
     });
-    if (place.chunk !== chunk) return { ...place, ...(await markOf(context, file, writer)) };
-    if (look === LOOKS_MAX) throw new PanguError('EIO', `chunk ${chunk} of the log cannot be ended`, { details: { chunk, file } });
+    if (location.chunk !== chunk) return { ...location, ...(await markOf(context, file, writer)) };
+    if (attempt === ATTEMPTS_MAX) throw new PanguError('EIO', `chunk ${chunk} of the log cannot be ended`, { details: { chunk, file } });
     await delay(PAUSE_MS);
   }
 }

@@ -5,7 +5,7 @@ import type { MasterContext } from '../context.ts';
 import * as claims from '../control/claim.ts';
 import { findDeviations } from '../control/deviations.ts';
 import { controlHolder } from '../control/fence.ts';
-import { lackingSeen } from '../control/lacking.ts';
+import { readLacking } from '../control/lacking.ts';
 import { healingOf, setHealing } from '../settings.ts';
 
 /** The state of the control loop. Any master can answer, because all of it is in the tables. */
@@ -27,7 +27,7 @@ export async function controlState({ db }: MasterContext) {
         from pangu.nodes order by id`,
     ),
     controlHolder(db),
-    lackingSeen(db),
+    readLacking(db),
     claims.repairClaim(db),
     healingOf(db),
   ]);

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { retryConflicts, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { type ParsedPath, parsePath } from '../../core/path.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import { findAllocation, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { type Created, createdOf, insertFiles, newFile } from '../files/new-file.ts';
@@ -18,8 +18,8 @@ export async function create(context: MasterContext, request: Request<'create'>,
   const { path } = request;
   const parsed = parsePath(path);
   if (parsed.directory) throw new PanguError('EISDIR', `${path} names a directory`);
-  checkFilePlace(parsed.names);
-  const created = await context.together?.create.ask({ request, parsed, owner });
+  checkFilePath(parsed.names);
+  const created = await context.batched?.create.add({ request, parsed, owner });
   return created ?? createAlone(context, request, parsed, owner);
 }
 

@@ -30,10 +30,10 @@ interface ReadableChunk {
 }
 
 export async function findChunk(context: MasterContext, { chunk }: { chunk: string }): Promise<ReadableChunk> {
-  const seen = await look(context, chunk);
+  const seen = await readChunkRow(context, chunk);
   const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
   // This request may have ended the log's open chunk.
-  const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await look(context, chunk) : seen;
+  const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : seen;
   // For a random file that still exists, the replicas in `leftOn` have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
@@ -55,7 +55,7 @@ async function endOfOpenLog(context: MasterContext, chunk: string, seen: Found):
   throw new PanguError('EIO', `no server can tell which records of chunk ${chunk} were acknowledged`, { details: { chunk } });
 }
 
-async function look({ db }: MasterContext, chunk: string): Promise<Found> {
+async function readChunkRow({ db }: MasterContext, chunk: string): Promise<Found> {
   const [found] = await rows<Found>(
     db,
     sql`

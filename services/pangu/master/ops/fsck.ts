@@ -2,7 +2,7 @@ import { type SQL, sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
-import { type Finding, type FsckChunk, type FsckFile, judgeChunk, judgeFile, type ReplicaReport } from '../../core/fsck.ts';
+import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFileProblems, type ReplicaReport } from '../../core/fsck.ts';
 import { ROOT_ID } from '../../core/states.ts';
 import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
 import { NODES, SETTLED } from '../chunks/chunks.ts';
@@ -11,7 +11,7 @@ import type { MasterContext, Request } from '../context.ts';
 import { findDivergent } from '../random/find-divergent.ts';
 import { deadNodes } from '../replicas/dead-nodes.ts';
 import { type InspectedChunk, type Inspection, inspectReplicas } from '../replicas/inspect-replicas.ts';
-import { judgeReplica } from '../replicas/judge-replica.ts';
+import { verifyReplica } from '../replicas/verify-replica.ts';
 import { find } from '../tree/inodes.ts';
 
 /**
@@ -51,9 +51,9 @@ export async function fsckFiles(context: MasterContext, request: { path: string;
     files: page.length,
     // The size of the file, as `ls` shows it: chunks of a random file are recorded with their capacity.
     bytes: page.reduce((sum, { size }) => sum + size, 0),
-    problems: await named(
+    problems: await withPaths(
       context,
-      page.flatMap((file) => judgeFile(file, writers).map((finding) => ({ file: file.id, finding }))),
+      page.flatMap((file) => findFileProblems(file, writers).map((finding) => ({ file: file.id, finding }))),
     ),
     ...(found.length > limit ? { next: page.at(-1)!.id } : {}),
   };
@@ -86,7 +86,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
   const dead = await deadNodes(db);
   const servers = chunkServers.list();
   const problems = page.flatMap((chunk) =>
-    judgeChunk({ ...chunk, reports: inspection.reports.get(chunk.id) }, servers, dead).map((finding) => ({
+    findChunkProblems({ ...chunk, reports: inspection.reports.get(chunk.id) }, servers, dead).map((finding) => ({
       file: chunk.file,
       chunk: chunk.id,
       finding,
@@ -98,7 +98,7 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
     replicas: page.reduce((sum, { nodes }) => sum + nodes.length, 0),
     bytes: 0,
     verifiedBytes,
-    problems: [...(await named(context, problems)), ...unverifiedServers(inspection, verify).map((problem) => ({ path, ...problem }))],
+    problems: [...(await withPaths(context, problems)), ...unverifiedServers(inspection, verify).map((problem) => ({ path, ...problem }))],
     ...(inspection.silent.size > 0 ? { silent: [...inspection.silent.keys()] } : {}),
     ...(page.length < rowsFound.length ? { next: page.at(-1)!.id } : {}),
   };
@@ -117,7 +117,7 @@ function unverifiedServers({ silent, outdated }: Inspection, verify: boolean): F
 
 const EMPTY: FsckPage = { files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
 /** Adds the paths of the files. Files that were removed meanwhile have no path, and their findings are left out. */
-async function named({ db }: MasterContext, found: { file: string; chunk?: string; finding: Finding }[]): Promise<FsckProblem[]> {
+async function withPaths({ db }: MasterContext, found: { file: string; chunk?: string; finding: Finding }[]): Promise<FsckProblem[]> {
   if (found.length === 0) return [];
   const files = JSON.stringify([...new Set(found.map(({ file }) => file))]);
   const inTree = await rows<{ id: string; path: string }>(
@@ -187,7 +187,7 @@ async function readReplicas(
     VERIFY_AT_ONCE,
     () => true,
     async ({ chunk, report }) => {
-      const { kind, reason: detail } = await judgeReplica(context, chunk.id, report.node, chunk.length);
+      const { kind, reason: detail } = await verifyReplica(context, chunk.id, report.node, chunk.length);
       if (kind === 'good') bytes += chunk.length;
       else Object.assign(report, { problem: { kind: PROBLEMS[kind], detail }, readable: kind === 'bad' || kind === 'unknown' });
     },

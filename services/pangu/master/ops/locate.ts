@@ -7,8 +7,8 @@ import { settleLog } from '../logs/settle-log.ts';
 
 /** Returns the current locations of a file's chunks, by file id, for a reader that already has it open. */
 export async function locate(context: MasterContext, { file, near, settle }: Request<'locate'>) {
-  const there = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);
-  if (there.length === 0) throw new PanguError('ENOENT', 'the file was removed');
+  const inodes = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);
+  if (inodes.length === 0) throw new PanguError('ENOENT', 'the file was removed');
   const { settled = false, length } = settle === undefined ? {} : await settleLog(context, file, settle);
   const chunks = await locateChunks(context, file, near);
   return { chunks: chunks.map((chunk) => (chunk.chunk === settle && length !== undefined ? { ...chunk, length } : chunk)), settled };

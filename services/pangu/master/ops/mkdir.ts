@@ -11,9 +11,9 @@ export async function mkdir({ db }: MasterContext, { requestId, path, recursive 
   if (recursive) {
     await inTransaction(db, async (tx) => {
       const [inodes] = await walk(tx, [parsed.names]);
-      const there = endOf(inodes!, { ...parsed, directory: false }, path);
-      if (there?.type === 'file') throw new PanguError('EEXIST', `${path} is a file`);
-      if (!there) await makeDirectories(tx, parsed.names, owner);
+      const existing = endOf(inodes!, { ...parsed, directory: false }, path);
+      if (existing?.type === 'file') throw new PanguError('EEXIST', `${path} is a file`);
+      if (!existing) await makeDirectories(tx, parsed.names, owner);
     });
     return {};
   }

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
-import { chunksOf, type FoundChunk, located } from '../chunks/chunks.ts';
+import { chunksOf, type FoundChunk, toLocatedChunks } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { atEnd, statOf, walkToEnds } from '../tree/inodes.ts';
 
@@ -15,9 +15,9 @@ export interface WithChunks {
 export async function open(context: MasterContext, { path, near }: { path: string; near?: string | undefined }) {
   const parsed = parsePath(path);
   const { names } = parsed;
-  const found = context.together ? await context.together.open.ask(names) : (await walkToEnds<WithChunks>(context.db, [names], CHUNKS))[0]!;
+  const found = context.batched ? await context.batched.open.add(names) : (await walkToEnds<WithChunks>(context.db, [names], CHUNKS))[0]!;
   const inode = atEnd(found, parsed, path);
   if (inode.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
   const visible = inode.size > 0 || (inode.kind === 'log' && inode.state === 'open');
-  return { file: inode.id, stat: statOf(inode), chunks: visible ? located(context, inode.chunks, near) : [] };
+  return { file: inode.id, stat: statOf(inode), chunks: visible ? toLocatedChunks(context, inode.chunks, near) : [] };
 }

@@ -4,7 +4,7 @@ import { type Queryable, rows, TransactionConflict } from '../../../base/databas
 import { faultPoint } from '../../../base/fault-points.ts';
 import { PanguError } from '../../contract.ts';
 import { checkName, formatPath, isWithin, type ParsedPath, parsePath } from '../../core/path.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import type { ManyFiles } from '../../master-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { endRemovedLogs } from '../logs/removed-logs.ts';
@@ -53,16 +53,16 @@ export async function publish(context: MasterContext, { publishId, publications 
     const detached: Inode[] = [];
     for (const [i, parsed] of directories.entries()) {
       const { directory, overwrite } = publications[i]!;
-      const standing = endOf(found[i]!, { ...parsed, directory: false }, directory);
-      if (standing && !overwrite) throw new PanguError('EEXIST', `${directory} exists`, { details: { path: formatPath(parsed.names) } });
-      if (standing && moves.some(({ source }) => source.id === standing.id))
+      const existing = endOf(found[i]!, { ...parsed, directory: false }, directory);
+      if (existing && !overwrite) throw new PanguError('EEXIST', `${directory} exists`, { details: { path: formatPath(parsed.names) } });
+      if (existing && moves.some(({ source }) => source.id === existing.id))
         throw new PanguError('EINVAL', `${directory} is one of the files to publish`);
-      if (standing && publications[i]!.useTrash && (await trashRetentionMs(tx)) > 0) {
-        await moveToTrash(tx, standing, parsed.names, owner, systemClock.nowMs());
-      } else if (standing) {
-        if (standing.type === 'directory') await lockMove(tx, standing.parent, null);
-        await detach(tx, standing);
-        detached.push(standing);
+      if (existing && publications[i]!.useTrash && (await trashRetentionMs(tx)) > 0) {
+        await moveToTrash(tx, existing, parsed.names, owner, systemClock.nowMs());
+      } else if (existing) {
+        if (existing.type === 'directory') await lockMove(tx, existing.parent, null);
+        await detach(tx, existing);
+        detached.push(existing);
       }
       made.push(await insertDirectory(tx, parentOf(found[i]!, parsed, directory).id, parsed.names.at(-1)!, owner));
     }
@@ -105,7 +105,7 @@ function checkPublications(publications: readonly Publication[], directories: re
   }
   for (const [i, inner] of directories.entries()) {
     if (inner.names.length === 0) throw new PanguError('EINVAL', 'the root directory cannot be published');
-    for (const name of newNames(publications[i]!.files)) checkFilePlace([...inner.names, name]);
+    for (const name of newNames(publications[i]!.files)) checkFilePath([...inner.names, name]);
     const outer = directories.findIndex((other, j) => i !== j && isWithin(inner.names, other.names));
     if (outer >= 0) throw new PanguError('EINVAL', `${publications[i]!.directory} is inside ${publications[outer]!.directory}`);
   }

@@ -4,14 +4,14 @@ import { messageOf } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { PanguError } from '../../contract.ts';
 import { FIRST_VERSION } from '../../core/random-format.ts';
-import type { RandomPlace } from '../../random-contract.ts';
+import type { RandomLocation } from '../../random-contract.ts';
 import { discardChunks, discardReplicas, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { assertEpoch, removed } from '../files/lease.ts';
+import { assertEpoch, removedError } from '../files/lease.ts';
 import { assertQuorum } from '../random/quorum.ts';
-import { findRandomChunk, placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
+import { findRandomChunk, locationOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
-import { someLimitBytes } from '../tree/quotas.ts';
+import { hasByteQuotas } from '../tree/quotas.ts';
 import { reserve } from '../tree/reserve.ts';
 
 const MAKE_TIMEOUT_MS = 10_000;
@@ -25,43 +25,43 @@ const TRIES = 3;
 export async function randomAllocate(
   context: MasterContext,
   request: Request<'randomAllocate'>,
-): Promise<RandomPlace & { lengthMax?: number }> {
-  const lengthMax = request.end === undefined ? undefined : await makeRoom(context, request, request.end);
-  const place = await findOrMake(context, request);
-  return lengthMax === undefined ? place : { ...place, lengthMax };
+): Promise<RandomLocation & { lengthMax?: number }> {
+  const lengthMax = request.end === undefined ? undefined : await reserveQuota(context, request, request.end);
+  const location = await findOrMake(context, request);
+  return lengthMax === undefined ? location : { ...location, lengthMax };
 }
 
-async function makeRoom({ db }: MasterContext, request: Request<'randomAllocate'>, end: number): Promise<number | undefined> {
-  if (!(await someLimitBytes(db))) return undefined;
+async function reserveQuota({ db }: MasterContext, request: Request<'randomAllocate'>, end: number): Promise<number | undefined> {
+  if (!(await hasByteQuotas(db))) return undefined;
   return inTransaction(db, async (tx) => {
     const inode = await lockFile(tx, request, 'update');
     return reserve(tx, inode, { wanted: end, lengthMax: (request.index + 1) * inode.chunkBytes });
   });
 }
 
-async function findOrMake(context: MasterContext, request: Request<'randomAllocate'>): Promise<RandomPlace> {
+async function findOrMake(context: MasterContext, request: Request<'randomAllocate'>): Promise<RandomLocation> {
   const exclude: string[] = [];
   for (let attempt = 1; ; attempt++) {
     const row = await findOrPlace(context, request, exclude);
-    if (row.length > 0) return placeOf(context, row);
+    if (row.length > 0) return locationOf(context, row);
     const failed = await make(context, row);
     exclude.push(...failed);
     const left = row.nodes.length - failed.length;
     if (left >= Math.max(1, row.minReplicas) && (left === row.nodes.length || attempt === TRIES)) {
-      const counted = await inTransaction(context.db, (tx) => count(tx, request, row, failed));
-      return placeOf(context, counted);
+      const activated = await inTransaction(context.db, (tx) => activate(tx, request, row, failed));
+      return locationOf(context, activated);
     }
     if (attempt === TRIES)
       throw new PanguError('EIO', `a chunk could only be created on ${left} of ${quantity(row.nodes.length, 'server')}`, {
         details: { file: request.file, excluded: exclude },
       });
-    await inTransaction(context.db, (tx) => giveUp(tx, row));
+    await inTransaction(context.db, (tx) => discardUnused(tx, row));
   }
 }
 
 async function lockFile(tx: Queryable, { file, epoch }: Request<'randomAllocate'>, how: 'share' | 'update' = 'share'): Promise<Inode> {
   const [inode] = await rows<Inode>(tx, sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} for ${sql.raw(how)}`);
-  if (!inode || inode.deleted) throw removed(file);
+  if (!inode || inode.deleted) throw removedError(file);
   assertEpoch(inode, epoch);
   if (inode.state !== 'open') throw new PanguError('EBADF', 'the file is closed');
   return inode;
@@ -71,11 +71,11 @@ function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>,
   const { file, index, preferNode } = request;
   return inTransaction(context.db, async (tx) => {
     const inode = await lockFile(tx, request);
-    const [there] = await rows<RandomRow>(
+    const [existing] = await rows<RandomRow>(
       tx,
       sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} and c.index = ${index}`,
     );
-    if (there) return there;
+    if (existing) return existing;
     if (request.quorum) await assertQuorum(tx, context.chunkServers);
     const { chunk, nodes } = placeChunk(context, { ...inode, preferNode, exclude });
     await tx.execute(sql`
@@ -109,7 +109,7 @@ async function make(
   return nodes.filter((_, i) => !made[i]);
 }
 
-async function count(
+async function activate(
   tx: Queryable,
   request: Request<'randomAllocate'>,
   { chunk, chunkBytes }: RandomRow,
@@ -126,7 +126,7 @@ async function count(
   return row;
 }
 
-async function giveUp(tx: Queryable, { chunk }: RandomRow): Promise<void> {
+async function discardUnused(tx: Queryable, { chunk }: RandomRow): Promise<void> {
   const unused = await rows<{ id: string }>(tx, sql`select id from pangu.chunks where id = ${chunk} and length = 0 for update`);
   await discardChunks(
     tx,

@@ -5,11 +5,11 @@ import { newId } from '../../../base/ids.ts';
 import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
 import { FIRST_VERSION } from '../../core/random-format.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import { pathOf } from '../access/file-access.ts';
 import { discardReplicas, NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { assertEpoch, busy } from '../files/lease.ts';
+import { assertEpoch, busyError } from '../files/lease.ts';
 import { once, REQUEST_KEEP_MS } from '../once.ts';
 import { type ClonedChunk, cloneReplicas } from '../random/clone-replicas.ts';
 import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
@@ -45,13 +45,18 @@ export async function randomClonePrepare(
   });
   try {
     faultPoint('clone.inserted');
-    const lacking = await cloneReplicas(context, { path, chunks, minReplicas: source.minReplicas, progressed: () => keep(db, clone) });
+    const lacking = await cloneReplicas(context, {
+      path,
+      chunks,
+      minReplicas: source.minReplicas,
+      progressed: () => renewClone(db, clone),
+    });
     faultPoint('clone.made');
     await inTransaction(db, async (tx) => {
       const now = await readSource(tx, file, path);
       assertClonable(now, epoch, path);
       if (now.epoch !== source.epoch) throw new PanguError('EBUSY', `${path} was opened for writing while it was being cloned`);
-      await keep(tx, clone);
+      await renewClone(tx, clone);
       await discardReplicas(tx, lacking);
       await tx.execute(sql`update pangu.chunks set length = ${source.chunkBytes} where file = ${clone}`);
       await tx.execute(sql`update pangu.inodes set state = 'closed' where id = ${clone}`);
@@ -101,14 +106,14 @@ function assertClonable(source: Inode, epoch: number | undefined, path: string):
   if (source.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
   if (source.kind !== 'random') throw new PanguError('EBADF', `${path} is of kind ${source.kind}; only random files can be cloned`);
   assertEpoch(source, epoch);
-  if (source.state === 'open' && epoch === undefined) throw busy(source, path);
+  if (source.state === 'open' && epoch === undefined) throw busyError(source, path);
 }
 
 /** @returns the id of the target's directory; undefined if it must be created */
 async function checkTarget(tx: Queryable, to: string, parents: boolean): Promise<string | undefined> {
   const parsed = parsePath(to);
   if (parsed.directory) throw new PanguError('EISDIR', `${to} names a directory`);
-  checkFilePlace(parsed.names);
+  checkFilePath(parsed.names);
   const [inodes] = await walk(tx, [parsed.names]);
   if (endOf(inodes!, parsed, to)) throw new PanguError('EEXIST', `${to} exists`);
   return parents && inodes!.length < parsed.names.length ? undefined : parentOf(inodes!, parsed, to).id;
@@ -137,7 +142,7 @@ async function insertClone(tx: Queryable, source: Inode, clone: string, owner: s
   return chunks;
 }
 
-async function keep(db: Queryable, clone: string): Promise<void> {
+async function renewClone(db: Queryable, clone: string): Promise<void> {
   const kept = await rows(
     db,
     sql`update pangu.inodes set deleted_at = ${KEEP_UNTIL} where id = ${clone} and deleted_at > now() returning id`,

@@ -1,11 +1,11 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { assertEpoch, removed } from '../files/lease.ts';
+import { assertEpoch, removedError } from '../files/lease.ts';
 import { recordStamps } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
 import { ACKNOWLEDGED } from '../tree/quotas.ts';
-import { makeRoomAtTarget } from './commit.ts';
+import { clearTarget } from './commit.ts';
 
 const LENGTH_MAX = sql.raw(`
   case when exists (select from pangu.quotas) and i.state = 'open' and exists (
@@ -22,15 +22,15 @@ export async function randomCommit(
       tx,
       sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} and i.kind = 'random' for update`,
     );
-    if (!inode || inode.deleted) throw removed(file);
+    if (!inode || inode.deleted) throw removedError(file);
     assertEpoch(inode, epoch);
     if (inode.state === 'closed') return statOf(inode);
     await recordStamps(tx, file, stamps);
-    const place = close && inode.target ? await makeRoomAtTarget(tx, inode.target) : undefined;
-    const moved = place ? sql`, parent = ${place.parent}, name = ${place.name}, target = null` : sql``;
+    const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
+    const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
     // A hidden file that becomes visible now is checked against the quota with its whole size.
-    const acknowledged = grow || place ? sql`` : sql`from ${ACKNOWLEDGED}`;
+    const acknowledged = grow || destination ? sql`` : sql`from ${ACKNOWLEDGED}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,
       sql`

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { retryConflicts, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import type { RandomOpened } from '../../random-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
@@ -13,7 +13,7 @@ export async function randomCreate({ db }: MasterContext, request: Request<'rand
   const { file, path, mode, replicas, minReplicas, writer = null } = request;
   const parsed = parsePath(path);
   if (parsed.directory) throw new PanguError('EISDIR', `${path} names a directory`);
-  checkFilePlace(parsed.names);
+  checkFilePath(parsed.names);
   return retryConflicts(async () => {
     let [inodes] = await walk(db, [parsed.names]);
     const existing = endOf(inodes!, parsed, path);
@@ -27,11 +27,11 @@ export async function randomCreate({ db }: MasterContext, request: Request<'rand
     }
     const parent = parentOf(inodes!, parsed, path);
     const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes!);
-    const place = mode === 'wx' ? { parent: parent.id, target: null } : { parent: null, target: path };
+    const location = mode === 'wx' ? { parent: parent.id, target: null } : { parent: null, target: path };
     // A repeated call finds the existing file, because the caller chose the id.
     await db.execute(sql`
       insert into pangu.inodes (id, parent, name, type, kind, state, chunk_bytes, replicas, min_replicas, target, owner, writer, epoch)
-      values (${file}, ${place.parent}, ${parsed.names.at(-1)!}, 'file', 'random', 'open', ${chunkBytes}, ${replicas}, ${minReplicas}, ${place.target}, ${owner},
+      values (${file}, ${location.parent}, ${parsed.names.at(-1)!}, 'file', 'random', 'open', ${chunkBytes}, ${replicas}, ${minReplicas}, ${location.target}, ${owner},
         ${writer}, 1)
       on conflict (id) do nothing`);
     const [made] = await rows<RandomOpened>(

@@ -12,7 +12,7 @@ export async function randomDiscard(
   { file, epoch, chunks }: Request<'randomDiscard'>,
 ): Promise<Reply<'randomDiscard'>> {
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;
-  const gone = await inTransaction(context.db, async (tx) => {
+  const discarded = await inTransaction(context.db, async (tx) => {
     assertEpoch(await lockFile(tx, file), epoch);
     const own = await rows<{ id: string }>(tx, sql`select id from pangu.chunks where file = ${file} and id in ${ids}`);
     await discardChunks(
@@ -27,6 +27,6 @@ export async function randomDiscard(
         where chunk in ${ids} and not exists (select from pangu.chunks c where c.id = g.chunk) group by chunk`,
     );
   });
-  await Promise.all(gone.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
+  await Promise.all(discarded.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
   return {};
 }

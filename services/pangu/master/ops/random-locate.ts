@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
-import { placeOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
+import { locationOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
 
 /** Reads size and locations in one statement, so that they are consistent. */
 export async function randomLocate(context: MasterContext, { file, indexes }: { file: string; indexes: number[] }) {
@@ -20,7 +20,7 @@ export async function randomLocate(context: MasterContext, { file, indexes }: { 
   const chunks = found.flatMap((row) => {
     if (!row.chunk) return [];
     const chunk = row as RandomRow;
-    return [{ ...placeOf(context, chunk), offset: chunk.index * chunk.chunkBytes, length: chunk.chunkBytes }];
+    return [{ ...locationOf(context, chunk), offset: chunk.index * chunk.chunkBytes, length: chunk.chunkBytes }];
   });
   return { size: first.size, open: first.state === 'open', chunks };
 }

@@ -1,25 +1,25 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
-import { RANDOM_INDEXES_MAX, type RandomPlace } from '../../random-contract.ts';
+import { RANDOM_INDEXES_MAX, type RandomLocation } from '../../random-contract.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertQuorum } from '../random/quorum.ts';
-import { beginRandomCopy, countRandomCopy } from '../random/random-copy.ts';
+import { beginRandomCopy, commitRandomCopy } from '../random/random-copy.ts';
 import { keepReplicas } from '../random/random-replicas.ts';
-import { findRandomChunk, placeOf, type RandomRow, withStamp } from '../random/random-rows.ts';
+import { findRandomChunk, locationOf, type RandomRow, withStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 /** Adds a replica to a chunk of an open `random` file: begins the copy without `target`, commits it with one (random/random-copy.ts). */
-export async function randomMend(context: MasterContext, { target, ...wish }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
-  const row = withStamp(await chunkOfFile(context, wish), wish.stamp);
+export async function randomMend(context: MasterContext, { target, ...request }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
+  const row = withStamp(await chunkOfFile(context, request), request.stamp);
   // A replica on a draining server is removed when the new one is valid.
   const from = row.nodes.length >= row.wanted ? row.nodes.find((node) => context.chunkServers.get(node)?.draining) : undefined;
   if (target === undefined) {
     const begun = await beginRandomCopy(context, row, { from });
     return begun.outcome === 'begun' ? { target: begun.node } : {};
   }
-  const counted = await countRandomCopy(context, row, target, { epoch: wish.epoch, from });
-  return counted ? { place: placeOf(context, counted) } : {};
+  const committed = await commitRandomCopy(context, row, target, { epoch: request.epoch, from });
+  return committed ? { place: locationOf(context, committed) } : {};
 }
 
 /**
@@ -44,14 +44,14 @@ export async function randomShort(context: MasterContext, { file }: { file: stri
   return { indexes: short.map(({ index }) => index) };
 }
 
-export async function bumpVersion(context: MasterContext, wish: Request<'bumpVersion'>): Promise<RandomPlace> {
-  await chunkOfFile(context, wish);
-  if (wish.quorum) await assertQuorum(context.db, context.chunkServers);
-  let kept = await keepReplicas(context, wish);
+export async function bumpVersion(context: MasterContext, request: Request<'bumpVersion'>): Promise<RandomLocation> {
+  await chunkOfFile(context, request);
+  if (request.quorum) await assertQuorum(context.db, context.chunkServers);
+  let kept = await keepReplicas(context, request);
   // The writer's next write would miss the replicas that did not get the version.
   while (kept.current.length < kept.row.nodes.length)
-    kept = await keepReplicas(context, { ...wish, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
-  return placeOf(context, kept.row);
+    kept = await keepReplicas(context, { ...request, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
+  return locationOf(context, kept.row);
 }
 
 async function chunkOfFile({ db }: MasterContext, { file, chunk }: { file: string; chunk: string }): Promise<RandomRow> {

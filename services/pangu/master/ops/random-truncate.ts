@@ -3,12 +3,12 @@ import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { discardChunks, NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { assertEpoch, removed } from '../files/lease.ts';
+import { assertEpoch, removedError } from '../files/lease.ts';
 import { REQUEST_KEEP_MS } from '../once.ts';
-import { placesForgotten, retire } from '../random/retire.ts';
+import { awaitLocationExpiry, retire } from '../random/retire.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 
-interface Held {
+interface Lease {
   file: string;
   epoch: number;
 }
@@ -28,8 +28,8 @@ export async function randomTruncate(
     const inode = await lockFile(tx, file);
     const cutAt = length % inode.chunkBytes;
     const last = Math.floor(length / inode.chunkBytes);
-    const again = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
-    if (again.length > 0) {
+    const earlierCalls = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
+    if (earlierCalls.length > 0) {
       const cut = await rows(
         tx,
         sql`select 1 from pangu.chunks where file = ${file} and index = ${last} and length = ${cutAt} and ${cutAt}::bigint > 0`,
@@ -42,7 +42,7 @@ export async function randomTruncate(
     await tx.execute(
       sql`update pangu.inodes set size = ${length}, reserved = null, epoch = epoch + 1, modified_at = now() where id = ${file}`,
     );
-    const gone = await rows<{ chunk: string; nodes: string[] }>(
+    const discarded = await rows<{ chunk: string; nodes: string[] }>(
       tx,
       sql`
         select c.id as chunk, ${NODES} as nodes from pangu.chunks c
@@ -50,7 +50,7 @@ export async function randomTruncate(
     );
     await discardChunks(
       tx,
-      gone.map(({ chunk }) => chunk),
+      discarded.map(({ chunk }) => chunk),
     );
     const cut =
       cutAt === 0
@@ -59,15 +59,15 @@ export async function randomTruncate(
             tx,
             sql`update pangu.chunks set length = least(length, ${cutAt}) where file = ${file} and index = ${last} and length > 0 returning id`,
           );
-    return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone, again: false };
+    return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone: discarded, again: false };
   });
   await Promise.all(done.gone.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
   // The first attempt may still be removing the chunks from their servers.
-  if (done.again) await placesForgotten();
+  if (done.again) await awaitLocationExpiry();
   return { epoch: done.epoch, cutting: done.cutting };
 }
 
-export async function randomCutDone({ db }: MasterContext, { file, epoch, length }: Held & { length: number }) {
+export async function randomCutDone({ db }: MasterContext, { file, epoch, length }: Lease & { length: number }) {
   await inTransaction(db, async (tx) => {
     const inode = await lockFile(tx, file);
     assertEpoch(inode, epoch);
@@ -83,7 +83,7 @@ export async function lockFile(tx: Queryable, file: string): Promise<Inode> {
     tx,
     sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} and i.kind = 'random' for update`,
   );
-  if (!inode || inode.deleted) throw removed(file);
+  if (!inode || inode.deleted) throw removedError(file);
   if (inode.state !== 'open') throw new PanguError('EBADF', 'the file is closed');
   return inode;
 }

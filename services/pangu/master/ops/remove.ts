@@ -18,7 +18,7 @@ import { detach, removeEmptyDirectory } from '../tree/tree.ts';
  */
 export async function remove(context: MasterContext, { requestId, path, what, force, skipTrash }: Request<'remove'>, owner = '') {
   const parsed = parsePath(path);
-  const gone = await once(context.db, requestId, REQUEST_KEEP_MS, async (tx) => {
+  const removed = await once(context.db, requestId, REQUEST_KEEP_MS, async (tx) => {
     let [[inodes], retentionMs] = await Promise.all([walk(tx, [parsed.names]), skipTrash ? 0 : trashRetentionMs(tx)]);
     if (what === 'tree' && inodes!.length > parsed.names.length && inodes!.at(-1)!.type === 'directory') {
       await lockTree(tx);
@@ -42,6 +42,6 @@ export async function remove(context: MasterContext, { requestId, path, what, fo
     await detach(tx, inode);
     return inode;
   });
-  if (gone) await endRemovedLogs(context, gone);
+  if (removed) await endRemovedLogs(context, removed);
   return {};
 }

@@ -1,7 +1,7 @@
 import type { Queryable } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { isWithin, parsePath } from '../../core/path.ts';
-import { checkFilePlace } from '../../core/trash.ts';
+import { checkFilePath } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
 import { once, REQUEST_KEEP_MS } from '../once.ts';
 import { endOf, type Inode, parentOf, walk } from '../tree/inodes.ts';
@@ -26,24 +26,24 @@ export async function rename({ db }: MasterContext, request: { requestId: string
     const moving = endOf(found[0]!, source, from);
     if (!moving) throw new PanguError('ENOENT', `${from} does not exist`);
     const parent = parentOf(found[1]!, target, to);
-    const standing = endOf(found[1]!, { ...target, directory: false }, to);
-    if (moving.id === standing?.id) return;
+    const existing = endOf(found[1]!, { ...target, directory: false }, to);
+    if (moving.id === existing?.id) return;
     if (moving.type === 'directory' && isWithin(target.names, source.names)) throw new PanguError('EINVAL', `${to} is inside ${from}`);
     if (moving.type === 'file' && target.directory) throw new PanguError('ENOTDIR', `${to} names a directory, but ${from} is a file`);
-    if (moving.type === 'file') checkFilePlace(target.names);
+    if (moving.type === 'file') checkFilePath(target.names);
     if (moving.type === 'directory') await lockMove(tx, moving.parent, parent.id);
-    if (standing) await makeWay(tx, moving, standing, to);
+    if (existing) await removeExisting(tx, moving, existing, to);
     await move(tx, moving, parent.id, target.names.at(-1)!);
   });
   return {};
 }
 
-async function makeWay(tx: Queryable, moving: Inode, standing: Inode, to: string): Promise<void> {
-  if (standing.type === 'directory') {
+async function removeExisting(tx: Queryable, moving: Inode, existing: Inode, to: string): Promise<void> {
+  if (existing.type === 'directory') {
     if (moving.type === 'file') throw new PanguError('EISDIR', `${to} is a directory`);
-    await removeEmptyDirectory(tx, standing, to);
+    await removeEmptyDirectory(tx, existing, to);
   } else {
     if (moving.type === 'directory') throw new PanguError('ENOTDIR', `${to} is a file`);
-    await detach(tx, standing);
+    await detach(tx, existing);
   }
 }

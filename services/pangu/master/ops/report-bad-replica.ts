@@ -2,12 +2,12 @@ import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
-import { noteDamaged, noteWhole } from '../chunks/damaged-chunks.ts';
+import { noteAvailable, noteDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext } from '../context.ts';
 import { endOpenLogs } from '../logs/end-open-logs.ts';
 import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
 import { findRandomChunk } from '../random/random-rows.ts';
-import { isUseless, judgeReplica, VERIFY_TIMEOUT_MS } from '../replicas/judge-replica.ts';
+import { isUnusable, VERIFY_TIMEOUT_MS, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
  * Handles a report of a damaged replica. The fault may be in the reader's memory or network, so the replica is verified on its server. It is dropped
@@ -25,14 +25,14 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
   const random = (await findRandomChunk(db, chunk)) && (await repairReplicas(context, chunk));
   const stamp = random?.row.stamp;
   const { length } = found[0]!;
-  if (!isUseless(await judgeReplica(context, chunk, node, length, stamp))) return { dropped: false };
+  if (!isUnusable(await verifyReplica(context, chunk, node, length, stamp))) return { dropped: false };
   let known = true;
   for (const other of found) {
     if (other.node === node) continue;
-    const verdict = await judgeReplica(context, chunk, other.node, length, stamp);
+    const verdict = await verifyReplica(context, chunk, other.node, length, stamp);
     known &&= verdict.kind !== 'unknown';
     if (verdict.kind !== 'good') continue;
-    await noteWhole(db, chunk);
+    await noteAvailable(db, chunk);
     if (random) return { dropped: await dropReplicas(context, random, [node], { kind: 'replicaBad', cause: reason }) };
     const dropped = await inTransaction(db, async (tx) => {
       // Lock the chunk, so that two reports that each rely on the other's replica cannot both succeed.
@@ -48,8 +48,8 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
     }
     return { dropped };
   }
-  if (!random && (await mend(context, chunk, node, found))) {
-    await noteWhole(db, chunk);
+  if (!random && (await repairBlocks(context, chunk, node, found))) {
+    await noteAvailable(db, chunk);
     return { dropped: false };
   }
   log.error({ chunk, node, reason }, 'replica.bad.no-good-one');
@@ -58,7 +58,7 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
 }
 
 /** Repairs the replica on `node` block by block from the others. @returns whether it is valid now */
-async function mend(
+async function repairBlocks(
   { chunkServers, chunkServerAt, log }: MasterContext,
   chunk: string,
   node: string,

@@ -8,7 +8,7 @@ import { healingMetrics } from '../control/healing-metrics.ts';
 import { endOpenLogs } from '../logs/end-open-logs.ts';
 import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
 import { findRandomChunk } from '../random/random-rows.ts';
-import { believed, judgeReplica } from '../replicas/judge-replica.ts';
+import { confirmedHolders, verifyReplica } from '../replicas/verify-replica.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
 /**
@@ -36,7 +36,7 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
 
 /** Drops a replica whose file is confirmed missing, unless it is the last one. @returns whether a row was deleted */
 export async function dropLost(context: MasterContext, chunk: string, node: string): Promise<boolean> {
-  if (!['missing', 'out'].includes((await judgeReplica(context, chunk, node, 0)).kind)) return false;
+  if (!['missing', 'out'].includes((await verifyReplica(context, chunk, node, 0)).kind)) return false;
   const why = { kind: 'replicaLost', cause: `its file is no longer on ${node}` } as const;
   const dropped = (await findRandomChunk(context.db, chunk))
     ? await dropReplicas(context, await repairReplicas(context, chunk), [node], why)
@@ -53,7 +53,7 @@ async function dropIfAnotherExists(
 ): Promise<boolean> {
   await endOpenLogs(context, sql`c.id = ${chunk}`, `its replica on ${node} is lost`);
   const nodes = await rows<{ node: string }>(context.db, sql`select node from pangu.replicas where chunk = ${chunk} and node <> ${node}`);
-  const found = await believed(
+  const found = await confirmedHolders(
     context,
     chunk,
     nodes.map((other) => other.node),

@@ -3,7 +3,7 @@ import { rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { judgeReplica } from '../replicas/judge-replica.ts';
+import { verifyReplica } from '../replicas/verify-replica.ts';
 
 const SEAL_TIMEOUT_MS = 10_000;
 
@@ -26,7 +26,7 @@ export async function secureChunk(
   const whole = nodes.filter((_, i) => lengths[i]! >= length);
   const damaged: string[] = [];
   for (const [i, node] of (length > 0 ? whole : []).entries()) {
-    const { kind, reason } = await judgeReplica(context, chunk, node, length);
+    const { kind, reason } = await verifyReplica(context, chunk, node, length);
     if (kind === 'good') return { length, nodes: whole.slice(i), damaged: false };
     if (kind === 'bad') damaged.push(node);
     context.log.warn({ chunk, node, reason }, 'adopt.replica.left-out');

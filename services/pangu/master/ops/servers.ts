@@ -27,7 +27,7 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
         from (select * from pangu.inodes where type = 'file' and deleted_at is null order by replicas desc limit 1) file`,
     ),
   ]);
-  const ofNode = new Map(held.map((row) => [row.node, row]));
+  const usageByNode = new Map(held.map((row) => [row.node, row]));
   const up = chunkServers.list();
   const away = held.filter(({ node }) => !chunkServers.get(node));
   const states = [
@@ -40,9 +40,9 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
       freeBytes,
       totalBytes,
       disks: [...disks],
-      ...figuresOf(ofNode.get(id)),
+      ...usageOf(usageByNode.get(id)),
     })),
-    ...away.map((row) => ({ ...AWAY, node: row.node, machine: row.node, ...figuresOf(row) })),
+    ...away.map((row) => ({ ...AWAY, node: row.node, machine: row.node, ...usageOf(row) })),
   ];
   const { replicas: replicasMax = 0, path } = files[0] ?? {};
   return { servers: states.sort((a, b) => (a.node < b.node ? -1 : 1)), replicasMax, ...(path ? { replicasMaxPath: path } : {}) };
@@ -50,7 +50,7 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
 
 const AWAY = { rack: '', up: false, draining: false, freeBytes: 0, totalBytes: 0, disks: [] };
 
-function figuresOf(row: { replicas: number; bytes: number } | undefined): { replicas: number; bytes: number } {
+function usageOf(row: { replicas: number; bytes: number } | undefined): { replicas: number; bytes: number } {
   return { replicas: row?.replicas ?? 0, bytes: row?.bytes ?? 0 };
 }
 

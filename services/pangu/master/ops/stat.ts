@@ -3,9 +3,9 @@ import { parsePath } from '../../core/path.ts';
 import type { MasterContext } from '../context.ts';
 import { atEnd, statOf, walkToEnds } from '../tree/inodes.ts';
 
-export async function stat({ db, together }: MasterContext, { path }: { path: string }) {
+export async function stat({ db, batched: together }: MasterContext, { path }: { path: string }) {
   const parsed = parsePath(path);
   const { names } = parsed;
-  const found = together ? await together.stat.ask(names) : (await walkToEnds(db, [names], sql``))[0]!;
+  const found = together ? await together.stat.add(names) : (await walkToEnds(db, [names], sql``))[0]!;
   return statOf(atEnd(found, parsed, path));
 }

@@ -53,14 +53,14 @@ async function withoutRow({ db }: MasterContext, chunks: readonly string[]): Pro
 
 /** Chunks that are not needed, because another chunk of the same file has replaced them, or the file was removed. */
 async function leftoversAmong({ db }: MasterContext, headers: readonly ChunkHeader[]): Promise<ReadonlySet<string>> {
-  const asked = headers.flatMap(({ chunk, origin }) =>
+  const candidates = headers.flatMap(({ chunk, origin }) =>
     origin ? adoptedIds(origin.file).map((file) => ({ chunk, file, offset: origin.offset })) : [],
   );
-  if (asked.length === 0) return new Set();
+  if (candidates.length === 0) return new Set();
   const found = await rows<{ chunk: string }>(
     db,
     sql`
-      select requested.chunk from jsonb_to_recordset(${JSON.stringify(asked)}::jsonb) as requested (chunk text, file text, "offset" bigint)
+      select requested.chunk from jsonb_to_recordset(${JSON.stringify(candidates)}::jsonb) as requested (chunk text, file text, "offset" bigint)
       join pangu.inodes i on i.id = requested.file
       where i.deleted_at is not null or i.state = 'open' or exists (
         select from pangu.chunks c where c.file = i.id and c."offset" <= requested."offset" and c."offset" + c.length > requested."offset"

@@ -11,7 +11,7 @@ import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 import { keepReplicas, repairReplicas } from './random-replicas.ts';
 import { findRandomChunk, type RandomRow } from './random-rows.ts';
-import { probeReplicas, pullReplica, tellVersion } from './replica-calls.ts';
+import { probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retire } from './retire.ts';
 
 /**
@@ -37,20 +37,20 @@ export async function beginRandomCopy(
   { from, to }: { from?: string; to?: string } = {},
 ): Promise<Begun> {
   if (row.length === 0) return { outcome: 'gone' };
-  if (from === undefined ? (await counted(context, row)).length >= row.wanted : !row.nodes.includes(from)) return { outcome: 'gone' };
+  if (from === undefined ? (await liveNodes(context, row)).length >= row.wanted : !row.nodes.includes(from)) return { outcome: 'gone' };
   const target = await reserve(context, row, from, to);
   if (typeof target !== 'string') return target;
   // A replica that does not know the current version would refuse to be read.
   const aligned = await repairReplicas(context, row.chunk, row.stamp);
   const sources = aligned.current.map(({ node }) => node);
-  const pulled = await holding(context, row.chunk, target, () => pullReplica(context, aligned.row, { node: target }, sources));
+  const pulled = await whileRenewing(context, row.chunk, target, () => pullReplica(context, aligned.row, { node: target }, sources));
   if (!('failure' in pulled)) return { outcome: 'begun', node: target, row: aligned.row };
-  await inTransaction(context.db, (tx) => giveUp(tx, row.chunk, target));
+  await inTransaction(context.db, (tx) => cancelCopy(tx, row.chunk, target));
   return { outcome: 'failed', reason: pulled.failure };
 }
 
 /** @returns the updated row; undefined if something changed meanwhile, and the copy is garbage */
-export async function countRandomCopy(
+export async function commitRandomCopy(
   context: MasterContext,
   row: RandomRow,
   target: string,
@@ -58,29 +58,29 @@ export async function countRandomCopy(
 ): Promise<RandomRow | undefined> {
   const { states } = await probeReplicas(context, row);
   const sources = sourcesOf(states, row).filter(({ version }) => version === row.version);
-  const made = await holding(context, row.chunk, target, () => tryToCount(context, row, target, { epoch, from, sources }));
+  const made = await whileRenewing(context, row.chunk, target, () => tryToCommit(context, row, target, { epoch, from, sources }));
   if (!made) {
-    await inTransaction(context.db, (tx) => giveUp(tx, row.chunk, target));
+    await inTransaction(context.db, (tx) => cancelCopy(tx, row.chunk, target));
     return undefined;
   }
   const current = [...sources.filter(({ node }) => node !== from), { node: target }];
-  await Promise.all([tellVersion(context, made, current), from === undefined ? undefined : retire(context, row.chunk, [from])]);
+  await Promise.all([setReplicaVersions(context, made, current), from === undefined ? undefined : retire(context, row.chunk, [from])]);
   context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
   // Drop replicas on dead nodes here: nothing else removes the rows of an open file, so such a node could never be drained.
-  const survivors = await counted(context, made);
+  const survivors = await liveNodes(context, made);
   if (survivors.length === made.nodes.length || survivors.length < made.wanted) return made;
   const why = { kind: 'replicaLeft', cause: 'its node is dead, and it was replaced' } as const;
-  const wish = { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: made.wanted, why };
-  return (await keepReplicas(context, wish).catch(unless('EIO')))?.row ?? made;
+  const request = { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: made.wanted, why };
+  return (await keepReplicas(context, request).catch(unless('EIO')))?.row ?? made;
 }
 
 /** Nodes whose replicas count, because they are not dead. */
-async function counted(context: MasterContext, { nodes }: RandomRow): Promise<string[]> {
+async function liveNodes(context: MasterContext, { nodes }: RandomRow): Promise<string[]> {
   const dead = await stillDeadNodes(context);
   return nodes.filter((node) => !dead.includes(node));
 }
 
-async function tryToCount(
+async function tryToCommit(
   context: MasterContext,
   row: RandomRow,
   target: string,
@@ -124,19 +124,19 @@ export async function copyRandomReplica(
   if (row.open) return { outcome: 'open' };
   const { from } = options;
   if (from !== undefined && row.nodes.includes(from)) {
-    const staying = (await counted(context, row)).filter((node) => node !== from && context.chunkServers.get(node)?.draining === false);
+    const staying = (await liveNodes(context, row)).filter((node) => node !== from && context.chunkServers.get(node)?.draining === false);
     if (staying.length >= row.wanted) {
       const survivors = row.nodes.filter((node) => node !== from);
       const why = { kind: 'replicaLeft', cause: quantity(staying.length, 'other exists', 'others exist') } as const;
-      const wish = { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: row.wanted, why };
+      const request = { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: row.wanted, why };
       // If one of the others is stale or does not answer, this replica is copied after all.
-      const kept = await keepReplicas(context, wish).catch(unless('EIO'));
+      const kept = await keepReplicas(context, request).catch(unless('EIO'));
       if (kept && !kept.row.nodes.includes(from)) return { outcome: 'done' };
     }
   }
   const begun = await beginRandomCopy(context, row, options);
   if (begun.outcome !== 'begun') return begun;
-  const made = await countRandomCopy(context, { ...begun.row, open: false }, begun.node, { epoch: row.epoch, from });
+  const made = await commitRandomCopy(context, { ...begun.row, open: false }, begun.node, { epoch: row.epoch, from });
   if (!made) return { outcome: 'failed', reason: `chunk ${chunk} was written while it was being copied` };
   return { outcome: 'done', node: begun.node, bytes: row.chunkBytes };
 }
@@ -167,7 +167,7 @@ async function reserve(
 }
 
 /** Runs `work`, and renews the copy's row in `copies` meanwhile. */
-async function holding<T>({ db, log }: MasterContext, chunk: string, node: string, work: () => Promise<T>): Promise<T> {
+async function whileRenewing<T>({ db, log }: MasterContext, chunk: string, node: string, work: () => Promise<T>): Promise<T> {
   const renew = async (): Promise<void> => {
     await db.execute(sql`
       update pangu.copies set until = now() + make_interval(secs => ${COPY_MS / 1000}) where chunk = ${chunk} and node = ${node}`);
@@ -184,7 +184,7 @@ async function holding<T>({ db, log }: MasterContext, chunk: string, node: strin
 }
 
 /** The file of a cancelled copy is garbage, unless it has become a replica. */
-async function giveUp(tx: Queryable, chunk: string, node: string): Promise<void> {
+async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
   await tx.execute(sql`
     with gone as (delete from pangu.copies where chunk = ${chunk} and node = ${node} returning chunk, node)
     insert into pangu.garbage (chunk, node)

@@ -11,10 +11,10 @@ import type { MasterContext } from '../context.ts';
 import {
   type ClaimedFile,
   claimFile,
+  type ExpectedLease,
   type RecoveryOptions,
   type RecoveryOutcome,
   recordClaimed,
-  type SeenWith,
   unclaim,
 } from '../files/recovery-claim.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
@@ -40,10 +40,10 @@ import { probeReplicas, pullReplica } from './replica-calls.ts';
 const CLAIM_MS = 60_000;
 const CUT_TIMEOUT_MS = 10_000;
 const PARALLEL_MAX = 8;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** `end`: the end of the chunk's data in the file. `stamp`: the stamp that every complete replica has. */
-interface Settled {
+interface RecoveredChunk {
   chunk: string;
   end: number;
   stamp: number;
@@ -52,7 +52,7 @@ interface Settled {
 export async function recoverRandomFile(
   context: MasterContext,
   file: string,
-  was: SeenWith,
+  was: ExpectedLease,
   { force = false }: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
   await awaitReturningServers(context, file);
@@ -73,15 +73,15 @@ export async function recoverRandomFile(
       dead,
     ),
   );
-  const settled: Settled[] = [];
+  const recovered: RecoveredChunk[] = [];
   try {
     await inParallel(
       made,
       PARALLEL_MAX,
       () => isPossible,
       async (row) => {
-        const one = await settleChunk(context, { ...row, epoch: claimed.epoch }, dead);
-        if (one) settled.push(one);
+        const one = await recoverChunk(context, { ...row, epoch: claimed.epoch }, dead);
+        if (one) recovered.push(one);
         else isPossible = false;
       },
     );
@@ -94,7 +94,7 @@ export async function recoverRandomFile(
     return 'missing';
   }
   const unmade = chunks.filter(({ length }) => length === 0).map(({ chunk }) => chunk);
-  const outcome = await record(context, claimed, unmade, settled);
+  const outcome = await record(context, claimed, unmade, recovered);
   context.log.info({ file, chunks: made.length, outcome }, 'file.recovered');
   return outcome;
 }
@@ -119,12 +119,12 @@ async function awaitReturningServers(context: MasterContext, file: string): Prom
     // A server that was killed stays registered for some seconds, so ask each.
     const answers = await Promise.all(holders.map(({ node, ...chunk }) => probeReplicas(context, { ...chunk, nodes: [node] })));
     if (answers.every(({ silent }) => silent.length === 0)) return;
-    await delay(LOOK_MS);
+    await delay(POLL_MS);
   }
 }
 
 /** @returns undefined if the chunk cannot be recovered now */
-async function settleChunk(context: MasterContext, found: RandomRow, dead: readonly string[]): Promise<Settled | undefined> {
+async function recoverChunk(context: MasterContext, found: RandomRow, dead: readonly string[]): Promise<RecoveredChunk | undefined> {
   const { chunk, file, index, length, chunkBytes, epoch } = found;
   try {
     const fenced = await keepReplicas(context, { chunk, version: found.version, survivors: found.nodes, epoch });
@@ -185,12 +185,12 @@ function record(
   context: MasterContext,
   file: ClaimedFile,
   unmade: readonly string[],
-  settled: readonly Settled[],
+  recovered: readonly RecoveredChunk[],
 ): Promise<RecoveryOutcome> {
-  const size = settled.reduce((largest, { end }) => Math.max(largest, end), file.size);
+  const size = recovered.reduce((largest, { end }) => Math.max(largest, end), file.size);
   return recordClaimed(context, file, async (tx) => {
     await discardChunks(tx, unmade);
-    await recordStamps(tx, file.id, settled);
+    await recordStamps(tx, file.id, recovered);
     await tx.execute(sql`update pangu.chunks set length = ${file.chunkBytes} where file = ${file.id} and length > 0`);
     await tx.execute(sql`
       update pangu.inodes set state = 'closed', writer = null, recovery_until = null, size = ${size}, reserved = null, modified_at = now()

@@ -9,7 +9,7 @@ import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { assertEpoch } from '../files/lease.ts';
 import { findRandomChunk, type RandomRow, withStamp } from './random-rows.ts';
-import { type Probed, probeReplicas, pullReplica, tellVersion } from './replica-calls.ts';
+import { type Probed, probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retire } from './retire.ts';
 
 /**
@@ -26,7 +26,7 @@ import { retire } from './retire.ts';
  * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
  * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
  */
-export interface BumpWish {
+export interface BumpRequest {
   chunk: string;
   /** The version known to the caller. If it has changed, no replica is dropped. */
   version: number;
@@ -50,20 +50,24 @@ export interface Aligned extends Pick<Probed, 'broken' | 'silent'> {
 const MISSED = { kind: 'replicaMissed', cause: 'it missed a write' } as const;
 
 /** Keeps only `survivors` and raises the chunk's version. Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
-export async function keepReplicas(context: MasterContext, wish: BumpWish): Promise<Aligned> {
-  const before = withStamp(await getRandomChunk(context.db, wish.chunk), wish.stamp);
-  assertEpoch(before, wish.epoch);
-  if (before.version !== wish.version) return completeEarlierChange(context, wish);
-  const nodes = before.nodes.filter((node) => wish.survivors.includes(node));
+export async function keepReplicas(context: MasterContext, request: BumpRequest): Promise<Aligned> {
+  const before = withStamp(await getRandomChunk(context.db, request.chunk), request.stamp);
+  assertEpoch(before, request.epoch);
+  if (before.version !== request.version) return completeEarlierChange(context, request);
+  const nodes = before.nodes.filter((node) => request.survivors.includes(node));
   const probed = await probeReplicas(context, { ...before, nodes });
   const complete = probed.states.filter((state) => isComplete(state, before)).length;
-  const least = nodes.length < before.nodes.length ? Math.max(1, wish.leastReplicas ?? before.minReplicas) : 1;
-  if (complete >= least) return raiseAndAlign(context, before, probed, wish);
-  if ((await getRandomChunk(context.db, wish.chunk)).version !== wish.version) return completeEarlierChange(context, wish);
+  const least = nodes.length < before.nodes.length ? Math.max(1, request.leastReplicas ?? before.minReplicas) : 1;
+  if (complete >= least) return raiseAndAlign(context, before, probed, request);
+  if ((await getRandomChunk(context.db, request.chunk)).version !== request.version) return completeEarlierChange(context, request);
   const silent = probed.silent.length > 0 ? `; no answer from ${probed.silent.join(', ')}` : '';
-  throw new PanguError('EIO', `chunk ${wish.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${least}${silent}`, {
-    details: { chunk: wish.chunk, file: before.file },
-  });
+  throw new PanguError(
+    'EIO',
+    `chunk ${request.chunk} has only ${quantity(complete, 'replica')} left, and needs at least ${least}${silent}`,
+    {
+      details: { chunk: request.chunk, file: before.file },
+    },
+  );
 }
 
 /** Makes all replicas current whose servers answer, if one of them is complete. Drops none. Errors: ENOENT. */
@@ -79,7 +83,7 @@ export async function dropReplicas(
   context: MasterContext,
   { row, current }: Aligned,
   nodes: readonly string[],
-  why: BumpWish['why'],
+  why: BumpRequest['why'],
 ): Promise<boolean> {
   if (current.every(({ node }) => nodes.includes(node))) return false;
   const survivors = row.nodes.filter((node) => !nodes.includes(node));
@@ -94,7 +98,7 @@ async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomRow> 
 }
 
 /** Completes a version change that another call began, possibly an earlier attempt of this one. Its remaining work must be done before returning. */
-async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpWish): Promise<Aligned> {
+async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpRequest): Promise<Aligned> {
   const aligned = await repairReplicas(context, chunk, stamp);
   const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
   await retire(
@@ -105,28 +109,28 @@ async function completeEarlierChange(context: MasterContext, { chunk, stamp }: B
   return aligned;
 }
 
-async function raiseAndAlign(context: MasterContext, before: RandomRow, probed: Probed, wish: BumpWish): Promise<Aligned> {
-  const raised = await inTransaction(context.db, (tx) => raise(tx, wish));
-  if (!raised) return completeEarlierChange(context, wish);
+async function raiseAndAlign(context: MasterContext, before: RandomRow, probed: Probed, request: BumpRequest): Promise<Aligned> {
+  const raised = await inTransaction(context.db, (tx) => raise(tx, request));
+  if (!raised) return completeEarlierChange(context, request);
   const { row, dropped } = raised;
-  const [aligned] = await Promise.all([align(context, withStamp(row, wish.stamp), probed, before), retire(context, row.chunk, dropped)]);
+  const [aligned] = await Promise.all([align(context, withStamp(row, request.stamp), probed, before), retire(context, row.chunk, dropped)]);
   context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, silent: aligned.silent }, 'random.version');
   return aligned;
 }
 
 /** @returns undefined if the version has changed */
-async function raise(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; dropped: string[] } | undefined> {
-  await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${wish.chunk} for share of i`);
-  await tx.execute(sql`select id from pangu.chunks where id = ${wish.chunk} for update`);
-  const row = await getRandomChunk(tx, wish.chunk);
-  assertEpoch(row, wish.epoch);
-  if (row.version !== wish.version) return undefined;
-  const dropped = row.nodes.filter((node) => !wish.survivors.includes(node));
+async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: RandomRow; dropped: string[] } | undefined> {
+  await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${request.chunk} for share of i`);
+  await tx.execute(sql`select id from pangu.chunks where id = ${request.chunk} for update`);
+  const row = await getRandomChunk(tx, request.chunk);
+  assertEpoch(row, request.epoch);
+  if (row.version !== request.version) return undefined;
+  const dropped = row.nodes.filter((node) => !request.survivors.includes(node));
   await tx.execute(sql`update pangu.chunks set version = version + 1 where id = ${row.chunk}`);
   await discardReplicas(
     tx,
     dropped.map((node) => ({ chunk: row.chunk, node })),
-    wish.why ?? MISSED,
+    request.why ?? MISSED,
   );
   return { row: { ...row, version: row.version + 1, nodes: row.nodes.filter((node) => !dropped.includes(node)) }, dropped };
 }
@@ -137,16 +141,16 @@ async function raise(tx: Queryable, wish: BumpWish): Promise<{ row: RandomRow; d
  */
 async function align(context: MasterContext, row: RandomRow, { states, broken, silent }: Probed, before: RandomRow): Promise<Aligned> {
   const sources = sourcesOf(states, before);
-  const current = sources[0]?.version === row.version ? sources : await tellVersion(context, row, sources);
+  const current = sources[0]?.version === row.version ? sources : await setReplicaVersions(context, row, sources);
   const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];
   const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, before) })));
-  const told = await tellVersion(
+  const updated = await setReplicaVersions(
     context,
     row,
     others.filter((_, i) => equal[i]),
   );
-  const untold = sources.filter((source) => !current.some(({ node }) => node === source.node)).map(({ node }) => node);
-  return { row, current: [...current, ...told], broken, silent: [...silent, ...untold] };
+  const notUpdated = sources.filter((source) => !current.some(({ node }) => node === source.node)).map(({ node }) => node);
+  return { row, current: [...current, ...updated], broken, silent: [...silent, ...notUpdated] };
 }
 
 /** @returns whether the replica may get the row's version */

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
-import type { RandomPlace } from '../../random-contract.ts';
+import type { RandomLocation } from '../../random-contract.ts';
 import { NODES, toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
@@ -40,7 +40,7 @@ export function withStamp(row: RandomRow, stamp = 0): RandomRow {
 }
 
 /** A chunk's location for clients. The server that has run longest comes first: a disk can only be rolled back to a snapshot with a restart. */
-export function placeOf(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomRow): RandomPlace {
+export function locationOf(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomRow): RandomLocation {
   const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
   const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));
   return { chunk, index, version, stamp, wanted, replicas: ordered.map((node) => toReplica(context, node)) };

@@ -43,12 +43,12 @@ async function probe(context: MasterContext, node: string, chunk: string, latest
 }
 
 /** Sets the row's version on replicas that are known to be complete. They then refuse older versions. @returns the replicas that answered */
-export async function tellVersion(
+export async function setReplicaVersions(
   { chunkServers, chunkServerAt, log }: MasterContext,
   { chunk, version, stamp }: RandomRow,
   replicas: readonly { node: string }[],
 ): Promise<ReplicaState[]> {
-  const told = replicas.map(async ({ node }): Promise<ReplicaState[]> => {
+  const calls = replicas.map(async ({ node }): Promise<ReplicaState[]> => {
     const server = chunkServers.get(node);
     if (!server) return [];
     try {
@@ -59,7 +59,7 @@ export async function tellVersion(
       return [];
     }
   });
-  return (await Promise.all(told)).flat();
+  return (await Promise.all(calls)).flat();
 }
 
 /**

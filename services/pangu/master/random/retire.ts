@@ -3,14 +3,14 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { RANDOM_VERSION_MAX } from '../../random-chunk-contract.ts';
-import { RANDOM_PLACE_MS } from '../../random-contract.ts';
+import { RANDOM_LOCATION_MS } from '../../random-contract.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import { deletionHolds } from '../chunks/hold-deletions.ts';
 import type { MasterContext } from '../context.ts';
 
 const RETIRE_TIMEOUT_MS = 1_000;
 /** Safety margin, because the clocks of readers may run slightly slower than ours. */
-const WAIT_SHARE = 1.25;
+const WAIT_FACTOR = 1.25;
 
 /**
  * Deletes replicas whose rows are gone from their disks, so that clients with a cached location cannot read them. If a server does not answer,
@@ -22,7 +22,7 @@ export async function retire(context: MasterContext, chunk: string, nodes: reado
   const { db, chunkServers, chunkServerAt } = context;
   const sinceMs = performance.now();
   const isHeld = (await deletionHolds(db)).length > 0;
-  const away = nodes.some((node) => !chunkServers.get(node)) ? await longMissed(db) : [];
+  const away = nodes.some((node) => !chunkServers.get(node)) ? await longMissingNodes(db) : [];
   const retired = await Promise.all(
     nodes.map(async (node) => {
       const server = chunkServers.get(node);
@@ -36,20 +36,20 @@ export async function retire(context: MasterContext, chunk: string, nodes: reado
       );
     }),
   );
-  if (retired.includes(false)) await placesForgotten(performance.now() - sinceMs);
+  if (retired.includes(false)) await awaitLocationExpiry(performance.now() - sinceMs);
 }
 
 /** Servers that have been missing for longer than any location is cached, so no client reads from them. */
-async function longMissed(db: Queryable): Promise<string[]> {
+async function longMissingNodes(db: Queryable): Promise<string[]> {
   const missed = await rows<{ id: string }>(
     db,
-    sql`select id from pangu.nodes where gone_at < now() - make_interval(secs => ${(2 * RANDOM_PLACE_MS * WAIT_SHARE) / 1_000})`,
+    sql`select id from pangu.nodes where gone_at < now() - make_interval(secs => ${(2 * RANDOM_LOCATION_MS * WAIT_FACTOR) / 1_000})`,
   );
   return missed.map(({ id }) => id);
 }
 
 /** Waits until all locations that clients cached `sinceMs` ago have expired. */
-export async function placesForgotten(sinceMs = 0): Promise<void> {
-  const waitMs = RANDOM_PLACE_MS * WAIT_SHARE - sinceMs;
+export async function awaitLocationExpiry(sinceMs = 0): Promise<void> {
+  const waitMs = RANDOM_LOCATION_MS * WAIT_FACTOR - sinceMs;
   if (waitMs > 0) await delay(waitMs);
 }

@@ -9,7 +9,7 @@ import type { ChunkState } from '../../core/states.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { originOf } from '../chunks/chunk-origin.ts';
 import { discardReplicas, NODES } from '../chunks/chunks.ts';
-import { noteWhole } from '../chunks/damaged-chunks.ts';
+import { noteAvailable } from '../chunks/damaged-chunks.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { ChunkServerInfo, MasterContext } from '../context.ts';
@@ -17,7 +17,7 @@ import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { copyRandomReplica } from '../random/random-copy.ts';
 import { findRandomChunk } from '../random/random-rows.ts';
 import { DEAD } from './dead-nodes.ts';
-import { believed, judgeReplica } from './judge-replica.ts';
+import { confirmedHolders, verifyReplica } from './verify-replica.ts';
 
 /**
  * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added,
@@ -30,7 +30,7 @@ import { believed, judgeReplica } from './judge-replica.ts';
  *
  * If the master fails in between, the row in `copies` remains. The next call continues with it, or it expires.
  */
-export interface CopyWish {
+export interface CopyRequest {
   chunk: string;
   /** This replica will be removed. @default create an additional one */
   from?: string;
@@ -49,10 +49,10 @@ export interface CopyWish {
 const BYTES_PER_MS_MIN = 4 * 1024;
 const COPY_MS_MIN = 15_000;
 /** Time allowed between the end of the copy and its transaction. */
-const SETTLE_MS = 15_000;
+const COMMIT_MS = 15_000;
 const SEAL_TIMEOUT_MS = 10_000;
 /** Each attempt that finds the chunk changed means that another copy has completed. */
-const LOOKS_MAX = 10;
+const ATTEMPTS_MAX = 10;
 
 /** Errors caused by the source; all others are faults of the target or the network. */
 const BAD_REPLICA_CODES = ['BadChecksum', 'NoChunk', 'BadRange', 'DiskFailed'];
@@ -72,42 +72,42 @@ interface Chunk {
   copyTo: string | null;
 }
 
-export async function copyReplica(context: MasterContext, wish: CopyWish): Promise<CopyOutcome> {
-  if (await findRandomChunk(context.db, wish.chunk)) return copyRandomReplica(context, wish.chunk, wish);
-  for (let look = 1; ; look++) {
-    const outcome = await copyOnce(context, wish);
+export async function copyReplica(context: MasterContext, options: CopyRequest): Promise<CopyOutcome> {
+  if (await findRandomChunk(context.db, options.chunk)) return copyRandomReplica(context, options.chunk, options);
+  for (let attempt = 1; ; attempt++) {
+    const outcome = await copyOnce(context, options);
     if (outcome !== 'moved') return outcome;
-    if (look === LOOKS_MAX) return { outcome: 'failed', reason: `other operations keep moving chunk ${wish.chunk}` };
+    if (attempt === ATTEMPTS_MAX) return { outcome: 'failed', reason: `other operations keep moving chunk ${options.chunk}` };
   }
 }
 
 /** `moved`: the chunk was moved since it was read, so the decision must be repeated. */
-async function copyOnce(context: MasterContext, wish: CopyWish): Promise<CopyOutcome | 'moved'> {
-  const { from } = wish;
-  const chunk = await readChunk(context, wish.chunk);
+async function copyOnce(context: MasterContext, options: CopyRequest): Promise<CopyOutcome | 'moved'> {
+  const { from } = options;
+  const chunk = await readChunk(context, options.chunk);
   if (!chunk || chunk.removed || (from !== undefined && !chunk.nodes.includes(from))) return { outcome: 'gone' };
   if (from === undefined && chunk.counted.length >= chunk.wanted) return { outcome: 'gone' };
   if (chunk.nodes.length === 0) return { outcome: 'failed', reason: `chunk ${chunk.id} has no replica` };
 
   if (from !== undefined && (await dropIfEnough(context, chunk, from))) return { outcome: 'done' };
 
-  const frozen = chunk.state === 'open' ? await freeze(context, chunk, wish) : { length: chunk.length };
+  const frozen = chunk.state === 'open' ? await freeze(context, chunk, options) : { length: chunk.length };
   if ('outcome' in frozen) return frozen;
-  const sources = sourcesOf(context, chunk, wish.source ?? from);
+  const sources = sourcesOf(context, chunk, options.source ?? from);
   if (sources.length === 0) return { outcome: 'failed', reason: `no replica of chunk ${chunk.id} is on a running server` };
-  const { bytesPerSecond } = wish;
+  const { bytesPerSecond } = options;
   const timeoutMs = COPY_MS_MIN + frozen.length / BYTES_PER_MS_MIN + (bytesPerSecond ? (frozen.length / bytesPerSecond) * 1_000 : 0);
-  const target = await reserve(context, chunk, wish, sources.length * timeoutMs + SETTLE_MS, frozen.length);
+  const target = await reserve(context, chunk, options, sources.length * timeoutMs + COMMIT_MS, frozen.length);
   if (target === 'moved' || 'outcome' in target) return target;
 
   faultPoint('copy.reserved');
   const copied = await copyFrom(context, { chunk, target, sources, length: frozen.length, timeoutMs, bytesPerSecond });
   if (copied !== undefined) {
-    await inTransaction(context.db, (tx) => giveUp(tx, chunk.id, target.id));
+    await inTransaction(context.db, (tx) => cancelCopy(tx, chunk.id, target.id));
     return { outcome: 'failed', reason: copied };
   }
-  const outcome = await settle(context, { chunk: chunk.id, from, to: target.id, length: frozen.length, cause: wish.cause ?? '' });
-  if (outcome === 'done') await noteWhole(context.db, chunk.id);
+  const outcome = await commitCopy(context, { chunk: chunk.id, from, to: target.id, length: frozen.length, cause: options.cause ?? '' });
+  if (outcome === 'done') await noteAvailable(context.db, chunk.id);
   context.log.debug({ chunk: chunk.id, from, to: target.id, outcome }, 'replica.copied');
   return { outcome, bytes: frozen.length, node: target.id };
 }
@@ -132,7 +132,7 @@ async function readChunk({ db }: MasterContext, id: string): Promise<Chunk | und
 async function freeze(
   { chunkServers, chunkServerAt, db }: MasterContext,
   { id, length }: Chunk,
-  { from, seal }: CopyWish,
+  { from, seal }: CopyRequest,
 ): Promise<{ length: number } | CopyOutcome> {
   const server = from === undefined ? undefined : chunkServers.get(from);
   if (!server?.draining || !seal) return { outcome: 'open' };
@@ -151,18 +151,18 @@ async function freeze(
 /** Removes the replica without a copy if there are enough others on running servers. */
 async function dropIfEnough(context: MasterContext, { id, state, length, wanted, counted }: Chunk, from: string): Promise<boolean> {
   const { chunkServers, db } = context;
-  const isThere = (node: string): boolean => {
+  const isOtherUsable = (node: string): boolean => {
     const server = chunkServers.get(node);
     return node !== from && server !== undefined && !server.draining;
   };
-  if (state !== 'sealed' || counted.filter(isThere).length < wanted) return false;
-  const others = await believed(context, id, counted.filter(isThere));
+  if (state !== 'sealed' || counted.filter(isOtherUsable).length < wanted) return false;
+  const others = await confirmedHolders(context, id, counted.filter(isOtherUsable));
   // A replica on a disk that was rolled back to a snapshot exists, but may be too short.
-  if (others.length < wanted || (await judgeReplica(context, id, others[0]!, length)).kind !== 'good') return false;
+  if (others.length < wanted || (await verifyReplica(context, id, others[0]!, length)).kind !== 'good') return false;
   return inTransaction(db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${id} for update`);
     const left = await rows<{ node: string }>(tx, sql`select node from pangu.replicas where chunk = ${id}`);
-    if (left.filter(({ node }) => others.includes(node) && isThere(node)).length < wanted) return false;
+    if (left.filter(({ node }) => others.includes(node) && isOtherUsable(node)).length < wanted) return false;
     await discardReplicas(tx, [{ chunk: id, node: from }], {
       kind: 'replicaLeft',
       cause: quantity(wanted, 'other exists', 'others exist'),
@@ -184,13 +184,13 @@ function sourcesOf({ chunkServers }: MasterContext, { nodes, state }: Chunk, fir
 async function reserve(
   context: MasterContext,
   chunk: Chunk,
-  wish: CopyWish,
+  options: CopyRequest,
   ms: number,
   bytes: number,
 ): Promise<ChunkServerInfo | CopyOutcome | 'moved'> {
-  const node = chunk.copyTo ?? place(context, chunk, wish, bytes);
+  const node = chunk.copyTo ?? chooseTarget(context, chunk, options, bytes);
   if (typeof node !== 'string') return { outcome: 'noTarget', reason: whyNoTarget(node, bytes) };
-  const target = await inTransaction(context.db, (tx) => writeDown(tx, chunk.id, node, ms));
+  const target = await inTransaction(context.db, (tx) => recordCopy(tx, chunk.id, node, ms));
   if (target === undefined) return 'moved';
   return (
     context.chunkServers.get(target) ?? { outcome: 'failed', reason: `${target}, to which chunk ${chunk.id} is being copied, is down` }
@@ -202,7 +202,7 @@ async function reserve(
  * chunk's lock (invariant 8).
  * @returns the node of the running copy, which another call may have started; undefined if that node has a replica, or has yet to delete one
  */
-async function writeDown(tx: Queryable, chunk: string, node: string, ms: number): Promise<string | undefined> {
+async function recordCopy(tx: Queryable, chunk: string, node: string, ms: number): Promise<string | undefined> {
   await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
   const [row] = await rows<{ node: string }>(tx, sql`select node from pangu.copies where chunk = ${chunk}`);
   const target = row?.node ?? node;
@@ -213,7 +213,7 @@ async function writeDown(tx: Queryable, chunk: string, node: string, ms: number)
       union all select 1 from pangu.garbage where chunk = ${chunk} and node = ${target}`,
   );
   if (taken.length > 0) {
-    await giveUp(tx, chunk, target);
+    await cancelCopy(tx, chunk, target);
     return undefined;
   }
   const until = sql`now() + make_interval(secs => ${ms / 1000})`;
@@ -222,7 +222,7 @@ async function writeDown(tx: Queryable, chunk: string, node: string, ms: number)
   return target;
 }
 
-function place({ chunkServers, random }: MasterContext, chunk: Chunk, { from, to }: CopyWish, bytes: number): string | Placement {
+function chooseTarget({ chunkServers, random }: MasterContext, chunk: Chunk, { from, to }: CopyRequest, bytes: number): string | Placement {
   const staying = chunk.counted.filter((node) => node !== from);
   // The rack of a server that is down is unknown. Give it a rack of its own, so that it does not match a known one.
   const beside = staying.map((node) => chunkServers.get(node) ?? { rack: `of ${node}` });
@@ -275,7 +275,7 @@ async function copyFrom(
   return reason;
 }
 
-function settle(
+function commitCopy(
   { db }: MasterContext,
   copy: { chunk: string; from: string | undefined; to: string; length: number; cause: string },
 ): Promise<'done' | 'gone' | 'failed'> {
@@ -299,7 +299,7 @@ function settle(
     if (ours.length === 0) return left.includes(to) && !leaves ? 'done' : 'failed';
     const wanted = chunk !== undefined && copy.length >= chunk.length && (leaves || counted < chunk.wanted);
     if (!wanted) {
-      await giveUp(tx, copy.chunk, to);
+      await cancelCopy(tx, copy.chunk, to);
       return 'gone';
     }
     await tx.execute(sql`delete from pangu.copies where chunk = ${copy.chunk}`);
@@ -314,7 +314,7 @@ function settle(
 }
 
 /** The file of a cancelled copy is garbage, unless it has become a replica. */
-async function giveUp(tx: Queryable, chunk: string, node: string): Promise<void> {
+async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
   await discardCopies(tx, sql`chunk = ${chunk} and node = ${node}`);
 }
 

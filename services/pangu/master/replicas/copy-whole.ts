@@ -3,7 +3,7 @@ import { originOf } from '../chunks/chunk-origin.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import type { MasterContext } from '../context.ts';
 
-interface CopyWish {
+interface CopyRequest {
   chunk: string;
   chunkBytes: number;
   length: number;
@@ -17,7 +17,7 @@ const TIMEOUT_MS = 10_000;
  * Replaces incomplete replicas of a sealed chunk, one after the other, so that there is always a second one. @returns the nodes with a complete
  * replica now
  */
-export async function copyWhole(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyWish): Promise<string[]> {
+export async function copyWhole(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
   const { chunkServers, chunkServerAt, log } = context;
   const whole: string[] = [];
   for (const node of to) {

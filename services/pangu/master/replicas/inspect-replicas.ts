@@ -55,8 +55,8 @@ export async function inspectReplicas(
     }
   }
   const inspectServer = async ([node, held]: [string, InspectedChunk[]]): Promise<void> => {
-    const report = (said: (chunk: string) => Omit<ReplicaReport, 'node'>): void => {
-      for (const { id } of held) found.reports.get(id)!.push({ node, ...said(id) });
+    const report = (reportOf: (chunk: string) => Omit<ReplicaReport, 'node'>): void => {
+      for (const { id } of held) found.reports.get(id)!.push({ node, ...reportOf(id) });
     };
     if (silent.includes(node)) return report(() => ({ readable: false }));
     try {

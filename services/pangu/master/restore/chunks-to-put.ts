@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { inBatches } from '../../../base/in-batches.ts';
-import type { ChunkToPut } from '../../chunk/put-back/put-chunks.ts';
+import type { ChunkToPut } from '../../chunk/restore/put-chunks.ts';
 import type { StoredChunk } from '../../client/chunk-object.ts';
 import type { ChunkOrigin } from '../../core/chunk-origin.ts';
 

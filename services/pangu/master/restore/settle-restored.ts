@@ -19,7 +19,7 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
  */
 const BATCH = 5_000;
 /** Settings that belong to masters and running work of the old cluster. */
-const OF_OLD_CLUSTER = ['control', 'lacking', 'repair-claim', 'deletion-holds'];
+const OLD_CLUSTER_SETTINGS = ['control', 'lacking', 'repair-claim', 'deletion-holds'];
 
 /** `chunks`: all chunks in the backup. Call it before `chunksToPut`. */
 export async function settleRestored(db: Database, chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>): Promise<void> {
@@ -43,7 +43,7 @@ export async function settleRestored(db: Database, chunks: AsyncIterable<StoredC
         size = case when kind = 'random' then size else (select coalesce(sum(length), 0) from pangu.chunks c where c.file = i.id) end
       where type = 'file' and (state = 'open' or writer is not null or recovery_until is not null or reserved is not null)`);
     await tx.execute(
-      sql`delete from pangu.settings where name in (select jsonb_array_elements_text(${JSON.stringify(OF_OLD_CLUSTER)}::jsonb))`,
+      sql`delete from pangu.settings where name in (select jsonb_array_elements_text(${JSON.stringify(OLD_CLUSTER_SETTINGS)}::jsonb))`,
     );
     await tx.execute(sql`delete from pangu.parts where name <> 'database'`);
     for (const table of ['garbage', 'copies', 'nodes', 'ticket_keys'])

@@ -34,7 +34,7 @@ export const INODE_COLUMNS = sql.raw(`
  * A planner hint: a condition that is always true, but which Postgres considers rare. So it expects a single row, and looks up joined rows by key.
  * Without it, a plan that was cached when a table was small would keep scanning the whole table.
  */
-export function takenForOne(textColumn: string): string {
+export function singleRowHint(textColumn: string): string {
   return `${textColumn} = ${textColumn} || ''`;
 }
 

@@ -86,13 +86,13 @@ export interface QuotaRow {
 
 export const QUOTA_COLUMNS = sql.raw('q.directory, q.files_max as "filesMax", q.bytes_max as "bytesMax", q.files, q.bytes');
 
-export async function someLimitBytes(db: Queryable): Promise<boolean> {
+export async function hasByteQuotas(db: Queryable): Promise<boolean> {
   return (await rows(db, sql`select 1 from pangu.quotas where bytes_max is not null limit 1`)).length > 0;
 }
 
 /** Locks the quotas of the directories above until the transaction ends, and returns the one with the fewest remaining bytes. */
 export async function lockTightest(tx: Queryable, directory: string): Promise<{ path: string; max: number; bytes: number } | undefined> {
-  if (!(await someLimitBytes(tx))) return undefined;
+  if (!(await hasByteQuotas(tx))) return undefined;
   // The same locks as in transactions that update usage, in the same order.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(7203683)`);
   const above = await rows<{ path: string; max: number | null; bytes: number }>(
@@ -109,7 +109,7 @@ export async function lockTightest(tx: Queryable, directory: string): Promise<{ 
  * Checks whether a writer may get another chunk. It has `written` bytes of a file, of which `counted` are already counted. Nothing is reserved:
  * two writers may both continue, and the second one to report its bytes then fails.
  */
-export async function assertRoom(
+export async function assertWithinQuota(
   db: Queryable,
   { directory, written, counted }: { directory: string; written: number; counted: number },
 ): Promise<void> {

@@ -6,7 +6,7 @@ import { type Inode, walk } from './inodes.ts';
 import { lockTightest, overQuota } from './quotas.ts';
 
 /** The directory whose quotas apply to a file, and the size already counted. For a hidden file, that is the size of the file it will replace. */
-export async function countsAt(
+export async function quotaPositionOf(
   db: Queryable,
   { parent, target, size }: Pick<Inode, 'parent' | 'target' | 'size'>,
 ): Promise<{ directory: string; counted: number } | undefined> {
@@ -28,10 +28,10 @@ export async function reserve(
   file: Inode,
   { wanted, lengthMax }: { wanted: number; lengthMax: number },
 ): Promise<number | undefined> {
-  const place = await countsAt(tx, file);
-  const quota = place && (await lockTightest(tx, place.directory));
+  const position = await quotaPositionOf(tx, file);
+  const quota = position && (await lockTightest(tx, position.directory));
   if (!quota) return undefined;
-  const counted = Math.max(place.counted, file.reserved ?? 0);
+  const counted = Math.max(position.counted, file.reserved ?? 0);
   const leftBytes = quota.max - quota.bytes;
   const refusal = () => overQuota({ path: quota.path, limit: 'bytes', max: quota.max, wanted: quota.bytes + wanted - counted });
   if (!file.parent) {

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
-import { bucketTimeMs, isDirectoryOfTrash, TRASH_NAME, trashPlaces } from '../../core/trash.ts';
+import { bucketTimeMs, isDirectoryOfTrash, TRASH_NAME, trashPaths } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
 import { endRemovedLogs } from '../logs/removed-logs.ts';
 import { type Inode, walk } from './inodes.ts';
@@ -13,22 +13,22 @@ import { detach, makeDirectories, move } from './tree.ts';
  * root. A file with the name of a trash directory is moved out of the way.
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
-  const places = trashPlaces(owner, nowMs, names, newId());
-  const found = await walk(tx, places);
+  const paths = trashPaths(owner, nowMs, names, newId());
+  const found = await walk(tx, paths);
   const end = found[0]!.at(-1)!;
-  if (end.type === 'file' && isDirectoryOfTrash(places[0]!.slice(0, found[0]!.length - 1))) {
+  if (end.type === 'file' && isDirectoryOfTrash(paths[0]!.slice(0, found[0]!.length - 1))) {
     await move(tx, end, end.parent!, `in-the-way-of-trash-${newId()}`);
     return moveToTrash(tx, inode, names, owner, nowMs);
   }
-  const free = places.findIndex((place, i) => found[i]!.length <= place.length && found[i]!.at(-1)!.type === 'directory');
+  const free = paths.findIndex((path, i) => found[i]!.length <= path.length && found[i]!.at(-1)!.type === 'directory');
   // The last path has a new id, so it can only exist if a user created it on purpose.
-  const chosen = free === -1 ? places.length - 1 : free;
-  const place = places[chosen]!;
+  const chosen = free === -1 ? paths.length - 1 : free;
+  const path = paths[chosen]!;
   // Often another file of the same directory was removed in these ten minutes, so the parent already exists.
-  const ready = found[chosen]![place.length - 1];
-  const parent = ready?.id ?? (await makeDirectories(tx, place.slice(0, -1), owner));
+  const ready = found[chosen]![path.length - 1];
+  const parent = ready?.id ?? (await makeDirectories(tx, path.slice(0, -1), owner));
   if (inode.type === 'directory') await lockMove(tx, inode.parent, parent);
-  await move(tx, inode, parent, place.at(-1)!);
+  await move(tx, inode, parent, path.at(-1)!);
 }
 
 interface Bucket {
@@ -53,16 +53,16 @@ export async function emptyTrash(context: MasterContext, { user, beforeMs }: { u
       where of.parent = ${trash.id} and of.type = 'directory' and (${user ?? null}::text is null or of.name = ${user ?? null})`,
   );
   const due = buckets.filter(({ name }) => (bucketTimeMs(name) ?? Number.POSITIVE_INFINITY) <= beforeMs);
-  for (const { user: of, name, id } of due) {
-    const gone = await inTransaction(db, async (tx) => {
+  for (const { user: owner, name, id } of due) {
+    const removed = await inTransaction(db, async (tx) => {
       await lockTree(tx);
-      const bucket = (await walk(tx, [[TRASH_NAME, of, name]]))[0]![3];
+      const bucket = (await walk(tx, [[TRASH_NAME, owner, name]]))[0]![3];
       if (bucket?.id !== id) return undefined; // another master has removed it, or a user has moved it out
       await lockMove(tx, bucket.parent, null);
       await detach(tx, bucket);
       return bucket;
     });
-    if (gone) await endRemovedLogs(context, gone);
+    if (removed) await endRemovedLogs(context, removed);
   }
   return due.length;
 }

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { Changes } from '../../../../services/dayu/agent/changes.ts';
-import { boundLog, logTail, TAIL_BYTES } from '../../../../services/dayu/agent/log-file.ts';
-import { waitFor } from '../../../../services/dayu/agent/patience.ts';
+import { logTail, rotateLog, TAIL_BYTES } from '../../../../services/dayu/agent/log-file.ts';
 import { choosePorts } from '../../../../services/dayu/agent/ports.ts';
 import { ServiceEntry } from '../../../../services/dayu/agent/service-entry.ts';
+import { waitFor } from '../../../../services/dayu/agent/wait-for.ts';
 
 const never = new AbortController().signal;
 let directory: string;
@@ -29,9 +29,9 @@ describe('a log', () => {
       await expect.poll(() => readFile(file, 'utf8')).toContain(text);
     };
     await say('a'.repeat(100));
-    expect(await boundLog(file, 200)).toBe(false);
+    expect(await rotateLog(file, 200)).toBe(false);
     await say('b'.repeat(200));
-    expect(await boundLog(file, 200)).toBe(true);
+    expect(await rotateLog(file, 200)).toBe(true);
     await say('after it');
     expect(await readFile(file, 'utf8')).toBe('after it\n');
     expect((await stat(`${file}.1`)).size).toBe(302);
@@ -56,9 +56,9 @@ describe('waiting', () => {
     const changes = new Changes();
     let value: number | undefined;
     const waiting = changes.until(() => value, { signal: never, withinMs: 60_000 });
-    changes.tell();
+    changes.notify();
     value = 0;
-    changes.tell();
+    changes.notify();
     expect(await waiting).toBe(0);
     expect(await changes.until(() => undefined, { signal: never, withinMs: 10 })).toBeUndefined();
     const giveUp = new AbortController();
@@ -111,9 +111,9 @@ describe('a place in Nuwa', () => {
     const nuwa = nuwaAwayFor(2);
     const entry = new ServiceEntry({ nuwa, service: 'hello-web', name: 'n1', onChange() {}, closing: never, log: silentLogger });
     await entry.enter({ address: 'tcp://127.0.0.1:1' });
-    expect([nuwa.stands, entry.isIn]).toEqual([['/services/hello-web/n1'], true]);
+    expect([nuwa.stands, entry.isRegistered]).toEqual([['/services/hello-web/n1'], true]);
     await entry.leave();
-    expect([nuwa.stands, entry.isIn]).toEqual([[], false]);
+    expect([nuwa.stands, entry.isRegistered]).toEqual([[], false]);
   });
 
   test('follows the last wish when wishes change faster than they can be fulfilled', async () => {

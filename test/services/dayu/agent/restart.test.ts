@@ -130,8 +130,8 @@ test('an agent that was killed between two versions goes on to the newer one', a
   await writeFile(stateFile(), JSON.stringify({ ...state, desired: two }));
   // Its package was fetched before that was written.
   const { ensureRelease } = await import('../../../../services/dayu/agent/releases.ts');
-  const { placesOf } = await import('../../../../services/dayu/agent/places.ts');
-  await ensureRelease(node.cluster.pangu, placesOf(join(node.config.dataDir, 'services'), 'hello'), two.release, control.signal);
+  const { applicationPaths } = await import('../../../../services/dayu/agent/paths.ts');
+  await ensureRelease(node.cluster.pangu, applicationPaths(join(node.config.dataDir, 'services'), 'hello'), two.release, control.signal);
 
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   await expect.poll(async () => (await node.entry())?.attributes.version).toBe('2.0.0');
@@ -180,7 +180,7 @@ test('an agent that lets go leaves its instances running and registered, and the
   const registered = await nuwa.register('tubo', 'n1', { address: 'tcp://127.0.0.1:1', node: 'n1', attributes: { cpu: 1 } });
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   const [running] = await node.deploy(await node.version('1.0.0'));
-  await node.agent.letGo();
+  await node.agent.detach();
 
   const left = await nuwa.get(service);
   expect([left.ephemeralOwner, left.ttlMs, (await node.entry())?.pid]).toEqual([undefined, 60_000, running!.pid]);
@@ -217,7 +217,7 @@ test('an agent that lets go leaves its instances running and registered, and the
 test('the entry of an instance that ended while no agent ran is removed by the next agent', async () => {
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   const [running] = await node.deploy(await node.version('1.0.0'));
-  await node.agent.letGo();
+  await node.agent.detach();
   const { pid } = running!;
   process.kill(pid!, 'SIGKILL');
   await expect.poll(() => alive(pid!)).toBe(false);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import type { Machine } from '../../../../services/ecs/contract.ts';
+import type { Guest } from '../../../../services/ecs/contract.ts';
 import { containerScriptOf, seedOf } from '../../../../services/ecs/core/first-boot.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 import { machineOf } from './records.ts';
@@ -25,7 +25,7 @@ test.skipIf(lacksLinux())("a container is set up once, and its clone anew, witho
   const root = await mkdtemp(join(tmpdir(), 'feitian-test-boot-'));
   onTestFinished(() => rm(root, { recursive: true }));
   await mkdir(join(root, 'etc'));
-  const boot = (machine: Machine): unknown => {
+  const boot = (machine: Guest): unknown => {
     const script = containerScriptOf(machine, keysOf(machine.name)).replace(/^exec .*/m, '');
     return execFileSync('sh', ['-c', script.replace(/(?<=[ >])\/(?=(etc|run|root)\/(?!run))/g, `${root}/`)]);
   };

@@ -1,6 +1,6 @@
-import { GIB, type Machine } from '../../../../services/ecs/contract.ts';
+import { GIB, type Guest } from '../../../../services/ecs/contract.ts';
 
-export function machineOf(name: string, more: Partial<Machine> = {}): Machine {
+export function machineOf(name: string, more: Partial<Guest> = {}): Guest {
   return {
     ...{
       name,

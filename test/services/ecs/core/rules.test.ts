@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { freeAddress, gatewayOf, isNetwork } from '../../../../services/ecs/core/addresses.ts';
-import { hasRule, linkName, linksOf, rulesBeside, withoutNames, withRule } from '../../../../services/ecs/core/rules.ts';
+import { hasRule, linkName, linksOf, overlappingRules, withoutNames, withRule } from '../../../../services/ecs/core/rules.ts';
 import { createSchema, ruleSchema } from '../../../../services/ecs/work-contract.ts';
 import { machineOf } from './records.ts';
 
@@ -40,8 +40,16 @@ test('the end of a rule finds the others that keep its port open', () => {
   const reaches = ['10.1.0.0/16', '10.1.2.3', '10.2.0.0/16'].map((network) => ({ network, port: 80 }));
   const db = machineOf('db', { ports: [{ port: 80, from: ['web', 'web-1', 'app'] }], reaches });
   const all = [machineOf('web-1', { group: 'web' }), machineOf('app')];
-  expect(['web', 'web-1', 'app'].map((from) => rulesBeside(db, { port: 80, from }, all))).toEqual([['web-1 db:80'], ['web db:80'], []]);
-  expect(reaches.map(({ network: to }) => rulesBeside(db, { port: 80, to }, all))).toEqual([['db 10.1.2.3:80'], ['db 10.1.0.0/16:80'], []]);
+  expect(['web', 'web-1', 'app'].map((from) => overlappingRules(db, { port: 80, from }, all))).toEqual([
+    ['web-1 db:80'],
+    ['web db:80'],
+    [],
+  ]);
+  expect(reaches.map(({ network: to }) => overlappingRules(db, { port: 80, to }, all))).toEqual([
+    ['db 10.1.2.3:80'],
+    ['db 10.1.0.0/16:80'],
+    [],
+  ]);
 });
 
 test('each machine gets a network of its own', () => {

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { GIB, type Machine } from '../../../../services/ecs/contract.ts';
-import { type CareFacts, careOf, FAILOVER_FAILED } from '../../../../services/ecs/core/care.ts';
+import { GIB, type Guest } from '../../../../services/ecs/contract.ts';
 import { problemsOf, stateOf } from '../../../../services/ecs/core/findings.ts';
-import { assertQuotas, useOf } from '../../../../services/ecs/core/quota.ts';
+import { FAILOVER_FAILED, type MaintenanceFacts, maintenanceFor } from '../../../../services/ecs/core/maintenance.ts';
+import { assertQuotas, quotaUsageOf } from '../../../../services/ecs/core/quota.ts';
 import type { KeeperStatus } from '../../../../services/ecs/keeper-contract.ts';
 import { machineOf } from './records.ts';
 
 describe('care', () => {
-  const cases: [string, Partial<Machine>, Partial<CareFacts>, string | undefined][] = [
+  const cases: [string, Partial<Guest>, Partial<MaintenanceFacts>, string | undefined][] = [
     ['all is well', {}, {}, undefined],
     ['only the agent of its node is gone', {}, { up: ['n2'] }, undefined],
     ['only its keeper is gone, which the agent starts again', {}, { keepers: [] }, undefined],
@@ -24,7 +24,7 @@ describe('care', () => {
     ['it was stuck on a node that is no longer drained', { stuck: 'no room' }, {}, 'settle'],
   ];
   test.each(cases)('when %s', (_name, record, facts, care) => {
-    expect(careOf(machineOf('dev', record), { up: ['n1', 'n2'], drained: [], keepers: ['n1'], ...facts })).toBe(care);
+    expect(maintenanceFor(machineOf('dev', record), { up: ['n1', 'n2'], drained: [], keepers: ['n1'], ...facts })).toBe(care);
   });
 });
 
@@ -68,7 +68,7 @@ describe('a quota', () => {
   ];
 
   test('counts the parts of a group, stopped machines and snapshots', () => {
-    expect(useOf('lab', all)).toEqual({ machines: 2, cpu: 0.3, memoryMiB: 2048, diskBytes: 21 * GIB });
+    expect(quotaUsageOf('lab', all)).toEqual({ machines: 2, cpu: 0.3, memoryMiB: 2048, diskBytes: 21 * GIB });
     expect(() => assertQuotas({ lab: { cpu: 0.3 } }, [], all)).not.toThrow();
     expect(() => assertQuotas({ lab: { diskBytes: 20 * GIB } }, [], all)).toThrow(
       'may have 20 GiB of disks and snapshots, and would have 21 GiB',

@@ -89,7 +89,7 @@ const devicesLeft = JSON.parse(await ip('-json link')).map(({ ifname }: { ifname
 near = await openBridge(OWN, HERE, THERE);
 const restarted = await echo(lasting);
 
-await after.filter({ ...facts, ports: [] });
+await after.applyFirewall({ ...facts, ports: [] });
 const denied = await echo(lasting);
 
 console.log(JSON.stringify({ withRoute, twice, open, closed, fromGuest, moved, devicesLeft, restarted, denied }));

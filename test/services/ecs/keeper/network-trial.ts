@@ -38,9 +38,9 @@ async function reached(port: number): Promise<string[]> {
 
 const withoutRules = await reached(80);
 const reaches = ['192.168.7.0/24', '127.0.0.1'].map((each) => ({ network: each, port: 80 }));
-await network.filter({ ...facts, reaches, links: [{ address: TARGETS.machine, port: 80, keeperPort: 81 }] });
+await network.applyFirewall({ ...facts, reaches, links: [{ address: TARGETS.machine, port: 80, keeperPort: 81 }] });
 const [withRules, otherPort] = [await reached(80), await reached(81)];
-await network.filter({ ...facts, reaches: [{ network: '0.0.0.0/0', port: 80 }] });
+await network.applyFirewall({ ...facts, reaches: [{ network: '0.0.0.0/0', port: 80 }] });
 console.log(JSON.stringify({ withoutRules, withRules, otherPort, withAll: await reached(80) }));
 await sandbox.close();
 process.exit();

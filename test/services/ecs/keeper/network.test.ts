@@ -24,7 +24,7 @@ test.skipIf(noContainers)('a guest reaches public addresses, and others only at 
 test.skipIf(noContainers)('a connection through the bridge survives a move to another computer, and ends with its rule', async () => {
   expect(await trial('bridge-trial.ts')).toEqual({
     withRoute: expect.stringContaining('has a route to 10.0.0.0/8'),
-    twice: expect.stringContaining('has a bridge of machines already'),
+    twice: expect.stringContaining('already has an ECS bridge'),
     open: true,
     closed: 'ECONNREFUSED',
     fromGuest: expect.stringContaining('Connection refused'),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { describeProblems } from '../../../../services/base/problems.ts';
-import { FENCED_NODE } from '../../../../services/fuxi/contract.ts';
+import { SANDBOX_NODE_LABEL } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 
 const wordCount = () => ({
@@ -32,7 +32,7 @@ describe('parseJob', () => {
     Object.assign(document.tasks.reduce, { network: false, labels: { disk: 'ssd' } });
     const parsed = parseJob(document) as Anything;
     expect(parsed.job.tasks.map.labels).toBeUndefined();
-    expect(parsed.job.tasks.reduce.labels).toEqual({ disk: 'ssd', ...FENCED_NODE });
+    expect(parsed.job.tasks.reduce.labels).toEqual({ disk: 'ssd', ...SANDBOX_NODE_LABEL });
   });
 
   it('fills in every default and turns pipes into inputs and outputs', () => {

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
 import { rangesOfPart, stageProblem } from '../../../../services/fuxi/core/stage-part.ts';
-import { touchedBy } from '../../../../services/fuxi/core/submission.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-ends.ts';
+import { fileAccessesOf } from '../../../../services/fuxi/core/submission.ts';
+import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
 import type { QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 
 const PATH = 'pangu://local/.odps/queries/q1/plan.json';
@@ -82,7 +82,7 @@ describe('the tasks of a query', () => {
   });
 
   test('need the right to read the plan, and to write the result', () => {
-    expect(touchedBy(parsed(document()))).toEqual([
+    expect(fileAccessesOf(parsed(document()))).toEqual([
       { operation: 'read', path: PATH },
       { operation: 'write', path: 'pangu://local/results/q1' },
     ]);

@@ -234,7 +234,7 @@ describe('TaskMaster', () => {
   it('does not repeat what FuxiMaster has heard, until it restarts', () => {
     const task = master({ count: 1 });
     expect(task.decide(0).exchange).toMatchObject({ want: 1 });
-    task.heard();
+    task.acknowledge();
     const later = task.decide(86_400_000);
     expect([later.exchange, later.wakeAtMs]).toEqual([undefined, undefined]);
     task.resync();
@@ -310,7 +310,7 @@ describe('containers that others need', () => {
     task.grant([container(2)]);
     expect(chosen(task.decide(60).start)).toEqual(['node-2:0.2']);
     expect(task.progress.failedAttempts).toBe(0);
-    expect(task.takeNews().map(({ rule }) => rule)).toEqual(['give-back']);
+    expect(task.takeNewDecisions().map(({ rule }) => rule)).toEqual(['give-back']);
   });
 });
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { mayGrow } from '../../../../services/fuxi/core/pool/groups.ts';
-import { allLines, compareRequesters, isOwed } from '../../../../services/fuxi/core/pool/lines.ts';
-import { NEAR_WAIT_MS } from '../../../../services/fuxi/core/pool/schedule.ts';
+import { allLines, compareRequesters, isWithinMinimum } from '../../../../services/fuxi/core/pool/lines.ts';
+import { LOCALITY_WAIT_MS } from '../../../../services/fuxi/core/pool/schedule.ts';
 import type { Pool } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
 import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
@@ -69,7 +69,7 @@ class Watch {
       const first = [...group.lines.values()]
         .flatMap(({ requesters }) => requesters)
         .sort(compareRequesters)
-        .find((each) => isOwed(each) && mayGrow(each.group, each.load));
+        .find((each) => isWithinMinimum(each) && mayGrow(each.group, each.load));
       const what = first ? `container ${first.turn} of ${first.key}` : '';
       const known = this.#since.get(group.name);
       if (known?.what !== what) this.#since.set(group.name, { what, atMs: nowMs });
@@ -87,12 +87,12 @@ class FitWatch {
     const fitting = new Set<string>();
     for (const { requesters, shape, group, load } of allLines(pool))
       for (const { key, turn, gang } of requesters)
-        if (shape.room > 0 && mayGrow(group, load) && !gang) fitting.add(`container ${turn} of ${key}`);
+        if (shape.freeCount > 0 && mayGrow(group, load) && !gang) fitting.add(`container ${turn} of ${key}`);
     for (const what of this.#since.keys()) if (!fitting.has(what)) this.#since.delete(what);
     for (const what of fitting) {
       const sinceMs = this.#since.get(what) ?? nowMs;
       this.#since.set(what, sinceMs);
-      if (nowMs - sinceMs > NEAR_WAIT_MS) throw new Error(`${what} fits since ${sinceMs}, and it is ${nowMs}: ${describe(pool)}`);
+      if (nowMs - sinceMs > LOCALITY_WAIT_MS) throw new Error(`${what} fits since ${sinceMs}, and it is ${nowMs}: ${describe(pool)}`);
     }
   }
 }

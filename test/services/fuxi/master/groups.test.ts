@@ -222,7 +222,7 @@ describe('gangs', () => {
   test('a gang that can never start says so', () => {
     const cluster = new SharedCluster(nodes(2));
     cluster.submit('gang', { instances: 9, ms: 1_000, gang: true });
-    expect(waiting(cluster.pool)[0]!.why).toContain('for each of 9 instances at once, but all nodes together have room for 8');
+    expect(waiting(cluster.pool)[0]!.why).toContain('for each of 9 instances at once, but all nodes together have capacity for 8');
   });
 
   test.each([

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { containerId, containerOrigin } from '../../../../services/fuxi/core/pool/container-id.ts';
 import { apply, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
-import { NEAR_WAIT_MS, PASSED_OVER_MAX, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
+import { LOCALITY_WAIT_MS, PASSED_OVER_MAX, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
 import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
 import { ask, exchangeOf, grantedNodes, grants, nodeOf, poolOf, scheduled } from './pool-builders.ts';
@@ -123,7 +123,7 @@ describe('which node it gets', () => {
     test('it waits a moment, in which others can take what is free', () => {
       const pool = busyPool();
       ask(pool, 'waits', others);
-      expect(schedule(pool, 0)).toEqual({ effects: [], wakeAtMs: NEAR_WAIT_MS });
+      expect(schedule(pool, 0)).toEqual({ effects: [], wakeAtMs: LOCALITY_WAIT_MS });
       ask(pool, 'other');
       expect(Object.keys(grants(scheduled(pool, 1)))).toEqual(['other']);
     });
@@ -132,8 +132,8 @@ describe('which node it gets', () => {
       const pool = busyPool();
       ask(pool, 'waits', others);
       expect(grants(scheduled(pool, 0))).toEqual({});
-      expect(grants(scheduled(pool, NEAR_WAIT_MS - 1))).toEqual({});
-      expect(grants(scheduled(pool, NEAR_WAIT_MS)).waits).toMatchObject([{ node: 'node-2' }]);
+      expect(grants(scheduled(pool, LOCALITY_WAIT_MS - 1))).toEqual({});
+      expect(grants(scheduled(pool, LOCALITY_WAIT_MS)).waits).toMatchObject([{ node: 'node-2' }]);
     });
 
     test('it takes the preferred one if that is free first', () => {
@@ -158,7 +158,7 @@ describe('which node it gets', () => {
       const pool = busyPool();
       scheduled(pool, 0);
       ask(pool, 'now', others);
-      expect(grants(scheduled(pool, NEAR_WAIT_MS)).now).toMatchObject([{ node: 'node-2' }]);
+      expect(grants(scheduled(pool, LOCALITY_WAIT_MS)).now).toMatchObject([{ node: 'node-2' }]);
     });
   });
 

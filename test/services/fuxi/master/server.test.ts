@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { queryLimit } from '../../../../services/fuxi/client.ts';
 import { FUXI_MASTER_SERVICE, TUBO_SERVICE } from '../../../../services/fuxi/contract.ts';
 import { startFuxiMaster } from '../../../../services/fuxi/master/server.ts';
@@ -17,6 +16,7 @@ import type { ServiceClient } from '../../../../services/kuafu/contract.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
 import { startNuwa } from '../../../../services/nuwa/server.ts';
+import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { MemoryWorkflows } from './memory-workflows.ts';
 import { exchangeOf } from './pool-builders.ts';
 
@@ -255,7 +255,7 @@ describe('FuxiMaster over a real Nuwa', () => {
     const resources = { cpu: 1, memoryMiB: 1, virtual: {} };
     const asked = { user: 'alice', quotaGroup: 'default', priority: 5, tasks: [{ name: 'map', want: 3, resources }] };
     for (let i = 0; i < 2; i++)
-      expect((await master.forecast(asked)).tasks).toEqual([{ now: 2, takenBack: 0, why: 'the rest waits for room' }]);
+      expect((await master.forecast(asked)).tasks).toEqual([{ now: 2, takenBack: 0, why: 'the rest waits for free capacity' }]);
     expect((await master.nodes({})).nodes[0]).toMatchObject({ containers: 0 });
   });
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { attemptPath, outputDirectory, type Program } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-ends.ts';
+import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;

@@ -61,7 +61,7 @@ describe.skipIf(lacksRoot())('a full disk', () => {
 
   test('fails the attempt as the fault of storage, and says whose', async () => {
     const output = new ShuffleOutput({ file, partitions: 3, memoryBytes: 100_000, scratch: directory });
-    expect(() => emitMany(output, 100_000)).toThrow(/^StorageFailed: scratch space of this machine: ENOSPC/);
+    expect(() => emitMany(output, 100_000)).toThrow(/^StorageFailed: scratch space of this host: ENOSPC/);
     await output.abort();
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { BaseCursor, type Cursor } from '../../../../services/datasets/core/cursor.ts';
 import { combineCursor } from '../../../../services/fuxi/core/combine.ts';
-import { type Cursor, Position } from '../../../../services/datasets/core/cursor.ts';
 import { Groups } from '../../../../services/fuxi/core/groups.ts';
 import { mergeCursors } from '../../../../services/fuxi/core/merge.ts';
 
@@ -10,7 +10,7 @@ interface Pair {
   value: string;
 }
 
-class ListCursor extends Position {
+class ListCursor extends BaseCursor {
   readonly #pairs: Pair[];
   #at = 0;
 

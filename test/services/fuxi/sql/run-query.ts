@@ -2,7 +2,7 @@ import { attemptPath, type BatchResult, jobDirectory, outputDirectory } from '..
 import { type Job, parseJob } from '../../../../services/fuxi/core/document.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
 import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-ends.ts';
+import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { type NodeUnderTest, okay, type TestJob } from '../runner/node-under-test.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { type Breaker, begin, CLOSED, end, isBlank, lets, type Outcome } from '../../../../services/kuafu/core/breaker.ts';
+import { allowsCall, type Breaker, begin, CLOSED, end, isBlank, type Outcome } from '../../../../services/kuafu/core/breaker.ts';
 
 /** Each step is an outcome at a time, or the beginning of a call; what is asked is the state it leads to. */
 type Step = [atMs: number, what: Outcome | 'begin'];
@@ -26,18 +26,18 @@ describe('a breaker', () => {
   });
 
   test('lets nobody pass while it is open, and one when its time is up', () => {
-    expect(lets(OPEN, 499)).toBe(false);
-    expect(lets(OPEN, 500)).toBe(true);
+    expect(allowsCall(OPEN, 499)).toBe(false);
+    expect(allowsCall(OPEN, 500)).toBe(true);
     expect(begin(OPEN, 499)).toBe(OPEN); // all were unwell, one was asked all the same
     const probing = begin(OPEN, 500);
     expect(probing).toMatchObject({ kind: 'halfOpen', probing: true });
-    expect(lets(probing, 501)).toBe(false);
+    expect(allowsCall(probing, 501)).toBe(false);
   });
 
   test('closes when its probe is answered, and lets the next one try when the probe was given up', () => {
     const probing = begin(OPEN, 500);
     expect(end(probing, 'answered', 510)).toBe(CLOSED);
-    expect(lets(end(probing, 'abandoned', 510), 510)).toBe(true);
+    expect(allowsCall(end(probing, 'abandoned', 510), 510)).toBe(true);
   });
 
   test('is left alone twice as long with each probe that fails, up to 8 s', () => {
@@ -78,12 +78,12 @@ describe('a breaker', () => {
         nowMs += random.int(1_000);
         const before = breaker.kind;
         if (random.int(2) === 0) {
-          const may = lets(breaker, nowMs);
+          const may = allowsCall(breaker, nowMs);
           breaker = begin(breaker, nowMs);
           if (may && before !== 'closed') probes++;
-          if (may && breaker.kind === 'halfOpen') expect(lets(breaker, nowMs), `seed ${seed}`).toBe(false);
+          if (may && breaker.kind === 'halfOpen') expect(allowsCall(breaker, nowMs), `seed ${seed}`).toBe(false);
         } else breaker = end(breaker, (['answered', 'unanswered', 'broke', 'abandoned'] as const)[random.int(4)]!, nowMs);
-        if (breaker.kind === 'open') expect(lets(breaker, nowMs + 8_000), `seed ${seed}`).toBe(true);
+        if (breaker.kind === 'open') expect(allowsCall(breaker, nowMs + 8_000), `seed ${seed}`).toBe(true);
       }
       expect(probes, `seed ${seed}`).toBeGreaterThan(0);
     }

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MessageOrder, NUMBERS, type Place } from '../../../../services/kuafu/core/message-order.ts';
+import { MessageOrder, NUMBERS, type OrderResult } from '../../../../services/kuafu/core/message-order.ts';
 
 /** A script: numbers are data, `e3` is an end after three messages. */
-function run(script: (number | string)[]): Place[] {
+function run(script: (number | string)[]): OrderResult[] {
   const order = new MessageOrder();
   return script.map((each) => (typeof each === 'number' ? order.stepData(each) : order.stepEnd(Number(each.slice(1)))));
 }
 
-test.each<[string, (number | string)[], Place[]]>([
+test.each<[string, (number | string)[], OrderResult[]]>([
   ['in order', [0, 1, 2, 'e3'], ['next', 'next', 'next', 'next']],
   ['an end at once', ['e0'], ['next']],
   ['one twice', [0, 0, 1, 0, 1], ['next', 'again', 'next', 'again', 'again']],

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { type Facts, type PickState, pickInstance } from '../../../../services/kuafu/core/pick.ts';
+import { type InstanceFacts, type PickState, pickInstance } from '../../../../services/kuafu/core/pick.ts';
 
-const facts = (given: { tried?: string[]; unwell?: string[] } = {}): Facts => ({
+const facts = (given: { tried?: string[]; unwell?: string[] } = {}): InstanceFacts => ({
   tried: (address) => given.tried?.includes(address) ?? false,
-  well: (address) => !given.unwell?.includes(address),
+  isHealthy: (address) => !given.unwell?.includes(address),
 });
 const begin = (): PickState => ({ turn: 0, current: undefined });
 const rules = ['roundRobin', 'one'] as const;

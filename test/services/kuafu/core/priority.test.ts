@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { PRIORITIES } from '../../../../services/kuafu/contract.ts';
 import { FLAGS } from '../../../../services/kuafu/core/frame.ts';
-import { flagsOf, priorityOf, replyFlagsOf, roomWithin } from '../../../../services/kuafu/core/priority.ts';
+import { flagsOf, limitForPriority, priorityOf, replyFlagsOf } from '../../../../services/kuafu/core/priority.ts';
 
 test.each([
   [8_192, 4_096, 7_680, 8_192],
@@ -9,7 +9,7 @@ test.each([
   [2, 1, 2, 2],
   [1, 1, 1, 1],
 ])('of a bound of %i low calls find room up to %i, normal ones to %i, high ones to %i', (bound, low, normal, high) => {
-  expect(PRIORITIES.map((priority) => roomWithin(bound, priority))).toEqual([low, normal, high]);
+  expect(PRIORITIES.map((priority) => limitForPriority(bound, priority))).toEqual([low, normal, high]);
 });
 
 test.each(PRIORITIES)('priority %s travels in the flags, and comes back with the reply', (priority) => {

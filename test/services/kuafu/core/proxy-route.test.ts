@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { openingOf, parseOpening } from '../../../../services/kuafu/core/proxy-opening.ts';
-import { byHost, type Place, parsePlace, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
+import { byHost, type Endpoint, parseEndpoint, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
 
-const place = (address: string): Place => parsePlace(address) as Place;
+const place = (address: string): Endpoint => parseEndpoint(address) as Endpoint;
 const own = new Set(['10.0.0.1', 'one']);
 const others = byHost([
-  { machine: 'two', address: 'tcp://10.0.0.2:9', hosts: ['10.0.0.2', 'Two.'] },
-  { machine: 'three', address: 'tcp://10.0.0.3:9', hosts: ['10.0.0.3', 'shared', '10.0.0.1'] },
-  { machine: 'four', address: 'tcp://10.0.0.4:9', hosts: ['10.0.0.4', 'shared'] },
+  { node: 'two', address: 'tcp://10.0.0.2:9', hosts: ['10.0.0.2', 'Two.'] },
+  { node: 'three', address: 'tcp://10.0.0.3:9', hosts: ['10.0.0.3', 'shared', '10.0.0.1'] },
+  { node: 'four', address: 'tcp://10.0.0.4:9', hosts: ['10.0.0.4', 'shared'] },
 ]);
 
 describe('a channel goes', () => {
@@ -22,7 +22,7 @@ describe('a channel goes', () => {
     ['tcp://one:7000', 'direct'],
   ])('to %s by way of %s', (address, way) => {
     const route = routeOf(place(address), own, others);
-    expect(route.kind === 'proxy' ? route.machine : route.kind).toBe(way);
+    expect(route.kind === 'proxy' ? route.node : route.kind).toBe(way);
   });
 });
 
@@ -36,11 +36,11 @@ describe('for another machine a proxy opens', () => {
   });
 
   test.each([
-    ['tcp://10.0.0.2:7000', /not this machine/],
-    ['tcp://127.0.0.1:7000', /not this machine/],
-    ['tcp://localhost:7000', /not this machine/],
-    ['tcp://[::1]:7000', /not this machine/],
-    ['tcp://0.0.0.0:7000', /not this machine/],
+    ['tcp://10.0.0.2:7000', /not this host/],
+    ['tcp://127.0.0.1:7000', /not this host/],
+    ['tcp://localhost:7000', /not this host/],
+    ['tcp://[::1]:7000', /not this host/],
+    ['tcp://0.0.0.0:7000', /not this host/],
     ['tcp://10.0.0.1:8000', /not open/],
     ['tcp://10.0.0.1:0', /port 0/],
   ])('%s not', (address, why) => {
@@ -49,13 +49,13 @@ describe('for another machine a proxy opens', () => {
 });
 
 test.each(['unix:///run/a.sock', 'mem://a', 'nuwa://local/a/'])('%s is not for a proxy', (address) => {
-  expect(parsePlace(address)).toMatch(/carries tcp/);
+  expect(parseEndpoint(address)).toMatch(/carries tcp/);
 });
 
 test('an opening says whom it wants; anything else is told what is wrong with it', () => {
   expect(parseOpening(openingOf('tcp://a:1'))).toEqual({ address: 'tcp://a:1' });
-  expect(parseOpening({ magic: 'kuafu', version: 2 })).toMatch(/proxy of the machine/);
+  expect(parseOpening({ magic: 'kuafu', version: 2 })).toMatch(/proxy of the host/);
   expect(parseOpening({ ...openingOf('a'), version: 9 })).toMatch(/version/);
   expect(parseOpening({ ...openingOf('a'), address: 7 })).toMatch(/no address/);
-  for (const nonsense of [undefined, null, 7, 'kuafu-proxy', []]) expect(parseOpening(nonsense)).toMatch(/proxy of the machine/);
+  for (const nonsense of [undefined, null, 7, 'kuafu-proxy', []]) expect(parseOpening(nonsense)).toMatch(/proxy of the host/);
 });

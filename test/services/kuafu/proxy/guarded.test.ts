@@ -61,7 +61,7 @@ async function start(
   host: string,
   { tls, guard, identity, local = pathOf() }: { tls: TlsMaterial; guard: TestGuard; identity?: Identity; local?: string },
 ): ReturnType<typeof startProxy> {
-  const others = byHost(host === HERE ? [{ machine: 'there', address: far.address, hosts: [THERE] }] : []);
+  const others = byHost(host === HERE ? [{ node: 'there', address: far.address, hosts: [THERE] }] : []);
   const proxy = await startProxy({
     local,
     listen: `tls://${host}:0`,

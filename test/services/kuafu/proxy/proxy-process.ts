@@ -1,7 +1,7 @@
 import { byHost, type RemoteProxy } from '../../../../services/kuafu/core/proxy-route.ts';
 import { totals } from '../../../../services/kuafu/meter.ts';
 import { startProxy } from '../../../../services/kuafu/proxy/proxy.ts';
-import type { FromProxy, ToProxy } from './machines.ts';
+import type { FromProxy, ToProxy } from './hosts.ts';
 
 /**
  * The proxy of a machine as a process: `proxy-process.ts <host> <local address> <listen>`. Its parent tells it which other machines there are, and may ask it

@@ -16,7 +16,7 @@ import { TestAuthority, TestMaterial } from '../certificates.ts';
 import { EchoHandlers, echoService } from '../echo.ts';
 import { TestGuard, TestIdentity } from '../guard-under-test.ts';
 import { guardedService } from '../guarded.ts';
-import { type Machine, Machines } from './machines.ts';
+import { type Machine, Machines } from './hosts.ts';
 
 /** What a proxy does beside carrying calls (calls.test.ts): with real processes that are stopped and killed. */
 const machines = new Machines(2);
@@ -196,7 +196,7 @@ describe('what a proxy does not open', () => {
     cleanups.push(() => client.close());
     await expect(client.service(echoService, here.proxy).who({})).rejects.toMatchObject({
       code: 'Unavailable',
-      reason: expect.stringMatching(/proxy of the machine/),
+      reason: expect.stringMatching(/proxy of the host/),
     });
     for (const nonsense of [
       Buffer.alloc(64, 0xff),

@@ -29,7 +29,7 @@ describe('a change that must not be left half known', () => {
       new KuafuError('Unavailable', 'away'),
       new KuafuError('Overloaded', 'busy'),
     ];
-    const reply = await session.writeThrough(async (id) => {
+    const reply = await session.writeUntilAnswered(async (id) => {
       ids.push(id);
       const failure = answers.shift();
       if (failure) throw failure;
@@ -41,11 +41,11 @@ describe('a change that must not be left half known', () => {
 
   test('ends with what the server refuses, and with the session', async () => {
     const session = await newSession();
-    const refused = session.writeThrough(async () => {
+    const refused = session.writeUntilAnswered(async () => {
       throw new NuwaError('NodeExists', 'it is there');
     });
     await expect(refused).rejects.toMatchObject({ code: 'NodeExists' });
-    const away = session.writeThrough(async () => {
+    const away = session.writeUntilAnswered(async () => {
       throw new KuafuError('Unavailable', 'away');
     });
     away.catch(() => {});
@@ -58,7 +58,7 @@ describe('a change that must not be left half known', () => {
     const session = await newSession();
     const states: string[] = [];
     session.onState((state) => states.push(state));
-    const write = session.writeThrough(async () => {
+    const write = session.writeUntilAnswered(async () => {
       throw new NuwaError('NoSession', 'unknown');
     });
     await expect(write).rejects.toMatchObject({ code: 'NoSession' });

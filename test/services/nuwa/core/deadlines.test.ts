@@ -15,7 +15,7 @@ describe('deadlines', () => {
         const roll = random.int(10);
         if (roll < 4) {
           at.set(key, nowMs + random.int(500));
-          deadlines.file(key, at.get(key)!);
+          deadlines.schedule(key, at.get(key)!);
         } else if (roll < 6 && at.has(key)) {
           at.set(key, at.get(key)! + random.int(500)); // moves away: not told
         } else if (roll < 7) {
@@ -46,7 +46,7 @@ describe('deadlines', () => {
     const at = new Map<number, number>();
     for (let key = 0; key < 1_000; key++) {
       at.set(key, 5_000);
-      deadlines.file(key, 5_000);
+      deadlines.schedule(key, 5_000);
     }
     let looks = 0;
     for (let nowMs = 0; nowMs < 60_000; nowMs += 100) {
@@ -61,9 +61,9 @@ describe('deadlines', () => {
 
   it('that are due and more than were asked for come at the next look', () => {
     const deadlines = new Deadlines<number>(100);
-    for (let key = 0; key < 10; key++) deadlines.file(key, key);
+    for (let key = 0; key < 10; key++) deadlines.schedule(key, key);
     const take = (): number[] => {
-      const due = deadlines.due(50, (key) => key, { dueMax: 4, looksMax: 100 });
+      const due = deadlines.due(50, (key) => key, { dueMax: 4, checksMax: 100 });
       for (const key of due) deadlines.drop(key);
       return due;
     };
@@ -72,7 +72,7 @@ describe('deadlines', () => {
 
   it('that moved and are more than may be looked at wait, and keep none that is due from coming at last', () => {
     const deadlines = new Deadlines<number>(100);
-    for (let key = 0; key < 1_000; key++) deadlines.file(key, 0);
+    for (let key = 0; key < 1_000; key++) deadlines.schedule(key, 0);
     const at = (key: number): number => (key === 900 ? 50 : 10_000);
     let looks = 0;
     const looked = (key: number): number => {
@@ -82,7 +82,7 @@ describe('deadlines', () => {
     const due: number[] = [];
     for (let call = 0; call < 12; call++) {
       const before = looks;
-      due.push(...deadlines.due(60, looked, { dueMax: 10, looksMax: 100 }));
+      due.push(...deadlines.due(60, looked, { dueMax: 10, checksMax: 100 }));
       for (const key of due) deadlines.drop(key);
       expect(looks - before).toBeLessThanOrEqual(100);
     }

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { answerClaim, type Claim, type ClaimAnswer, Founding, type Standing } from '../../../../services/nuwa/core/founding.ts';
+import { answerClaim, type Claim, type ClaimAnswer, Founding, type FoundingState } from '../../../../services/nuwa/core/founding.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 
-const standing = (more: Partial<Standing> = {}): Standing => ({
+const standing = (more: Partial<FoundingState> = {}): FoundingState => ({
   id: 'a',
   birth: 'a1',
   mayVote: false,
@@ -37,17 +37,17 @@ describe('a claim', () => {
 describe('a founding', () => {
   it('is done when all others answered, not most of them', () => {
     const founding = new Founding({ id: 'a', members: MEMBERS });
-    founding.hear('b', { kind: 'known', birth: 'b1' });
+    founding.recordAnswer('b', { kind: 'known', birth: 'b1' });
     expect([founding.done, founding.waitsFor]).toEqual([false, ['c']]);
-    founding.hear('c', { kind: 'known', birth: 'c1' });
+    founding.recordAnswer('c', { kind: 'known', birth: 'c1' });
     expect(founding.done).toBe(true);
   });
 
   it('is never done once somebody refused', () => {
     const founding = new Founding({ id: 'a', members: MEMBERS });
-    founding.hear('b', { kind: 'taken' });
-    founding.hear('b', { kind: 'known', birth: 'b1' });
-    founding.hear('c', { kind: 'known', birth: 'c1' });
+    founding.recordAnswer('b', { kind: 'taken' });
+    founding.recordAnswer('b', { kind: 'known', birth: 'b1' });
+    founding.recordAnswer('c', { kind: 'known', birth: 'c1' });
     expect([founding.done, founding.refusal?.by]).toEqual([false, 'b']);
   });
 
@@ -67,7 +67,7 @@ class Simulated {
     this.disk = { birth, mayVote: false, births: new Map() };
     this.founding = new Founding({ id, members: MEMBERS });
   }
-  get standing(): Standing {
+  get standing(): FoundingState {
     return { id: this.id, birth: this.disk.birth, mayVote: this.disk.mayVote, members: MEMBERS, births: this.disk.births };
   }
   restart(): void {
@@ -104,7 +104,7 @@ function run(
       const at = random.int(replies.length);
       const reply = replies[at]!;
       if (random.int(4) > 0) replies.splice(at, 1);
-      reply.founding.hear(reply.from, reply.answer);
+      reply.founding.recordAnswer(reply.from, reply.answer);
       const asked = servers.get(reply.to)!;
       if (asked.founding !== reply.founding || !done(reply.founding) || asked.disk.mayVote) continue;
       asked.disk.mayVote = true;

@@ -17,7 +17,7 @@ function stage() {
     change(path: string) {
       const event = { kind: 'changed' as const, path, revision: events.revision + 1 };
       events.push(event);
-      watchers.tell([event]);
+      watchers.notify([event]);
       return event;
     },
   };

@@ -11,7 +11,7 @@ import type { LoadedSnapshot } from '../../../../services/nuwa/log/port.ts';
 import { SEGMENT_KIND } from '../../../../services/nuwa/log/read-log.ts';
 import { encodeWrites } from '../../../../services/nuwa/log/record.ts';
 import { writeSnapshot } from '../../../../services/nuwa/log/snapshot-file.ts';
-import type { SnapshotOrder } from '../../../../services/nuwa/snapshotter/run.ts';
+import type { SnapshotRequest } from '../../../../services/nuwa/snapshotter/run.ts';
 import { timeOf } from '../core/tree/random-entries.ts';
 
 export const CONFIG: GroupConfig = { members: [{ id: 'n1', address: 'tcp://a:1', role: 'voter' }] };
@@ -24,7 +24,7 @@ export function entryOf(index: number, commands: readonly Command[]): Entry {
 }
 
 /** A server's files: a snapshot of nothing, and the entries in two segments. @returns what is to be ordered of them. */
-export async function writeFiles(dir: string, entries: readonly Entry[]): Promise<SnapshotOrder> {
+export async function writeFiles(dir: string, entries: readonly Entry[]): Promise<SnapshotRequest> {
   const snapshot = { index: 0, segment: 1 };
   await writeSnapshot(dir, snapshotFile(snapshot), { mark: { index: 0, term: 0, config: CONFIG }, state: newState(), events: [] });
   const half = Math.ceil(entries.length / 2);

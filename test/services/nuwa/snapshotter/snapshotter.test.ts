@@ -9,7 +9,7 @@ import type { Command } from '../../../../services/nuwa/core/tree/command.ts';
 import { segmentFile, snapshotFile } from '../../../../services/nuwa/log/files.ts';
 import { loadSnapshot, writeSnapshot } from '../../../../services/nuwa/log/snapshot-file.ts';
 import { makeSnapshotFile } from '../../../../services/nuwa/snapshotter/make.ts';
-import { runSnapshotter, type SnapshotOrder } from '../../../../services/nuwa/snapshotter/run.ts';
+import { runSnapshotter, type SnapshotRequest } from '../../../../services/nuwa/snapshotter/run.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { randomEntries } from '../core/tree/random-entries.ts';
@@ -37,14 +37,14 @@ function startedAt(): { log: Logger; pid: Promise<number> } {
   return { log: pino({ level: 'debug' }, { write }) as Logger, pid };
 }
 
-const order = (from: SnapshotOrder, signal = never): ReturnType<typeof runSnapshotter> =>
+const order = (from: SnapshotRequest, signal = never): ReturnType<typeof runSnapshotter> =>
   runSnapshotter({ ...from, log: silentLogger, signal });
 
 /** Names and bytes of all files. */
 const filesOf = (): Map<string, string> => new Map(readdirSync(dir).map((name) => [name, readFileSync(join(dir, name), 'latin1')]));
 
 /** A log long enough that a snapshotter takes a while over it. */
-async function longLog(): Promise<SnapshotOrder> {
+async function longLog(): Promise<SnapshotRequest> {
   const create = (i: number): Command => ({
     kind: 'create',
     path: `/n-${i}`,

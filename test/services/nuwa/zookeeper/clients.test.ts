@@ -7,7 +7,7 @@ import { cacheDirectory } from '../../../../infra/setup/cache-directory.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
 import { lacks } from '../../../helpers/requirements.ts';
 import { Harness } from '../harness.ts';
-import { openDoors } from './doors.ts';
+import { openDoors } from './listeners.ts';
 
 /** Clients that others wrote, unchanged. Those that this machine cannot have are left out, and the test says so. */
 async function kazoo(): Promise<string | undefined> {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Harness } from '../harness.ts';
 import { converse } from './conversation.ts';
-import { openDoors } from './doors.ts';
+import { openDoors } from './listeners.ts';
 import { startRealZookeeper, zookeeperClassPath } from './real-zookeeper.ts';
 
 /**

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { admitGuest } from '../../../../services/nuwa/client.ts';
 import { FEITIAN_PATHS, GUESTS_PATH, type NuwaClient } from '../../../../services/nuwa/contract.ts';
-import { startZookeeperDoor } from '../../../../services/nuwa/zookeeper/door.ts';
-import { isFeitians } from '../../../../services/nuwa/zookeeper/feitian-nodes.ts';
+import { isInternalPath } from '../../../../services/nuwa/zookeeper/feitian-nodes.ts';
+import { startZookeeperListener } from '../../../../services/nuwa/zookeeper/listener.ts';
 import { ERRORS, EVENTS, OPS, XIDS } from '../../../../services/nuwa/zookeeper/protocol.ts';
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
 import { filesBelow } from '../../../helpers/source-files.ts';
@@ -23,7 +23,7 @@ describe('what Feitian keeps in the tree', () => {
   beforeAll(async () => {
     const [server] = await harness.group(1);
     nuwa = await harness.client(server!.address);
-    const door = await startZookeeperDoor({ group: server!.group, listen: '127.0.0.1:0', log: silentLogger });
+    const door = await startZookeeperListener({ group: server!.group, listen: '127.0.0.1:0', log: silentLogger });
     harness.onClose(() => door.close());
     zk = new ZkClient(door.address);
     harness.onClose(() => zk.end());
@@ -115,7 +115,7 @@ describe('what Feitian keeps in the tree', () => {
   });
 
   test('are names that begin so and no others', async () => {
-    expect(['/servicesx', '/service', '/', '/a/services'].filter(isFeitians)).toEqual([]);
+    expect(['/servicesx', '/service', '/', '/a/services'].filter(isInternalPath)).toEqual([]);
     expect((await zk.create('/servicesx', 'mine')).error).toBe(ERRORS.ok);
   });
 });
@@ -127,6 +127,6 @@ test('every path of the tree that a service names is one of them', () => {
     [...readFileSync(join(root, file), 'utf8').matchAll(/[A-Z]_PATH = '(\/[^']*)'/g)].map(([, path]) => path!),
   );
   expect(found.length).toBeGreaterThan(3);
-  expect(found.filter((path) => !isFeitians(path))).toEqual([]);
+  expect(found.filter((path) => !isInternalPath(path))).toEqual([]);
   expect(FEITIAN_PATHS.length).toBe(6);
 });

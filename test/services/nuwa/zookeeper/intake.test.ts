@@ -1,18 +1,18 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { DoorFlow, type FlowBounds } from '../../../../services/nuwa/zookeeper/flow.ts';
+import { type FlowBounds, FlowControl } from '../../../../services/nuwa/zookeeper/flow.ts';
 import { Intake } from '../../../../services/nuwa/zookeeper/intake.ts';
-import { type Slot, Turns } from '../../../../services/nuwa/zookeeper/turns.ts';
+import { RequestQueue, type Slot } from '../../../../services/nuwa/zookeeper/request-queue.ts';
 
 const KIB = 1024;
 
 /** A connection as far as what comes in goes. */
 class Client {
-  readonly turns = new Turns();
+  readonly turns = new RequestQueue();
   readonly intake: Intake;
   #paused = false;
 
-  constructor(flow: DoorFlow) {
+  constructor(flow: FlowControl) {
     const socket = {
       isPaused: () => this.#paused,
       pause: () => {
@@ -26,12 +26,12 @@ class Client {
   }
 
   get waits(): boolean {
-    return this.intake.waits;
+    return this.intake.paused;
   }
 
   asks(bytes: number): Slot {
     const slot = this.turns.wait({ isRead: false, bytes, atMs: 0 });
-    this.intake.maybeWait();
+    this.intake.maybePause();
     return slot;
   }
 
@@ -41,7 +41,7 @@ class Client {
     piece.writeInt32BE(bytes, 0);
     this.intake.push(piece, 0);
     this.intake.next(1_024 * KIB, 0);
-    this.intake.maybeWait();
+    this.intake.maybePause();
   }
 
   answers(slot: Slot): void {
@@ -51,8 +51,8 @@ class Client {
   }
 }
 
-function clients(count: number, bounds: Partial<FlowBounds>): { flow: DoorFlow; all: Client[] } {
-  const flow = new DoorFlow(bounds);
+function clients(count: number, bounds: Partial<FlowBounds>): { flow: FlowControl; all: Client[] } {
+  const flow = new FlowControl(bounds);
   return { flow, all: Array.from({ length: count }, () => new Client(flow)) };
 }
 
@@ -95,7 +95,7 @@ describe('a connection', () => {
     b.asks(200 * KIB);
     expect(flow.full).toBe(true);
     expect([a.waits, b.waits]).toEqual([false, true]);
-    a.intake.maybeWait();
+    a.intake.maybePause();
     expect(a.waits).toBe(false);
     expect([a.intake.overdue(1_000), a.intake.overdue(1_001), b.intake.overdue(1_001)]).toEqual([false, true, false]);
     a.intake.end();

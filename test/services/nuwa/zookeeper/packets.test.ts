@@ -25,7 +25,7 @@ describe('packets', () => {
         for (let next = packets.next(1_000); next; next = packets.next(1_000)) got.push(next.bytes(next.left));
       }
       expect(got, `seed ${RUN_SEED}, round ${round}`).toEqual(bodies);
-      expect(packets.begun).toBe(0);
+      expect(packets.partialBytes).toBe(0);
     }
   });
 
@@ -34,13 +34,13 @@ describe('packets', () => {
     const bytes = packet(Buffer.alloc(100));
     packets.push(bytes.subarray(0, 3));
     expect(packets.next(1_000)).toBeUndefined();
-    expect(packets.begun).toBe(0);
+    expect(packets.partialBytes).toBe(0);
     packets.push(bytes.subarray(3, 50));
     expect(packets.next(1_000)).toBeUndefined();
-    expect(packets.begun).toBe(104);
+    expect(packets.partialBytes).toBe(104);
     packets.push(bytes.subarray(50));
     expect(packets.next(1_000)?.left).toBe(100);
-    expect(packets.begun).toBe(0);
+    expect(packets.partialBytes).toBe(0);
   });
 
   it('are refused by their length, before they came', () => {

@@ -262,7 +262,7 @@ describe('each piece of advice can be run', () => {
   test('for points that may separate thousands', async () => {
     const path = await saved('price;pieces\n1,5;1.000\n2;2.500\n');
     const note = (await ask(`from ${path}`)).notes.split('\n').find((each) => each.startsWith('pieces'))!;
-    await expect(ask(`select sum(pieces) from ${path}`)).rejects.toThrow(/pieces is text because of its points.*write replace/);
+    await expect(ask(`select sum(pieces) from ${path}`)).rejects.toThrow(/pieces is text because of its dots.*write replace/);
     const sums = await Promise.all(adviceIn(note).map((way) => ask(`select sum(${way}) from ${path}`)));
     expect(sums.map(({ rows }) => rows)).toEqual([['3500'], ['3.5']]);
   });

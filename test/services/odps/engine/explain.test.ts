@@ -75,7 +75,7 @@ test('a query with a function of a user runs in containers', async () => {
   await odps.ask('create function half(n bigint) returns bigint language python as $$\ndef half(n): return n // 2\n$$');
   const lines = await explained('explain select sum(half(id)) from numbers');
   expect(lines.slice(1, 3)).toEqual([
-    'runs as one task beside the data: it calls functions of users',
+    'runs as one task beside the data: it calls user-defined functions',
     'stage s1: 1 instance, from numbers',
   ]);
 });

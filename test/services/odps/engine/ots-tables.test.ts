@@ -14,7 +14,7 @@ import type { SqlUser } from '../../../../services/odps/session-contract.ts';
 import { otsRowsService } from '../../../../services/ots/rows-contract.ts';
 import { rowsHandlers } from '../../../../services/ots/rows-handlers.ts';
 import { eventually } from '../../../helpers/eventually.ts';
-import { type FrontUnderTest, withFront } from '../../ots/front-under-test.ts';
+import { type FrontUnderTest, withFront } from '../../ots/frontend-under-test.ts';
 import { type EngineUnderTest, startEngine } from './engine-under-test.ts';
 
 type Item = Record<string, AttributeValue>;

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { DuckDBInstance } from '@duckdb/node-api';
 import { openPlanner, quoted, quotedName } from '../../../../services/datasets/client.ts';
 import { declareFunctions } from '../../../../services/fuxi/client.ts';
-import type { AnswerRows } from '../../../../services/fuxi/functions/declare-functions.ts';
+import type { EvaluateRows } from '../../../../services/fuxi/functions/declare-functions.ts';
 import type { SqlFunction } from '../../../../services/fuxi/query-contract.ts';
 import { planStages } from '../../../../services/odps/plan/plan-stages.ts';
 import type { SplitQuery } from '../../../../services/odps/plan/split-plan.ts';
@@ -38,7 +38,7 @@ export interface QueriesUnderTest {
 export async function openQueriesUnderTest(
   given: Readonly<Record<string, TableUnderTest>>,
   functions: readonly SqlFunction[] = [],
-  answer?: AnswerRows,
+  answer?: EvaluateRows,
 ): Promise<QueriesUnderTest> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-plans-'));
   const planner = await openPlanner(directory);

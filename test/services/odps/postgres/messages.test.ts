@@ -23,8 +23,8 @@ function writeBind({ portal, statement, formats, values, resultFormats }: Bind):
   const to = new ByteWriter();
   to.text('B');
   to.withLength(() => {
-    to.zeroEnded(portal);
-    to.zeroEnded(statement);
+    to.cString(portal);
+    to.cString(statement);
     to.int16(formats.length);
     for (const format of formats) to.int16(format);
     to.int16(values.length);
@@ -77,7 +77,7 @@ describe('messages of a client', () => {
 test('the first message has the parameters of the connection', () => {
   const to = new ByteWriter();
   to.int32(196_608);
-  for (const each of ['user', 'ann', 'database', 'a', '']) to.zeroEnded(each);
+  for (const each of ['user', 'ann', 'database', 'a', '']) to.cString(each);
   const parameters = new Map([
     ['user', 'ann'],
     ['database', 'a'],

@@ -198,7 +198,7 @@ test('a statement outside of a transaction reads tables and those of its views a
     return found;
   });
   // If the check before the run fails, the query is opened again and runs without another check.
-  vi.spyOn(odps.store, 'arePresent').mockResolvedValue(true);
+  vi.spyOn(odps.store, 'areCurrent').mockResolvedValue(true);
   expect(await a('select count(*)::int from (from t union all from v)')).toEqual([2]);
 });
 

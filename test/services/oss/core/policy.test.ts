@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkResources, parsePolicy } from '../../../../services/oss/core/parse-policy.ts';
-import { decide, isPublic, type Question } from '../../../../services/oss/core/policy.ts';
+import { decide, isPublic, type PolicyRequest } from '../../../../services/oss/core/policy.ts';
 import { matchesWildcards } from '../../../../services/oss/core/wildcards.ts';
 
 const statement = (changes: object = {}) => ({
@@ -13,7 +13,7 @@ const statement = (changes: object = {}) => ({
 });
 const policyOf = (...statements: object[]) => parsePolicy(JSON.stringify({ Version: '2012-10-17', Statement: statements }));
 
-const asked = (changes: Partial<Question> = {}): Question => ({
+const asked = (changes: Partial<PolicyRequest> = {}): PolicyRequest => ({
   caller: 'alice',
   action: 's3:GetObject',
   resource: 'b/a',

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import { describe, expect, test } from 'vitest';
-import { readAddress } from '../../../../services/oss/http/incoming.ts';
+import { parseIncoming } from '../../../../services/oss/http/incoming.ts';
 
 const read = (url: string, host = '127.0.0.1:80') =>
-  readAddress({ url, method: 'GET', headers: { host } } as IncomingMessage, 'id', ['oss.example', 'localhost']);
+  parseIncoming({ url, method: 'GET', headers: { host } } as IncomingMessage, 'id', ['oss.example', 'localhost']);
 
 describe('a key is taken byte by byte', () => {
   test.each([

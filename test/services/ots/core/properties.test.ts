@@ -8,7 +8,7 @@ import { parseUpdate } from '../../../../services/ots/core/expressions/parse-upd
 import { Placeholders } from '../../../../services/ots/core/expressions/placeholders.ts';
 import { applyUpdate } from '../../../../services/ots/core/expressions/update.ts';
 import { Fields } from '../../../../services/ots/core/fields.ts';
-import { calculate, normalNumber } from '../../../../services/ots/core/number.ts';
+import { calculate, normalizeNumber } from '../../../../services/ots/core/number.ts';
 import { compare, typeOf } from '../../../../services/ots/core/value.ts';
 import { itemKey, rangeOf } from '../../../../services/ots/store/keys.ts';
 
@@ -18,7 +18,7 @@ const placeholders = (values: object) => new Placeholders(new Fields({ Expressio
 const digits = fc.oneof(fc.bigInt(-20n, 20n), fc.bigInt(1n - 10n ** 38n, 10n ** 38n - 1n));
 const numbers = fc
   .tuple(digits, fc.oneof(fc.integer({ min: -2, max: 1 }), fc.integer({ min: -130, max: 88 })))
-  .map(([n, e]) => ({ N: normalNumber(`${n}e${e}`) }));
+  .map(([n, e]) => ({ N: normalizeNumber(`${n}e${e}`) }));
 const strings = fc
   .string({ unit: fc.constantFrom('\0', '\u0001', 'a', 'ÿ', '\uffff', '😀'), minLength: 1, maxLength: 4 })
   .map((S) => ({ S }));
@@ -61,7 +61,7 @@ it('sums are exact', () => {
   const half = fc.bigInt(-(10n ** 37n), 10n ** 37n);
   fc.assert(
     fc.property(half, half, fc.integer({ min: -100, max: 80 }), (a, b, e) => {
-      expect(calculate(normalNumber(`${a}e${e}`), '-', normalNumber(`${b}e${e}`))).toBe(normalNumber(`${a - b}e${e}`));
+      expect(calculate(normalizeNumber(`${a}e${e}`), '-', normalizeNumber(`${b}e${e}`))).toBe(normalizeNumber(`${a - b}e${e}`));
     }),
     SEEDED,
   );

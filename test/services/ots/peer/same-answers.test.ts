@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest';
-import { withFront } from '../front-under-test.ts';
+import { withFront } from '../frontend-under-test.ts';
 import { plainClient } from '../plain-client.ts';
 import { answersOf, differences, readStored, STORED_CALLS } from './answers.ts';
 

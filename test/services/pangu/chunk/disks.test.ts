@@ -171,7 +171,7 @@ describe('the disks of a chunk server', () => {
     expect(readdirSync(dir(b))).toEqual([]);
     rmSync(dir(b), { recursive: true });
     renameSync(dir('unplugged'), dir(b));
-    await without.disks.look();
+    await without.disks.check();
     expect(stateOf(without)).toEqual({ a: 'healthy', b: 'healthy' });
     for (const id of onB) expect((await read(without, id)).equals(bytes)).toBe(true);
   });
@@ -258,7 +258,7 @@ describe('a disk that returns errors', () => {
     const store = await open([a, b], { calls, clock });
     for (let i = 0; i < 12; i++) await write(store, `c-${i}`, randomBytes(10));
     calls.hang(dir(b));
-    const looking = store.disks.look();
+    const looking = store.disks.check();
     // The other disk has answered.
     await expect.poll(() => clock.sleeping).toBe(1);
     clock.advance(59_000);
@@ -308,7 +308,7 @@ describe.skipIf(lacksMounts())('a mounted disk', () => {
     for (let i = 0; i < 12; i++) await write(store, `c-${i}`, randomBytes(1000));
     const onB = chunksOn(b);
     unmountDisk(dir(b!));
-    await store.disks.look();
+    await store.disks.check();
     expect(stateOf(store)).toEqual({ a: 'healthy', b: 'failed' });
     for (let i = 0; i < 8; i++) await write(store, `c-new-${i}`, randomBytes(1000));
     expect(readdirSync(dir(b!))).toEqual([]);
@@ -356,7 +356,7 @@ describe.skipIf(lacksMounts())('a mounted disk', () => {
       for (let i = 0; i < 40; i++) await write(store, `c-${i}`, bytes.subarray(0, CAPACITY));
     };
     await expect(fill()).rejects.toEqual(withCode('NoSpace'));
-    await store.disks.look();
+    await store.disks.check();
     expect(stateOf(store)).toEqual({ a: 'healthy' });
     await store.delete('c-0');
     expect(await read(store, 'c-1')).toHaveLength(CAPACITY);

@@ -139,8 +139,8 @@ describe('a chunk server that inspects its replicas', () => {
     await start(disks);
     await write('c-1');
     await random.make('r-1', CAPACITY, 1);
-    expect(await store.setAside('c-1')).toBe(true);
-    expect(await random.setAside('r-1', Date.now())).toBe(true);
+    expect(await store.moveToQuarantine('c-1')).toBe(true);
+    expect(await random.moveToQuarantine('r-1', Date.now())).toBe(true);
     expect(await problems({ 'c-1': LENGTH }, ['r-1'])).toEqual({});
   });
 

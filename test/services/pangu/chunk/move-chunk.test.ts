@@ -11,7 +11,7 @@ import { startBalancingDisks } from '../../../../services/pangu/chunk/background
 import { ChunkStore } from '../../../../services/pangu/chunk/chunk-store.ts';
 import type { ChunkDisk } from '../../../../services/pangu/chunk/disks/chunk-disk.ts';
 import type { DiskSetOptions } from '../../../../services/pangu/chunk/disks/disk-set.ts';
-import { moveChunk, type Pace, paceOf } from '../../../../services/pangu/chunk/disks/move-chunk.ts';
+import { createPace, moveChunk, type Pace } from '../../../../services/pangu/chunk/disks/move-chunk.ts';
 import { BLOCK_BYTES } from '../../../../services/pangu/contract.ts';
 import { crcsOf } from '../../../../services/pangu/core/blocks.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
@@ -162,7 +162,7 @@ describe('a chunk that moves to another disk of its server', () => {
 
   it('keeps to the pace that was set', async () => {
     const startMs = performance.now();
-    const pace = paceOf(10_000_000, systemClock, new AbortController().signal);
+    const pace = createPace(10_000_000, systemClock, new AbortController().signal);
     for (let i = 0; i < 10; i++) await pace.take(100_000);
     expect(performance.now() - startMs).toBeGreaterThan(95);
   });

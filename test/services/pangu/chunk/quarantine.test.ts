@@ -34,9 +34,9 @@ describe('the quarantine of a disk', () => {
     const quarantine = await Quarantine.open(directory);
     for (const [i, chunk] of ['c-2', 'c-1', 'c-3'].entries()) {
       put(chunk);
-      expect(await quarantine.take(chunk, NOON_MS + i * DAY_MS)).toBe(true);
+      expect(await quarantine.add(chunk, NOON_MS + i * DAY_MS)).toBe(true);
     }
-    expect(await quarantine.take('c-none', NOON_MS)).toBe(false);
+    expect(await quarantine.add('c-none', NOON_MS)).toBe(false);
     expect(readdirSync(join(directory, 'chunks'))).toEqual([]);
     expect(await waiting(await Quarantine.open(directory))).toEqual(['2026-03-10/c-2', '2026-03-11/c-1', '2026-03-12/c-3']);
   });
@@ -44,12 +44,12 @@ describe('the quarantine of a disk', () => {
   it('deletes a file only when it was there for the whole time that it is to be kept', async () => {
     const quarantine = await Quarantine.open(directory);
     put('c-1');
-    await quarantine.take('c-1', NOON_MS);
+    await quarantine.add('c-1', NOON_MS);
     expect(await quarantine.deleteOld(NOON_MS + 7 * DAY_MS, 7 * DAY_MS)).toBe(0);
     expect(await quarantine.deleteOld(NOON_MS + 8 * DAY_MS, 7 * DAY_MS)).toBe(1);
     expect(await waiting(quarantine)).toEqual([]);
     put('c-2');
-    await quarantine.take('c-2', NOON_MS);
+    await quarantine.add('c-2', NOON_MS);
     expect(await waiting(quarantine)).toEqual(['2026-03-10/c-2']);
   });
 
@@ -57,18 +57,18 @@ describe('the quarantine of a disk', () => {
     const quarantine = await Quarantine.open(directory);
     for (const [i, chunk] of ['c-3', 'c-2', 'c-1'].entries()) {
       put(chunk, 100_000);
-      await quarantine.take(chunk, NOON_MS + i * DAY_MS);
+      await quarantine.add(chunk, NOON_MS + i * DAY_MS);
     }
-    expect((await quarantine.makeRoom(150_000)).files).toBe(2);
+    expect((await quarantine.reclaimSpace(150_000)).files).toBe(2);
     expect(await waiting(quarantine)).toEqual(['2026-03-12/c-1']);
   });
 
   it('never puts a file back over one that was made meanwhile', async () => {
     const quarantine = await Quarantine.open(directory);
     put('c-1');
-    await quarantine.take('c-1', NOON_MS);
+    await quarantine.add('c-1', NOON_MS);
     put('c-1');
-    expect(await quarantine.bringBack('c-1')).toBe(false);
+    expect(await quarantine.restore('c-1')).toBe(false);
     expect(await waiting(quarantine)).toEqual(['2026-03-10/c-1']);
   });
 });
@@ -84,7 +84,7 @@ describe('a chunk in quarantine', () => {
       const chunks = ['c-1', 'c-2', 'c-3', 'c-4'];
       for (const chunk of chunks)
         await store.useOrCreate(chunk, 16 * BLOCK_BYTES, true, (file) => file.append(0, bytes, crcsOf(bytes, 0, crc), 'seal', true));
-      for (const chunk of chunks) expect(await store.setAside(chunk)).toBe(true);
+      for (const chunk of chunks) expect(await store.moveToQuarantine(chunk)).toBe(true);
       expect((await store.list('', 10)).chunks).toEqual([]);
       await store.close();
 
@@ -103,15 +103,15 @@ describe('a chunk in quarantine', () => {
     const store = await RandomStore.open(directory);
     await store.make('c-1', 256 * 1024, 1);
     await store.write('c-1', { version: 1, offset: 1000, bytes, durable: true });
-    expect(await store.setAside('c-1', NOON_MS)).toBe(true);
-    expect(await store.setAside('c-2', NOON_MS)).toBe(false);
+    expect(await store.moveToQuarantine('c-1', NOON_MS)).toBe(true);
+    expect(await store.moveToQuarantine('c-2', NOON_MS)).toBe(false);
     expect(await store.list()).toEqual([]);
     await store.close();
 
     const again = await RandomStore.open(directory);
     const read = () => again.read('c-1', { version: 1, offset: 1000, length: bytes.length });
     expect((await read()).equals(bytes)).toBe(true);
-    await again.setAside('c-1', NOON_MS);
+    await again.moveToQuarantine('c-1', NOON_MS);
     expect((await read()).equals(bytes)).toBe(true);
     await again.write('c-1', { version: 1, offset: 0, bytes: randomBytes(10), durable: true });
     expect((await read()).equals(bytes)).toBe(true);

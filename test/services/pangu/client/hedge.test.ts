@@ -12,7 +12,7 @@ it('a read whose server stands still is answered by another, also when there wer
         if (node === 'still') await new Promise((resolve) => signal.addEventListener('abort', resolve));
         return { value: node };
       },
-      standsStill: () => {},
+      onStall: () => {},
     });
   const answers = await Promise.all(Array.from({ length: 50 }, read));
   expect(new Set(answers.map((answer) => 'value' in answer && answer.value))).toEqual(new Set(['well']));

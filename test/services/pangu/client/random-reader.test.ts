@@ -6,12 +6,12 @@ import { RandomReader } from '../../../../services/pangu/client/random-reader.ts
 import { type FileStat, PanguError } from '../../../../services/pangu/contract.ts';
 import { NodeFailures } from '../../../../services/pangu/core/node-failures.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
-import { RANDOM_INDEXES_MAX, RANDOM_PLACE_MS } from '../../../../services/pangu/random-contract.ts';
+import { RANDOM_INDEXES_MAX, RANDOM_LOCATION_MS } from '../../../../services/pangu/random-contract.ts';
 
 const CHUNK_BYTES = 4;
 const SIZE = 2 * RANDOM_INDEXES_MAX * CHUNK_BYTES;
 const ZEROS = '\0'.repeat(CHUNK_BYTES);
-const LATE_MS = RANDOM_PLACE_MS + 1;
+const LATE_MS = RANDOM_LOCATION_MS + 1;
 
 /** A chunk with one replica. */
 interface Chunk {
@@ -208,9 +208,9 @@ describe('a reader of a random file', () => {
     it('keeps the newer length when replies arrive out of order', async () => {
       const { file, master, reader } = createReader();
       const release = master.holdNext();
-      const first = reader.look();
+      const first = reader.refreshLength();
       file.size++;
-      await reader.look();
+      await reader.refreshLength();
       release();
       await first;
       expect(reader.length).toBe(SIZE + 1);

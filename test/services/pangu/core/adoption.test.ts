@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assembleFile, gapsOf, recoveredPlaces, type StrayReplica } from '../../../../services/pangu/core/adoption.ts';
+import { assembleFile, gapsOf, restorePaths, type StrayReplica } from '../../../../services/pangu/core/adoption.ts';
 
 const file = { file: 'f-1', kind: 'append', path: '/a/b', madeAtMs: 1_000 } as const;
 
@@ -54,7 +54,7 @@ describe('a file that is put together from its chunks', () => {
 describe('the place where a file comes back', () => {
   const madeAtMs = Date.parse('2026-11-23T20:31:07.123Z');
   const places = (path?: string, more = {}) =>
-    recoveredPlaces(['recovered'], { id: 'f-1', path, madeAtMs, ...more }).map((names) => names.join('/'));
+    restorePaths(['recovered'], { id: 'f-1', path, madeAtMs, ...more }).map((names) => names.join('/'));
 
   it('is its old path, and another name where that is taken', () => {
     expect(places('/a/b.txt')).toEqual([
@@ -67,10 +67,10 @@ describe('the place where a file comes back', () => {
   });
 
   it('has names and paths that are not too long, and never a path that makes no sense', () => {
-    const [, ...others] = recoveredPlaces([], { id: 'f-1', path: `/${'目'.repeat(85)}`, madeAtMs });
+    const [, ...others] = restorePaths([], { id: 'f-1', path: `/${'目'.repeat(85)}`, madeAtMs });
     for (const [name] of others) expect(Buffer.byteLength(name!)).toBeLessThanOrEqual(255);
     const deep = `/${Array.from({ length: 40 }, (_, i) => `${i}${'x'.repeat(99)}`).join('/')}`;
-    const [place] = recoveredPlaces(['recovered'], { id: 'f-1', path: deep, madeAtMs });
+    const [place] = restorePaths(['recovered'], { id: 'f-1', path: deep, madeAtMs });
     expect(Buffer.byteLength(place!.join('/'))).toBeLessThan(4_096);
     expect(deep.endsWith(place!.slice(1).join('/'))).toBe(true);
     expect(places('rt/of a path/x', { isPathCut: true })[0]).toBe('recovered/rt/of a path/x');

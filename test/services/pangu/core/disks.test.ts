@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { type BalanceDisk, planDiskMove } from '../../../../services/pangu/core/disk-balance.ts';
 import { faultOf, ReadFaults } from '../../../../services/pangu/core/disk-faults.ts';
-import { drawDisk } from '../../../../services/pangu/core/disk-lottery.ts';
-import { disksFromText, disksToText, type MeasuredDisk, sumUp } from '../../../../services/pangu/core/disk-space.ts';
+import { pickDisk } from '../../../../services/pangu/core/disk-lottery.ts';
+import { disksFromText, disksToText, type MeasuredDisk, totalSpaceOf } from '../../../../services/pangu/core/disk-space.ts';
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
@@ -20,8 +20,8 @@ describe('what an error means for a disk', () => {
     ['EROFS', 'open', 'fail'],
     ['ENODEV', 'read', 'fail'],
     ['ENXIO', 'open', 'fail'],
-    ['ENOENT', 'open', 'look'],
-    ['EACCES', 'open', 'look'],
+    ['ENOENT', 'open', 'check'],
+    ['EACCES', 'open', 'check'],
     ['EMFILE', 'open', 'none'],
     ['ENOMEM', 'read', 'none'],
     ['BadChecksum', undefined, 'none'],
@@ -45,7 +45,7 @@ describe('the lottery of disks', () => {
       { id: 'busy', freeBytes: 200 * GIB, busy: 24 }, // a quarter of its weight
     ];
     const random = seededRandom(seed);
-    const drawn = Array.from({ length: 7_000 }, () => drawDisk(disks, 64 * MIB, random)!.id);
+    const drawn = Array.from({ length: 7_000 }, () => pickDisk(disks, 64 * MIB, random)!.id);
     const share = (id: string): number => drawn.filter((each) => each === id).length / drawn.length;
     for (const [id, expected] of [
       ['small', 2 / 7],
@@ -63,9 +63,9 @@ describe('the lottery of disks', () => {
       { freeBytes: 70 * MIB, busy: 50 },
       { freeBytes: 63 * MIB, busy: 0 },
     ];
-    for (let seed = 0; seed < 20; seed++) expect(drawDisk(disks, 64 * MIB, seededRandom(seed))).toBe(disks[1]);
-    expect(drawDisk(disks, 128 * MIB, seededRandom(1))).toBe(disks[1]);
-    expect(drawDisk([], 1, seededRandom(1))).toBeUndefined();
+    for (let seed = 0; seed < 20; seed++) expect(pickDisk(disks, 64 * MIB, seededRandom(seed))).toBe(disks[1]);
+    expect(pickDisk(disks, 128 * MIB, seededRandom(1))).toBe(disks[1]);
+    expect(pickDisk([], 1, seededRandom(1))).toBeUndefined();
   });
 });
 
@@ -134,8 +134,8 @@ describe('what a server has on its disks', () => {
       measured('d', { state: 'failed', freeBytes: 90 * GIB }),
       measured('e', { state: 'retiring', freeBytes: 90 * GIB }),
     ];
-    expect(sumUp(disks)).toEqual({ freeBytes: 40 * GIB, totalBytes: 200 * GIB, chunkRoomBytes: 30 * GIB, busy: 8 / 3 });
-    expect(sumUp([])).toEqual({ freeBytes: 0, totalBytes: 0, chunkRoomBytes: 0, busy: 0 });
+    expect(totalSpaceOf(disks)).toEqual({ freeBytes: 40 * GIB, totalBytes: 200 * GIB, chunkRoomBytes: 30 * GIB, busy: 8 / 3 });
+    expect(totalSpaceOf([])).toEqual({ freeBytes: 0, totalBytes: 0, chunkRoomBytes: 0, busy: 0 });
   });
 
   it('comes through a registration, and is nothing where another version wrote something else', () => {

@@ -3,8 +3,8 @@ import {
   FSCK_KINDS,
   type FsckChunk,
   type FsckFile,
-  judgeChunk,
-  judgeFile,
+  findChunkProblems,
+  findFileProblems,
   type ReplicaReport,
   severityOf,
 } from '../../../../services/pangu/core/fsck.ts';
@@ -20,7 +20,7 @@ const chunk = (nodes: string[], more: Partial<FsckChunk> = {}): FsckChunk => ({ 
 const lost = (node: string): ReplicaReport => ({ node, problem: { kind: 'missing', detail: 'it is gone' }, readable: false });
 const silent = (node: string): ReplicaReport => ({ node, readable: false });
 const whole = (node: string): ReplicaReport => ({ node, readable: true });
-const kinds = (...asked: Parameters<typeof judgeChunk>): string[] => judgeChunk(...asked).map(({ kind }) => kind);
+const kinds = (...asked: Parameters<typeof findChunkProblems>): string[] => findChunkProblems(...asked).map(({ kind }) => kind);
 
 describe('a chunk', () => {
   test.each([
@@ -90,7 +90,7 @@ describe('a file', () => {
     ['is written by nobody who gave a name', file({ state: 'open' }), nobody, []],
     ['was left an hour ago', file({ state: 'open', idleMs: 3_600_001 }), nobody, ['abandoned']],
   ])('that %s', (_, judged, writers, expected) => {
-    expect(judgeFile(judged, writers).map(({ kind }) => kind)).toEqual(expected);
+    expect(findFileProblems(judged, writers).map(({ kind }) => kind)).toEqual(expected);
   });
 });
 

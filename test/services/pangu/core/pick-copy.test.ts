@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { Pace } from '../../../../services/pangu/core/pace.ts';
-import { pickCopy, pickMoveApart, splitByRoom } from '../../../../services/pangu/core/pick-copy.ts';
+import { pickCopy, pickMoveApart, splitByFreeSpace } from '../../../../services/pangu/core/pick-copy.ts';
 
 const SERVERS = ['n1', 'n2', 'n3', 'n4'].map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', freeBytes: 1_000 }));
 const chunk = (id: string, ...nodes: string[]) => ({ chunk: id, length: 10, nodes });
@@ -54,10 +54,10 @@ it('keeps those for which no server has room out of the way of those that fit', 
   const servers = SERVERS.map((server) => ({ ...server, freeBytes: server.id === 'n1' ? 1_000 : 20 }));
   const large = Array.from({ length: 200 }, (_, i) => ({ ...chunk(`large-${i}`, 'n1'), length: 50 }));
   const random = { ...chunk('random', 'n1'), roomBytes: 30 };
-  const { fitting, short } = splitByRoom([...large, random, chunk('small', 'n1')], servers);
+  const { fitting, short } = splitByFreeSpace([...large, random, chunk('small', 'n1')], servers);
   expect(fitting).toEqual([chunk('small', 'n1')]);
   expect(short).toHaveLength(201);
-  expect(splitByRoom([random], SERVERS)).toEqual({ fitting: [random], short: [] });
+  expect(splitByFreeSpace([random], SERVERS)).toEqual({ fitting: [random], short: [] });
 });
 
 it('paces bytes: each piece begins when those before it are through, and idle time is not saved up', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { type PlacementNode, type PlacementWish, placeReplicas } from '../../../../services/pangu/core/placement.ts';
+import { type PlacementNode, type PlacementRequest, placeReplicas } from '../../../../services/pangu/core/placement.ts';
 
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
@@ -15,7 +15,7 @@ function server(id: string, rack: string, more: Partial<Server> = {}): Server {
 }
 
 /** Where so many chunks went, one after the other; what they take up is taken off. */
-function placeMany(servers: Server[], wish: Partial<PlacementWish>, seed: number, count = CHUNKS): Server[][] {
+function placeMany(servers: Server[], wish: Partial<PlacementRequest>, seed: number, count = CHUNKS): Server[][] {
   const random = seededRandom(seed);
   return Array.from({ length: count }, () => {
     const placement = placeReplicas(servers, { replicas: 3, chunkBytes: 64 * MIB, ...wish }, random);

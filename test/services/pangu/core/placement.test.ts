@@ -1,13 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { type PlacementNode, type PlacementWish, placeReplicas } from '../../../../services/pangu/core/placement.ts';
+import { type PlacementNode, type PlacementRequest, placeReplicas } from '../../../../services/pangu/core/placement.ts';
 
 const MIB = 1024 * 1024;
 const node = (id: string, rack: string, freeBytes = 1000 * MIB): PlacementNode => ({ id, rack, freeBytes });
 const twoRacks = [node('a1', 'a'), node('a2', 'a'), node('b1', 'b'), node('b2', 'b')];
 
-function place(nodes: PlacementNode[], wish: Partial<PlacementWish> = {}, seed = 1): string[] {
+function place(nodes: PlacementNode[], wish: Partial<PlacementRequest> = {}, seed = 1): string[] {
   const placement = placeReplicas(nodes, { replicas: 3, chunkBytes: 64 * MIB, ...wish }, seededRandom(seed));
   if (placement.kind !== 'placed') throw new Error(placement.kind);
   return placement.nodes;

@@ -17,8 +17,8 @@ it('pays for one more read of twenty, and for a moment in which a server stands 
   const times = new ReadTimes();
   let made = 0;
   for (let i = 0; i < 10_000; i++) {
-    times.earn();
-    if (times.pay()) made++;
+    times.refillBudget();
+    if (times.takeToken()) made++;
   }
   expect(made).toBeGreaterThan(500);
   expect(made).toBeLessThanOrEqual(10_000 / 20 + 32);
@@ -37,7 +37,7 @@ it('asks for more ahead, in larger pieces, when its owner waits, within bounds, 
   const mebibytes = (): number[] => [window.bytes, window.pieceBytes].map((bytes) => bytes / 2 ** 20);
   const seen = [mebibytes()];
   for (let i = 0; i < 4; i++) {
-    window.wanted(true);
+    window.adapt(true);
     seen.push(mebibytes());
   }
   expect(seen).toEqual([
@@ -47,6 +47,6 @@ it('asks for more ahead, in larger pieces, when its owner waits, within bounds, 
     [16, 4],
     [16, 4],
   ]);
-  for (let i = 0; i < 64 * 3; i++) window.wanted(false);
+  for (let i = 0; i < 64 * 3; i++) window.adapt(false);
   expect(mebibytes()).toEqual([2, 1]);
 });

@@ -85,7 +85,7 @@ export async function runDurability({ seed, rounds, say = () => {} }: Durability
   const all = ['n1', 'n2', 'n3', 'n4'].slice(0, 3 + (seed % 2));
   const cluster = await startPanguCluster({
     nodes: all.map((id) => ({ id, rack: id })),
-    control: { watchMs: 200, mendMs: 300 },
+    control: { watchMs: 200, repairMs: 300 },
     leases: { intervalMs: 1_000 },
     chunkServer: { report: { firstMs: 300, pauseMs: 10 } },
   });

@@ -36,7 +36,7 @@ export class KillRun {
       databaseUrl: database.url,
       processes: ['pangu-master', 'pangu-chunk'],
       ofProcesses: {
-        master: { garbage: { graceMs: 100, pauseMs: 100 }, leases: { intervalMs: 300 }, control: { watchMs: 200, mendMs: 200 } },
+        master: { garbage: { graceMs: 100, pauseMs: 100 }, leases: { intervalMs: 300 }, control: { watchMs: 200, repairMs: 200 } },
         chunkServer: { report: { firstMs: 100, pauseMs: 0 } },
       },
     });

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { migrateDatabase } from '../../../../infra/database.ts';
-import { isDatabaseAway, openDatabase, rows } from '../../../../services/base/database.ts';
+import { isDatabaseUnavailable, openDatabase, rows } from '../../../../services/base/database.ts';
 import { newId } from '../../../../services/base/ids.ts';
 import { collectOnce } from '../../../../services/pangu/master/background/garbage.ts';
 import { allocate } from '../../../../services/pangu/master/ops/allocate.ts';
@@ -245,7 +245,7 @@ describe('when Postgres goes away', () => {
     await metadata.file('/before');
     await metadata.postgres.kill();
     const failure = await stat(metadata.context, { path: '/before' }).catch((error) => error);
-    expect(isDatabaseAway(failure)).toBe(true);
+    expect(isDatabaseUnavailable(failure)).toBe(true);
     await metadata.postgres.start();
     await expect.poll(() => metadata.exists('/before').catch(() => false)).toBe(true);
     await metadata.file('/after');

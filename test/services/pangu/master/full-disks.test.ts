@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { HEALING_DEFAULTS } from '../../../../services/pangu/core/healing.ts';
 import { Pace } from '../../../../services/pangu/core/pace.ts';
 import { findDeviations } from '../../../../services/pangu/master/control/deviations.ts';
-import { mend } from '../../../../services/pangu/master/control/mend.ts';
+import { repairChunks } from '../../../../services/pangu/master/control/repair-chunks.ts';
 import { fsckChunks } from '../../../../services/pangu/master/ops/fsck.ts';
 import { ledger } from '../../../../services/pangu/master/ops/ledger.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
@@ -23,7 +23,7 @@ it('a file that is written with fewer copies than it wants, as disks are full, i
   const control = { ...context, holder: 'test', ending: new AbortController().signal, healing: async () => HEALING_DEFAULTS };
   for (let look = 0; look < 2; look++) {
     const { lacking } = await findDeviations(context, 10);
-    expect(await mend(control, lacking, new Pace(1e9))).toEqual({ made: 0, bytes: 0 });
+    expect(await repairChunks(control, lacking, new Pace(1e9))).toEqual({ made: 0, bytes: 0 });
   }
   const { entries } = await ledger(context, { limit: 10 });
   expect(entries).toMatchObject([

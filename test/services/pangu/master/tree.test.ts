@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import { shortened } from '../../../../services/pangu/client/shortened.ts';
+import { compactFileList } from '../../../../services/pangu/client/compact-file-list.ts';
 import { mkdir } from '../../../../services/pangu/master/ops/mkdir.ts';
 import { publish } from '../../../../services/pangu/master/ops/publish.ts';
 import { readdir } from '../../../../services/pangu/master/ops/readdir.ts';
@@ -256,9 +256,9 @@ describe('publish', () => {
     await metadata.directory(at('/tmp/below'));
     const files = Array.from({ length: 20_001 }, (_, i) => ({ from: at(`/tmp/${i}`), name: `part-${i}` }));
     for (const { from } of files.slice(0, 2)) await metadata.file(from);
-    const short = shortened(files) as ManyFiles;
+    const short = compactFileList(files) as ManyFiles;
     expect(short).toMatchObject({ directory: at('/tmp/'), names: { 0: ['0', 'part-0'], 20000: ['20000', 'part-20000'] } });
-    expect(shortened([...files, { from: at('/other'), name: 'x' }])).toHaveLength(20_002);
+    expect(compactFileList([...files, { from: at('/other'), name: 'x' }])).toHaveLength(20_002);
 
     const of = (...names: [string, string][]) => ({ directory: at('/out'), files: { ...short, names } });
     await expect(doPublish(newId(), { directory: at('/out'), files: short })).rejects.toThrow(`${at('/tmp/2')} does not exist`);

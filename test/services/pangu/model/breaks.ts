@@ -49,8 +49,8 @@ export const BREAKS: readonly Break[] = [
       },
       {
         file: 'services/pangu/core/log-end.ts',
-        from: 'sound.filter((replica) => replica.certain)',
-        to: 'sound.filter((replica) => replica.certain !== undefined)',
+        from: 'intact.filter((replica) => replica.certain)',
+        to: 'intact.filter((replica) => replica.certain !== undefined)',
       },
     ],
   },
@@ -59,8 +59,8 @@ export const BREAKS: readonly Break[] = [
     edits: [
       {
         file: 'services/pangu/core/recovery.ts',
-        from: 'const shortest = Math.min(roomBytes, ',
-        to: 'const shortest = Math.min(roomBytes, length, ',
+        from: 'const shortest = Math.min(lengthMax, ',
+        to: 'const shortest = Math.min(lengthMax, length, ',
       },
     ],
   },

@@ -8,8 +8,8 @@ import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import { createPangu, fsck } from '../../../../services/pangu/client.ts';
 import { masterService } from '../../../../services/pangu/master-contract.ts';
-import { canMount } from '../../../helpers/small-disks.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
+import { canMount } from '../../../helpers/small-disks.ts';
 import { appendToFile, readFile, setReplicas, writeFile } from './append-steps.ts';
 import { Area, type World } from './area.ts';
 import { WrongAnswer } from './contents.ts';
@@ -83,7 +83,7 @@ export async function runModel(options: ModelOptions): Promise<ModelReport> {
       ofProcesses: {
         master: {
           garbage: { graceMs: 5_000, pauseMs: 500 },
-          control: { mendMs: 500 },
+          control: { repairMs: 500 },
           leases: { intervalMs: 1_000 },
         },
         chunkServer: { reportMs: 500, report: { firstMs: 500, pauseMs: 50 }, scrub: { bytesPerSecond: 64 * 1024 * 1024, pauseMs: 1_000 } },

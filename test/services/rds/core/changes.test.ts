@@ -8,7 +8,7 @@ import { shop } from './records.ts';
 const DOCUMENT = { database: 'shop', user: 'ann' };
 
 describe('nodes', () => {
-  const node = (id: string, rack: string, usedMiB = 0, hasRoom = true) => ({ id, rack, usedMiB, hasRoom });
+  const node = (id: string, rack: string, usedMiB = 0, hasCapacity = true) => ({ id, rack, usedMiB, hasCapacity });
   const size = { cpu: 1, memoryMiB: 512 };
 
   test('are chosen in other racks first, then by what they have free', () => {

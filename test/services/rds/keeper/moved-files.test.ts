@@ -11,7 +11,7 @@ import { adoptCollations } from '../../../../services/archive/client.ts';
 import { changedCollations } from '../../../../services/rds/core/build-mismatch.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
 import { inDatabaseAt, type Socket } from '../../../../services/rds/keeper/connect.ts';
-import { type Home, writeOwn } from '../../../../services/rds/keeper/home.ts';
+import { type Home, writePrivateFile } from '../../../../services/rds/keeper/home.ts';
 import { inventoryOf } from '../../../../services/rds/keeper/inventory.ts';
 import { initialize } from '../../../../services/rds/keeper/make-data.ts';
 import { applyRoles, renameCopy } from '../../../../services/rds/keeper/owner.ts';
@@ -38,7 +38,7 @@ beforeAll(async () => {
   const files = { home, output: { write() {} }, bin, directory: '18', signal: new AbortController().signal };
   // An older version number leaves out the sync of the whole file system.
   await initialize(files, 16);
-  await writeOwn(home, RULES_FILE, 'local all all trust\n');
+  await writePrivateFile(home, RULES_FILE, 'local all all trust\n');
   await new Promise<void>((started, failed) => {
     ended = withPrivatePostgres(files, { ...settingsOf(shop()), fsync: 'off' }, (given) => {
       socket = given;
@@ -159,10 +159,10 @@ test('a setting with which Postgres would not start returns to its last value, a
   await mkdir(join(own, 'data'));
   if (home.runAs) await chown(own, home.runAs.uid, home.runAs.gid);
   const stopped = { ...home, real: own, sockets: own, at: (name: string | number) => join(own, String(name)) };
-  await writeOwn(stopped, RULES_FILE, 'local all all trust\n');
+  await writePrivateFile(stopped, RULES_FILE, 'local all all trust\n');
   const files = { home: stopped, output: { write() {} }, bin, directory: 'data', signal: new AbortController().signal };
   const start = async (...lines: string[]) => {
-    await writeOwn(stopped, 'data/postgresql.auto.conf', lines.join('\n'));
+    await writePrivateFile(stopped, 'data/postgresql.auto.conf', lines.join('\n'));
     const notes = await revertUnstartable(files, settingsOf(shop()));
     return [notes, (await readSystemSettings(stopped, 'data')).map(({ line }) => line).sort()];
   };

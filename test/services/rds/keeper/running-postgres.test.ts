@@ -11,14 +11,14 @@ import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
 import type { Database } from '../../../../services/rds/contract.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
 import type { Socket } from '../../../../services/rds/keeper/connect.ts';
-import { type Home, writeOwn } from '../../../../services/rds/keeper/home.ts';
+import { type Home, writePrivateFile } from '../../../../services/rds/keeper/home.ts';
 import { postgresProcesses } from '../../../../services/rds/keeper/kill-postgres.ts';
-import { lookAt } from '../../../../services/rds/keeper/look.ts';
 import { initialize } from '../../../../services/rds/keeper/make-data.ts';
 import { watchActivity } from '../../../../services/rds/keeper/postgres-activity.ts';
 import { stateOf } from '../../../../services/rds/keeper/postmaster-file.ts';
 import { RULES_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
 import { keepReadersGranted } from '../../../../services/rds/keeper/readers.ts';
+import { samplePostgres } from '../../../../services/rds/keeper/sample.ts';
 import { applyUsers } from '../../../../services/rds/keeper/users.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 import { shop } from '../core/records.ts';
@@ -36,7 +36,7 @@ beforeAll(async () => {
   const files = { home, output: { write() {} }, bin: dirname(programs.postgres), directory: '18', signal: new AbortController().signal };
   // An older version number leaves out the sync of the whole file system.
   await initialize(files, 16);
-  await writeOwn(home, RULES_FILE, 'local all all trust\n');
+  await writePrivateFile(home, RULES_FILE, 'local all all trust\n');
   await new Promise<void>((started, failed) => {
     ended = withPrivatePostgres(files, { ...settingsOf(shop()), fsync: 'off' }, (given) => {
       socket = given;
@@ -116,14 +116,14 @@ describe('a user with the access read', () => {
 
   test('reads a new database at once, and one from template0 after the next health check', async () => {
     const grant = keepReadersGranted(socket);
-    await grant(recordOf(USERS), (await lookAt(socket)).databases);
+    await grant(recordOf(USERS), (await samplePostgres(socket)).databases);
     for (const template of ['template1', 'template0']) {
       await run('shop', `create database from_${template} template ${template}`);
       await run('shop', 'revoke all on schema public from public; create table t as select 1', `from_${template}`);
     }
     await run('shop', 'create schema s; create table s.t as select 1', 'from_template1');
     expect(await run('report', 'select 1 from s.t, public.t', 'from_template1')).toBe(1);
-    await grant(recordOf(USERS), (await lookAt(socket)).databases);
+    await grant(recordOf(USERS), (await samplePostgres(socket)).databases);
     expect(await run('report', 'table t', 'from_template0')).toBe(1);
   });
 

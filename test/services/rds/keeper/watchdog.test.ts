@@ -42,7 +42,7 @@ describe('a Postgres that does not answer', () => {
 
 test('a disk that hangs does not end the only instance', async () => {
   const watchdog = await watchdogOf();
-  watchdog.heard('the disk');
+  watchdog.heartbeat('the disk');
   expect(await killedAt(watchdog, '57P03')).toBeUndefined();
   expect(watchdog.problem).toContain('the disk has not answered');
 });

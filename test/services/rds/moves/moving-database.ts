@@ -9,7 +9,7 @@ import type { DatabaseStatus } from '../../../../infra/cli/rds/status.ts';
 import { layoutOf } from '../../../../infra/cluster/layout.ts';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { feitian } from '../../../infra/feitian.ts';
-import { until } from '../machines.ts';
+import { until } from '../hosts.ts';
 import { query } from '../writers.ts';
 import { newestBuild, olderBuild } from './builds.ts';
 import { type Access, addRows, amcheck, contentsOf, inDatabase, missedByKey, SCHEMA, SECOND_DATABASE, SECOND_SCHEMA } from './contents.ts';

@@ -5,7 +5,7 @@ import { createKuafuClient } from '../../../../services/kuafu/client.ts';
 import { reflectionService } from '../../../../services/kuafu/reflection-contract.ts';
 import { implement, serve } from '../../../../services/kuafu/server.ts';
 import type { TlsMaterial } from '../../../../services/kuafu/tls-contract.ts';
-import { joinMachine } from '../../../../services/zhongkui/certificates/join-machine.ts';
+import { joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { openCertificateKeeper } from '../../../../services/zhongkui/certificates/keeper.ts';
 import { pinnedTls } from '../../../../services/zhongkui/certificates/pinned-tls.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
@@ -63,7 +63,7 @@ describe('a machine without a certificate', () => {
     const token = await stage.token();
     const ask = clientOf(pinnedTo(token)).service(joinService, address);
     const files = stage.filesOf('m1');
-    const joined = await joinMachine({ token, machine: 'm1', addresses: ['127.0.0.1'], files, ask });
+    const joined = await joinHost({ token, machine: 'm1', addresses: ['127.0.0.1'], files, ask });
     expect(joined.machine).toBe('m1');
     const keeper = await openCertificateKeeper({ files, ask: { renew: (request) => renewing(request) } });
     undo.push(() => keeper.close());
@@ -88,7 +88,7 @@ describe('a machine without a certificate', () => {
     };
     const there = await serving(other, true);
     const ask = clientOf(pinnedTo(token)).service(joinService, there);
-    await expect(joinMachine({ token, machine: 'm1', files: stage.filesOf('m1'), ask })).rejects.toThrow(
+    await expect(joinHost({ token, machine: 'm1', files: stage.filesOf('m1'), ask })).rejects.toThrow(
       /was not issued by the authority of local, which the join token names/,
     );
     expect(asked).toBe(0);
@@ -98,10 +98,10 @@ describe('a machine without a certificate', () => {
     const refused = await stage.token({ machine: 'm2' });
     const ask = clientOf(pinnedTo(refused)).service(joinService, address);
     const files = stage.filesOf('m1');
-    await expect(joinMachine({ token: refused, machine: 'm1', files, ask })).rejects.toMatchObject({ code: 'JoinRefused' });
+    await expect(joinHost({ token: refused, machine: 'm1', files, ask })).rejects.toMatchObject({ code: 'JoinRefused' });
     await expect(readdir(`${stage.directory}/m1`)).rejects.toMatchObject({ code: 'ENOENT' });
     const token = await stage.token();
-    await joinMachine({ token, machine: 'm1', files, ask });
+    await joinHost({ token, machine: 'm1', files, ask });
     expect((await readdir(`${stage.directory}/m1`)).sort()).toEqual(['machine.crt', 'machine.key']);
   });
 
@@ -113,9 +113,9 @@ describe('a machine without a certificate', () => {
       await join(request);
       throw new Error('the answer is lost');
     };
-    await expect(joinMachine({ token, machine: 'm1', files, ask: { join: losing } })).rejects.toThrow('the answer is lost');
+    await expect(joinHost({ token, machine: 'm1', files, ask: { join: losing } })).rejects.toThrow('the answer is lost');
     expect(await readdir(`${stage.directory}/m1`)).toEqual(['machine.key.next']);
-    expect((await joinMachine({ token, machine: 'm1', files, ask: { join: (request) => join(request) } })).machine).toBe('m1');
+    expect((await joinHost({ token, machine: 'm1', files, ask: { join: (request) => join(request) } })).machine).toBe('m1');
   });
 });
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
-import { joinMachine } from '../../../../services/zhongkui/certificates/join-machine.ts';
-import { loadMachine } from '../../../../services/zhongkui/certificates/machine-files.ts';
+import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { proveJoin } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createRequest } from '../../../../services/zhongkui/certificates/request.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
@@ -30,7 +30,7 @@ async function requestOf(text: string, machine: string, { key = newPrivateKeyPem
 describe('a new machine', () => {
   test('gets a certificate for its name and addresses, for a day, to speak both ways, and never to certify others', async () => {
     await stage.joined('node-1', { addresses: ['10.0.0.1', 'fe80::0:1'] });
-    const machine = await loadMachine(stage.filesOf('node-1'));
+    const machine = await loadHostCertificate(stage.filesOf('node-1'));
     const certificate = new X509Certificate(machine.certificate);
     expect(certificate.subjectAltName).toBe('DNS:node-1.local, IP Address:10.0.0.1, IP Address:FE80:0:0:0:0:0:0:1');
     expect(machine).toMatchObject({ machine: 'node-1', cluster: 'local', addresses: ['10.0.0.1', 'fe80::1'] });
@@ -99,7 +99,7 @@ describe('a join token', () => {
     const revived = await stage.again();
     expect(await refusalOf(revived.join(await requestOf(token, 'node-1')))).toMatch(/^JoinRefused: the token was used, by another key/);
     const machine = await stage.joined('node-1', { token, ask: revived });
-    expect(await loadMachine(stage.filesOf('node-1'))).toMatchObject({ serial: machine.serial });
+    expect(await loadHostCertificate(stage.filesOf('node-1'))).toMatchObject({ serial: machine.serial });
   });
 
   test('is good until it expires', async () => {
@@ -116,9 +116,7 @@ describe('a join token', () => {
     const unknown = { ...known, token: '0123456789abcdef' };
     const unproven = { ...known, proof: new Uint8Array(64) };
     const [first, second] = [await refusalOf(stage.ask.join(unknown)), await refusalOf(stage.ask.join(unproven))];
-    expect(first).toMatch(
-      /^JoinRefused: the token is not known: create a new one on the authority's machine with "feitian key join-token"/,
-    );
+    expect(first).toMatch(/^JoinRefused: the token is not known: create a new one on the authority's host with "feitian key join-token"/);
     expect(second).toBe(first);
   });
 
@@ -140,7 +138,7 @@ describe('a join token', () => {
   test('that names no machine takes nobody else’s name or address; one that does gives a machine a new beginning', async () => {
     await stage.joined('node-1', { addresses: ['10.0.0.1'] });
     const token = await stage.token();
-    expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-1')))).toMatch(/^JoinRefused: there is already a machine node-1/);
+    expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-1')))).toMatch(/^JoinRefused: there is already a host node-1/);
     expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-2', { addresses: ['10.0.0.1'] })))).toMatch(
       /10.0.0.1 belongs to node-1/,
     );
@@ -230,6 +228,6 @@ test('what is no token is told so', async () => {
     `${token}${'.a'.repeat(1e5)}`,
   ])
     expect(await refusalOf(stage.joined('node-1', { token: text }))).toMatch(/^JoinRefused: this is not a valid join token/);
-  await joinMachine({ token: ` ${token}\n`, machine: 'node-1', files: stage.filesOf('node-1'), ask: stage.ask, clock });
+  await joinHost({ token: ` ${token}\n`, machine: 'node-1', files: stage.filesOf('node-1'), ask: stage.ask, clock });
   await rm(join(stage.directory, 'node-1'), { recursive: true });
 });

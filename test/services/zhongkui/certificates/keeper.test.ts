@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import * as tls from 'node:tls';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
-import { renewMachine } from '../../../../services/zhongkui/certificates/join-machine.ts';
+import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { renewHostCertificate } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { type CertificateKeeper, openCertificateKeeper } from '../../../../services/zhongkui/certificates/keeper.ts';
-import { loadMachine } from '../../../../services/zhongkui/certificates/machine-files.ts';
 import { type AuthorityStage, stageAuthority } from './stage.ts';
 
 let stage: AuthorityStage;
@@ -258,7 +258,7 @@ describe('an exchange of the authority’s key', () => {
     const past = await stageAuthority({ clock });
     await past.joined('node-1');
     const files = past.filesOf('node-1');
-    const renew = async () => renewMachine(files, await loadMachine(files), past.ask, () => clock.nowMs());
+    const renew = async () => renewHostCertificate(files, await loadHostCertificate(files), past.ask, () => clock.nowMs());
     await past.authority.rotate();
     clock.advance(16 * 3_600_000);
     expect((await renew()).roots).toHaveLength(2); // it hears of the next root

@@ -7,9 +7,9 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { keepOnce } from '../../../../services/zhongkui/background/keep-authority.ts';
 import { openAuthority } from '../../../../services/zhongkui/certificates/authority.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
-import { renewMachine } from '../../../../services/zhongkui/certificates/join-machine.ts';
-import type { MachineCertificate } from '../../../../services/zhongkui/certificates/machine-certificate.ts';
-import { loadMachine, nextKey } from '../../../../services/zhongkui/certificates/machine-files.ts';
+import type { HostCertificate } from '../../../../services/zhongkui/certificates/host-certificate.ts';
+import { loadHostCertificate, nextKey } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { renewHostCertificate } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { proveRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
 import { createRequest } from '../../../../services/zhongkui/certificates/request.ts';
 import { ROOT_LIFE_MS } from '../../../../services/zhongkui/core/authority-rotation.ts';
@@ -27,7 +27,7 @@ afterEach(() => stage.close());
 
 /** A renewal of `current` as somebody might ask for it. */
 async function renewal(
-  current: MachineCertificate,
+  current: HostCertificate,
   { machine = current.machine, addresses = current.addresses, cluster = 'local', by = current.key } = {},
 ) {
   const request = { certificate: current.certificate, csr: await createRequest(newPrivateKeyPem(), { machine, cluster, addresses }) };
@@ -64,22 +64,22 @@ describe('a renewal', () => {
 
   test('is not for a machine that was barred, until a token names it', async () => {
     const current = await stage.joined('node-1');
-    const [record] = await stage.store.machines();
-    await stage.store.putMachine({ ...record!, barred: 'it was stolen' });
+    const [record] = await stage.store.hosts();
+    await stage.store.putHost({ ...record!, barred: 'it was stolen' });
     expect(await refusalOf(renewal(current))).toMatch(/^CertificateRefused: .*node-1 is barred: it was stolen/);
     expect(await refusalOf(stage.joined('node-1'))).toMatch(/^JoinRefused: node-1 is barred/);
     await stage.joined('node-1', { token: await stage.token({ machine: 'node-1' }) });
-    expect((await stage.store.machines())[0]).not.toHaveProperty('barred');
+    expect((await stage.store.hosts())[0]).not.toHaveProperty('barred');
   });
 });
 
 describe('a crash of the machine', () => {
-  const renew = async (current: MachineCertificate) => renewMachine(stage.filesOf('node-1'), current, stage.ask, () => clock.nowMs());
+  const renew = async (current: HostCertificate) => renewHostCertificate(stage.filesOf('node-1'), current, stage.ask, () => clock.nowMs());
 
   test('before the answer leaves the old certificate with its key; the next try asks with the same new key', async () => {
     const current = await stage.joined('node-1');
     const key = await nextKey(stage.filesOf('node-1'), current);
-    const found = await loadMachine(stage.filesOf('node-1'));
+    const found = await loadHostCertificate(stage.filesOf('node-1'));
     expect(found.serial).toBe(current.serial);
     expect((await renew(found)).keyPem).toBe(key);
   });
@@ -91,26 +91,28 @@ describe('a crash of the machine', () => {
     // As if the last step had not been taken.
     await rename(files.keyFile, `${files.keyFile}.next`);
     await writeFile(files.keyFile, old.keyPem, { mode: 0o600 });
-    const found = await loadMachine(files);
+    const found = await loadHostCertificate(files);
     expect([found.serial, found.keyPem]).toEqual([renewed.serial, renewed.keyPem]);
     const again = await renew(found);
     expect(again.keyPem).not.toBe(renewed.keyPem);
-    expect((await loadMachine(files)).serial).toBe(again.serial);
+    expect((await loadHostCertificate(files)).serial).toBe(again.serial);
   });
 
   test('files that do not fit, or that others may read, are refused with their names', async () => {
     const files = stage.filesOf('node-1');
-    expect(await refusalOf(loadMachine(files))).toMatch(/^NoSuchKey: there is no certificate in .*machine.crt: join with a token first/);
+    expect(await refusalOf(loadHostCertificate(files))).toMatch(
+      /^NoSuchKey: there is no certificate in .*machine.crt: join with a token first/,
+    );
     await stage.joined('node-1');
     await chmod(files.keyFile, 0o644);
-    expect(await refusalOf(loadMachine(files))).toMatch(/^KeyUnsafe: .*machine.key can be read by other users/);
+    expect(await refusalOf(loadHostCertificate(files))).toMatch(/^KeyUnsafe: .*machine.key can be read by other users/);
     await chmod(files.keyFile, 0o600);
     await writeFile(files.keyFile, newPrivateKeyPem());
-    expect(await refusalOf(loadMachine(files))).toMatch(/^KeyMalformed: .*machine.crt: the key does not belong to the certificate/);
+    expect(await refusalOf(loadHostCertificate(files))).toMatch(/^KeyMalformed: .*machine.crt: the key does not belong to the certificate/);
     await rm(files.keyFile);
-    expect(await refusalOf(loadMachine(files))).toMatch(/^KeyMalformed/);
+    expect(await refusalOf(loadHostCertificate(files))).toMatch(/^KeyMalformed/);
     await writeFile(files.certificateFile, 'nothing');
-    expect(await refusalOf(loadMachine(files))).toMatch(/^KeyMalformed: .*there must be a certificate in the file/);
+    expect(await refusalOf(loadHostCertificate(files))).toMatch(/^KeyMalformed: .*there must be a certificate in the file/);
   });
 });
 

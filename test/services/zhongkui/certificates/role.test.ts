@@ -6,10 +6,10 @@ import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { registerJoin } from '../../../../infra/cli/zhongkui/key-join.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
+import type { RunningRole } from '../../../../services/roles/config-contract.ts';
+import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { openCertificateKeeper } from '../../../../services/zhongkui/certificates/keeper.ts';
-import { loadMachine } from '../../../../services/zhongkui/certificates/machine-files.ts';
 import { joinService } from '../../../../services/zhongkui/join-contract.ts';
 import { start } from '../../../../services/zhongkui/server.ts';
 
@@ -86,7 +86,7 @@ describe('feitian key', () => {
     const again = await openCertificateKeeper({ files: told, ask: kuafu.service(joinService, role.address!) });
     await again.renewNow();
     expect(again.current.serial).not.toBe(before);
-    expect((await loadMachine(told)).serial).toBe(again.current.serial);
+    expect((await loadHostCertificate(told)).serial).toBe(again.current.serial);
     await again.close();
     await kuafu.close();
   });

@@ -4,11 +4,11 @@ import { join as pathOf } from 'node:path';
 import { type Clock, systemClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type Authority, openAuthority } from '../../../../services/zhongkui/certificates/authority.ts';
-import { type JoinOptions, joinMachine } from '../../../../services/zhongkui/certificates/join-machine.ts';
+import type { HostCertificate } from '../../../../services/zhongkui/certificates/host-certificate.ts';
+import type { HostFiles } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { type JoinOptions, joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
 import { type JoinStore, openJoinStore } from '../../../../services/zhongkui/certificates/join-store.ts';
 import { createJoinToken } from '../../../../services/zhongkui/certificates/join-tokens.ts';
-import type { MachineCertificate } from '../../../../services/zhongkui/certificates/machine-certificate.ts';
-import type { MachineFiles } from '../../../../services/zhongkui/certificates/machine-files.ts';
 import type { CertificateAnswer, JoinRequest, RenewRequest } from '../../../../services/zhongkui/join-contract.ts';
 import { join } from '../../../../services/zhongkui/ops/join.ts';
 import { createJoinContext } from '../../../../services/zhongkui/ops/join-context.ts';
@@ -20,9 +20,9 @@ export interface AuthorityStage {
   store: JoinStore;
   clock: Clock;
   ask: { join(request: JoinRequest): Promise<CertificateAnswer>; renew(request: RenewRequest): Promise<CertificateAnswer> };
-  filesOf(machine: string): MachineFiles;
+  filesOf(machine: string): HostFiles;
   token(options?: Parameters<typeof createJoinToken>[1]): Promise<string>;
-  joined(machine: string, options?: Partial<JoinOptions>): Promise<MachineCertificate>;
+  joined(machine: string, options?: Partial<JoinOptions>): Promise<HostCertificate>;
   /** Another authority process over the same files. */
   again(): Promise<AuthorityStage['ask']>;
   close(): Promise<void>;
@@ -57,7 +57,7 @@ export async function stageAuthority({
     token: async (options) => (await createJoinToken({ authority, store, clock }, options)).token,
     async joined(machine, options = {}) {
       const token = options.token ?? (await stage.token());
-      return await joinMachine({
+      return await joinHost({
         token,
         machine,
         addresses: ['127.0.0.1'],

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
-  type Life,
   PAUSE_EXPIRED_MS,
   PAUSE_MS_MAX,
   renewalDueMs,
   renewalPlan,
   URGENCIES,
+  type Validity,
 } from '../../../../services/zhongkui/core/certificate-renewal.ts';
 
 const HOUR_MS = 3_600_000;
-const DAY: Life = { notBeforeMs: 0, notAfterMs: 24 * HOUR_MS };
+const DAY: Validity = { notBeforeMs: 0, notAfterMs: 24 * HOUR_MS };
 
 test.each([
   ['a fresh certificate waits for two thirds of its life', 0, undefined, 0, 'fresh', 16 * HOUR_MS],

@@ -12,7 +12,7 @@ const takeAll = (follower: Follower): number[] => {
 };
 const told = (feed: Feed, batch: Batch): Follower[] => {
   const woken: Follower[] = [];
-  feed.spread(batch, (follower) => woken.push(follower));
+  feed.publish(batch, (follower) => woken.push(follower));
   return woken;
 };
 
@@ -26,7 +26,7 @@ describe('a feed', () => {
     expect(told(feed, batchOf(10, 10))).toEqual([a]); // b has not taken yet: it needs no waking
     expect(takeAll(b)).toEqual([6, 9, 10]);
     expect(told(feed, batchOf(20))).toEqual([]);
-    expect([a.place, b.place]).toEqual([20, 20]);
+    expect([a.position, b.position]).toEqual([20, 20]);
   });
 
   test('takes a follower that is beyond it, and gives it nothing twice; one that is behind asks by itself first', () => {
@@ -34,8 +34,8 @@ describe('a feed', () => {
     const feed = new Feed();
     feed.join(first);
     expect([feed.join(beyond), feed.join(behind), behind.joined]).toEqual([true, false, false]);
-    feed.spread(batchOf(7, 6, 7), () => {});
-    feed.spread(batchOf(9, 8, 9), () => {});
+    feed.publish(batchOf(7, 6, 7), () => {});
+    feed.publish(batchOf(9, 8, 9), () => {});
     expect([takeAll(first), takeAll(beyond)]).toEqual([[6, 7, 8, 9], [9]]);
     behind.offer(batchOf(9, 4, 6, 7, 8, 9), 0);
     expect(feed.join(behind)).toBe(true);
@@ -47,15 +47,15 @@ describe('a feed', () => {
     const feed = new Feed();
     feed.join(slow);
     feed.join(quick);
-    feed.spread(batchOf(2, 1, 2), () => {});
+    feed.publish(batchOf(2, 1, 2), () => {});
     takeAll(quick);
-    feed.spread(batchOf(4, 3, 4), () => {});
-    expect([slow.joined, slow.place, quick.joined, quick.place]).toEqual([false, 2, true, 4]);
+    feed.publish(batchOf(4, 3, 4), () => {});
+    expect([slow.joined, slow.position, quick.joined, quick.position]).toEqual([false, 2, true, 4]);
     expect(takeAll(slow)).toEqual([1, 2]);
     // A batch larger than the bounds is taken by who has nothing else.
     const large = batchOf(9, 5, 6, 7, 8, 9);
     takeAll(quick);
-    feed.spread(large, () => {});
+    feed.publish(large, () => {});
     expect([quick.joined, takeAll(quick).length]).toEqual([true, 5]);
   });
 
@@ -114,7 +114,7 @@ test('whoever joins when, asks whom and takes how fast: each follower is given a
           }
           return;
         case 2:
-          if (feed.size > 0) feed.spread(poll(feed.revision!), () => {});
+          if (feed.size > 0) feed.publish(poll(feed.revision!), () => {});
           return;
         case 3:
           if (random.int(20) > 0) return;
@@ -129,7 +129,7 @@ test('whoever joins when, asks whom and takes how fast: each follower is given a
       const event = each.follower.take();
       if (event) each.given.push(event.revision);
       else if (!each.follower.joined) {
-        const batch = poll(each.follower.place);
+        const batch = poll(each.follower.position);
         each.largest = Math.max(each.largest, batch.events.length);
         each.follower.offer(batch, bytesOf(batch.events));
         feed.join(each.follower);
@@ -139,12 +139,12 @@ test('whoever joins when, asks whom and takes how fast: each follower is given a
     for (let i = 0; i < 400; i++) {
       step();
       for (const { follower } of followers)
-        if (follower.joined && follower.place < feed.revision!)
-          throw new Error(`seed ${seed}: at ${follower.place}, the feed at ${feed.revision}`);
+        if (follower.joined && follower.position < feed.revision!)
+          throw new Error(`seed ${seed}: at ${follower.position}, the feed at ${feed.revision}`);
     }
     for (const each of followers) {
-      while (each.follower.place < revision || each.follower.queued > 0) {
-        if (each.follower.joined && each.follower.queued === 0) feed.spread(poll(feed.revision!), () => {});
+      while (each.follower.position < revision || each.follower.queued > 0) {
+        if (each.follower.joined && each.follower.queued === 0) feed.publish(poll(feed.revision!), () => {});
         advance(each);
       }
       expect(each.given, `seed ${seed}`).toEqual(changes.filter((change) => change > each.from));

@@ -43,9 +43,9 @@ test('a snapshot that was loaded counts whatever the writes before it held', () 
   const disk = new Disk(3);
   const old = disk.issue(8, true);
   disk.reset(20);
-  expect([disk.writtenIndex, disk.knowsHardState]).toEqual([20, false]);
+  expect([disk.writtenIndex, disk.hasHardState]).toEqual([20, false]);
   disk.written(old);
-  expect([disk.writtenIndex, disk.knowsHardState]).toEqual([20, true]);
+  expect([disk.writtenIndex, disk.hasHardState]).toEqual([20, true]);
 });
 
 test('a write that was never issued cannot be done', () => {

@@ -18,7 +18,7 @@ describe('a probe (section 3.5)', () => {
 
   test('hears only the refusal of what it asked', () => {
     const progress = new Progress(5, 0);
-    expect([3, 4, 5].map((index) => progress.isRefusalNews(index))).toEqual([false, true, false]);
+    expect([3, 4, 5].map((index) => progress.isRefusalNew(index))).toEqual([false, true, false]);
   });
 
   test('never goes below what is known to match', () => {
@@ -35,11 +35,11 @@ describe('replication ahead of the answers (section 10.2.2)', () => {
     progress.sent(4);
     expect([progress.maySend(2), progress.maySend(3), progress.nextIndex]).toEqual([false, true, 5]);
     expect(progress.accepted(1)).toBe(true);
-    expect(progress.appendsUnderWay).toBe(2);
+    expect(progress.appendsInFlight).toBe(2);
     expect(progress.accepted(2)).toBe(true);
-    expect(progress.appendsUnderWay).toBe(1);
+    expect(progress.appendsInFlight).toBe(1);
     expect(progress.accepted(4)).toBe(true);
-    expect([progress.appendsUnderWay, progress.matchIndex]).toEqual([0, 4]);
+    expect([progress.appendsInFlight, progress.matchIndex]).toEqual([0, 4]);
   });
 
   test('an answer that comes late or twice is no news and lowers nothing', () => {
@@ -59,19 +59,19 @@ describe('replication ahead of the answers (section 10.2.2)', () => {
   test('refusals are news where something under way may be lost', () => {
     const progress = replicating(3);
     progress.sent(5);
-    expect([2, 3, 4, 5, 6].map((index) => progress.isRefusalNews(index))).toEqual([false, false, true, true, false]);
+    expect([2, 3, 4, 5, 6].map((index) => progress.isRefusalNew(index))).toEqual([false, false, true, true, false]);
   });
 
   test('going back to a probe forgets what was under way', () => {
     const progress = replicating(3);
     progress.sent(5);
     progress.becomeProbe(4);
-    expect([progress.appendsUnderWay, progress.maySend(1), progress.nextIndex]).toEqual([0, true, 4]);
+    expect([progress.appendsInFlight, progress.maySend(1), progress.nextIndex]).toEqual([0, true, 4]);
   });
 });
 
 test('while a snapshot is needed nothing is sent, and refusals are no news (section 5.3)', () => {
   const progress = new Progress(5, 0);
   progress.becomeSnapshot();
-  expect([progress.maySend(9), progress.isRefusalNews(4)]).toEqual([false, false]);
+  expect([progress.maySend(9), progress.isRefusalNew(4)]).toEqual([false, false]);
 });

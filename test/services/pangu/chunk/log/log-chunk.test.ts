@@ -63,7 +63,7 @@ describe('a chunk of a log', () => {
     expect([third.length, third.sealed]).toEqual([ends[50], true]);
     expect(marksOf(await third.log.read(), third.length)).toContainEqual({ writer: 'w0', sequence: 49, offset: ends[49] });
     await third.dropLog();
-    expect(await third.log.isThere()).toBe(false);
+    expect(await third.log.exists()).toBe(false);
     expect((await readFile(path)).length).toBe(dataOffset(CAPACITY) + ends[50]!);
     expect((await third.read(0, third.length)).bytes.equals(bytes.subarray(0, ends[50]))).toBe(true);
   });

@@ -101,7 +101,7 @@ describe('chunks that share a file', () => {
     expect(nlink).toBe(2);
     expect([(await store.sums('c-1')).version, (await store.sums('c-2')).version]).toEqual([5, 1]);
     await Promise.all([store.verify('c-1'), store.inspect('c-2', CAPACITY)]);
-    expect((await store.figures()).chunkBytes).toBeLessThan(1.5 * CAPACITY);
+    expect((await store.usage()).chunkBytes).toBeLessThan(1.5 * CAPACITY);
     await store.delete('c-1');
     await write(store, 'c-2');
     expect(statSync(join(store.path, 'chunks', 'c-2')).ino).toBe(ino);
@@ -197,7 +197,7 @@ describe('chunks that share a file', () => {
   it('lose no data in quarantine, and leave no link when an older version has deleted or replaced them', async () => {
     const store = await withClone();
     for (const chunk of ['c-3', 'c-4']) await clone(store, 'c-1', chunk);
-    await store.setAside('c-2', Date.now());
+    await store.moveToQuarantine('c-2', Date.now());
     await store.close();
     rmSync(join(store.path, 'chunks', 'c-3'));
     writeFileSync(join(store.path, 'chunks', 'c-4'), FIRST);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { RandomStore } from '../../../../../services/pangu/chunk/random/random-store.ts';
-import { hasRoomForStamp } from '../../../../../services/pangu/core/random-journal.ts';
+import { canHoldStamp } from '../../../../../services/pangu/core/random-journal.ts';
 
 const CHUNK = 'c-0123456789abcdef';
 const BLOCKS_WITHOUT_ROOM = 111;
@@ -24,7 +24,7 @@ async function stampIn(path: string): Promise<number> {
 }
 
 it.each([0, 1, BLOCKS_WITHOUT_ROOM])('the stamp of a write of %i blocks survives a crash and a checkpoint', async (blocks) => {
-  expect(hasRoomForStamp(CHUNK, blocks)).toBe(blocks !== BLOCKS_WITHOUT_ROOM);
+  expect(canHoldStamp(CHUNK, blocks)).toBe(blocks !== BLOCKS_WITHOUT_ROOM);
   const { root, store, write } = await newStore();
   await write(2 ** 40, blocks);
   cpSync(store.path, join(root, 'crashed'), { recursive: true });

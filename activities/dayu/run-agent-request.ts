@@ -1,0 +1,46 @@
+import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
+import { type DayuControl, DayuError } from '../../services/dayu/contract.ts';
+
+/** Interval between heartbeats. An activity times out after a few seconds without one. */
+const HEARTBEAT_MS = 1_000;
+
+/**
+ * Runs one request of a workflow to a node's agent. Sends its progress as a heartbeat every second, and forwards cancellation. Dayu's errors become
+ * non-retryable failures with their code as type. Other errors are retried, such as an unreachable Nuwa or Pangu, or a stopping node.
+ */
+export async function runAgentRequest<T>(work: (control: DayuControl) => Promise<T>): Promise<T> {
+  const context = Context.current();
+  const { cancellationSignal: signal } = context;
+  let doing = 'beginning';
+  const beat = (): void => context.heartbeat({ doing });
+  beat();
+  const timer = setInterval(beat, HEARTBEAT_MS);
+  try {
+    return await work({
+      signal,
+      heartbeat(now) {
+        doing = now;
+        beat();
+      },
+    });
+  } catch (error) {
+    throw isShutdown(signal) ? nodeStopping() : signal.aborted ? signal.reason : asFailure(error);
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/** Temporal accepts a cancellation failure only if it requested the cancellation. When a node stops, the activity must fail with another error. */
+function isShutdown({ aborted, reason }: AbortSignal): boolean {
+  return aborted && reason instanceof CancelledFailure && reason.message === 'WORKER_SHUTDOWN';
+}
+
+function nodeStopping(): ApplicationFailure {
+  return ApplicationFailure.create({ type: 'NodeStopping', message: 'the agent of this node is stopping' });
+}
+
+function asFailure(error: unknown): unknown {
+  if (!(error instanceof DayuError)) return error;
+  const { code, message, details } = error;
+  return ApplicationFailure.create({ nonRetryable: true, type: code, message, details: [details], cause: error });
+}

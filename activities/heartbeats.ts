@@ -1,0 +1,35 @@
+import { CancelledFailure, Context } from '@temporalio/activity';
+
+/** Interval between heartbeats, well below the heartbeat timeouts of these activities. */
+const HEARTBEAT_MS = 2_000;
+
+export interface Heartbeater {
+  /** Sends a heartbeat with these details, and keeps them for the following heartbeats. */
+  report(details: unknown): void;
+  /** Throws if the activity was cancelled. */
+  check(): void;
+  sleep(ms: number): Promise<void>;
+}
+
+/** Runs `work` and sends heartbeats meanwhile, however long a single step of it takes. */
+export async function withHeartbeats<T>(work: (beat: Heartbeater) => Promise<T>): Promise<T> {
+  const context = Context.current();
+  let details: unknown = {};
+  const timer = setInterval(() => context.heartbeat(details), HEARTBEAT_MS);
+  const check = (): void => {
+    const { aborted, reason } = context.cancellationSignal;
+    if (aborted) throw reason instanceof CancelledFailure ? reason : new CancelledFailure('cancelled');
+  };
+  try {
+    return await work({
+      report(newDetails) {
+        details = newDetails;
+        context.heartbeat(details);
+      },
+      check,
+      sleep: (ms) => context.sleep(ms),
+    });
+  } finally {
+    clearInterval(timer);
+  }
+}

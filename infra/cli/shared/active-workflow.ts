@@ -1,0 +1,21 @@
+import { unless } from '../../../services/base/errors.ts';
+import type { Membership } from '../../connect/cluster.ts';
+import { withTemporal } from '../../connect/temporal.ts';
+import { queryProgress } from '../../temporal/follow-workflow.ts';
+import { isRunning } from '../../temporal/running-workflows.ts';
+
+export interface ActiveWorkflow {
+  workflowId: string;
+  step: string | undefined;
+}
+
+/** The workflow that holds this lock and its current step, if it still runs. */
+export async function activeWorkflow({ nuwa }: Membership, lockPath: string, dir: string): Promise<ActiveWorkflow | undefined> {
+  const lock = await nuwa.get(lockPath).catch(unless('NoNode'));
+  if (!lock) return undefined;
+  const { workflowId, runId } = JSON.parse(Buffer.from(lock.value).toString()) as { workflowId: string; runId: string };
+  return await withTemporal(dir, async (client) => {
+    if (!(await isRunning(client, workflowId, runId))) return undefined;
+    return { workflowId, step: (await queryProgress<{ steps: string[] }>(client.workflow.getHandle(workflowId, runId)))?.steps.at(-1) };
+  });
+}

@@ -1,0 +1,23 @@
+import { hostname } from 'node:os';
+import type { RemedyServices } from '../../activities/shennong/remedy.ts';
+import { unless } from '../../services/base/errors.ts';
+import { askControl } from './control.ts';
+import type { ClusterStatus, ProcessStatus } from './events.ts';
+import { layoutOf } from './layout.ts';
+
+/** Lets remedies find and kill the local cluster's processes. Kills go through the launcher, which alone knows that a pid was not reused. */
+export function launcherProcesses(dir: string | undefined): RemedyServices['supervised'] {
+  const find = async (pid: number): Promise<ProcessStatus | undefined> => {
+    if (dir === undefined) return undefined;
+    const status = await askControl(layoutOf(dir).controlSocket, { method: 'status' }).catch(unless('NotRunning'));
+    return (status as ClusterStatus | undefined)?.processes.find((each) => each.pid === pid);
+  };
+  return {
+    has: async (host, pid) => host === hostname() && (await find(pid)) !== undefined,
+    async kill(pid) {
+      const found = await find(pid);
+      const of = found?.node ?? found?.instance;
+      if (found) await askControl(layoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(of ? { of } : {}) });
+    },
+  };
+}

@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+import { z } from 'zod';
+import type { ClusterShape } from './options.ts';
+import { reusePort, wantedPort } from './ports.ts';
+import { writePrivateFile } from './private-file.ts';
+
+const portsSchema = z.partialRecord(z.string(), z.number().int());
+
+/**
+ * Chooses and remembers the port of a server that users connect to. Unless a port is requested, it reuses the previous one if that is free, so that
+ * bookmarks stay valid and clients can keep running through an upgrade.
+ */
+export async function stablePort(file: string, ports: ClusterShape['ports'], server: string, what: string): Promise<number> {
+  const last = readPorts(file)[server];
+  const wanted = ports[server];
+  const again = wanted === undefined && last !== undefined && (await reusePort(last));
+  const port = again ? last : await wantedPort(wanted, what);
+  // Read again, because other servers start at the same time.
+  writePrivateFile(file, `${JSON.stringify({ ...readPorts(file), [server]: port }, undefined, 2)}\n`);
+  return port;
+}
+
+function readPorts(file: string): Record<string, number | undefined> {
+  try {
+    return portsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+  } catch {
+    return {}; // the first start, or an edited file: any port will do
+  }
+}

@@ -1,0 +1,24 @@
+import { resolve } from 'node:path';
+import type { ClusterInfo } from '../cluster/cluster-file.ts';
+
+/** The TLS certificate that a command uses: from the same environment variables as for roles, or else the cluster's. */
+export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterInfo['tls'] {
+  const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key } = process.env;
+  if (certificate && key) return { certificateFile: resolve(certificate), keyFile: resolve(key) };
+  return cluster?.tls;
+}
+
+let used: string | undefined;
+
+/** Switches this process to TLS. The certificate is reloaded when another process renews its files, so a command can run for days. */
+export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise<void> {
+  const files = commandCertificate(cluster);
+  if (!files || used === files.certificateFile) return;
+  const [{ openCertificateKeeper }, { useHostTls }] = await Promise.all([
+    import('../../services/zhongkui/client.ts'),
+    import('../../services/kuafu/client.ts'),
+  ]);
+  // Never closed, because it does not keep the process alive.
+  useHostTls(await openCertificateKeeper({ files }));
+  used = files.certificateFile;
+}

@@ -1,0 +1,63 @@
+import type { Logger } from '../../services/base/log.ts';
+import { useHostTls } from '../../services/kuafu/client.ts';
+import type { Identity } from '../../services/kuafu/guard-contract.ts';
+import { joinCluster } from '../../services/nuwa/client.ts';
+import { openCertificateKeeper, reportCertificate } from '../../services/zhongkui/client.ts';
+import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
+import { type CertificateAnswer, joinService, type RenewRequest, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
+
+/**
+ * The host certificate, for all connections that this process serves or opens. It is loaded first, because no other process can be reached without
+ * it, not even Nuwa, through which it is renewed. So at first the process only uses the certificate in the files. After `renewBy` it also renews it.
+ */
+export interface HostTlsHandle {
+  renewBy(renew: Renew): void;
+  close(): Promise<void>;
+}
+
+export type Renew = (request: RenewRequest) => Promise<CertificateAnswer>;
+
+/** Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
+export async function openHostTls(files: NonNullable<SecurityConfig['tls']>, { log }: { log: Logger }): Promise<HostTlsHandle> {
+  let renewBy: (renew: Renew) => void = () => {};
+  const renewing = new Promise<Renew>((resolve) => {
+    renewBy = resolve;
+  });
+  let end: (why: Error) => void = () => {};
+  const ended = new Promise<never>((_, reject) => {
+    end = reject;
+  });
+  ended.catch(() => {}); // avoid an unhandled rejection; awaiting callers still get the error
+  // A renewal that is still running when the process stops is cancelled.
+  const renew: Renew = (request) => Promise.race([ended, renewing.then((by) => by(request))]);
+  const keeper = await openCertificateKeeper({ files, ask: { renew }, log });
+  useHostTls(keeper);
+  const stopReporting = reportCertificate(keeper);
+  log.info({ machine: keeper.current.machine, expires: new Date(keeper.current.notAfterMs).toISOString() }, 'role.certified');
+  return {
+    renewBy,
+    close: () => {
+      stopReporting();
+      end(new Error('this process ends'));
+      return keeper.close();
+    },
+  };
+}
+
+/** Renews through the role `zhongkui`, which is found in Nuwa. Creates new clients each time, because this happens once a day. */
+export function renewThroughNuwa(options: {
+  cluster: string;
+  nuwa: readonly string[];
+  creator: string;
+  identity: Identity;
+  log: Logger;
+}): Renew {
+  return async (request) => {
+    const { kuafu, leave } = await joinCluster(options);
+    try {
+      return await kuafu.service(joinService, `nuwa://${options.cluster}/${ZHONGKUI_JOIN_SERVICE}/`).renew(request);
+    } finally {
+      await leave();
+    }
+  };
+}

@@ -1,0 +1,86 @@
+import { type Client, WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
+import { systemClock } from '../../services/base/clock.ts';
+import type { Logger } from '../../services/base/log.ts';
+import { type Loop, startLoop } from '../../services/base/loop.ts';
+import { createMetrics } from '../../services/base/metrics.ts';
+import { childrenOf } from '../../services/dayu/client.ts';
+import { FEITIAN_QUEUE, TUBO_SERVICE } from '../../services/fuxi/contract.ts';
+import type { KuafuClient } from '../../services/kuafu/contract.ts';
+import { type NuwaClient, SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import type { PanguClient } from '../../services/pangu/contract.ts';
+import { Keepers, purgeDatabase, Records } from '../../services/rds/client.ts';
+import { type Database, REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
+import { primaryOf } from '../../services/rds/core/goals.ts';
+import { DATABASE_METRICS } from '../../services/rds/metrics.ts';
+import { databaseWorkflowId } from '../../services/rds/work-contract.ts';
+import { readRestored } from '../backup/restored-file.ts';
+
+const POLL_MS = 15_000;
+/**
+ * How long a node must be down before its standbys move. Longer than a reboot, because a new standby must copy the whole database. A failed move is
+ * retried after the same time.
+ */
+const LOST_MS = 10 * 60_000;
+
+export interface MaintenanceServices {
+  nuwa: NuwaClient;
+  kuafu: KuafuClient;
+  pangu: PanguClient;
+  client: Client;
+  log: Logger;
+}
+
+export function startDatabaseMaintenance(services: MaintenanceServices): Loop {
+  const round = createMaintenanceRound(services);
+  return startLoop({ name: 'rds.care', intervalMs: POLL_MS, clock: systemClock, log: services.log, round: () => round(Date.now()) });
+}
+
+/** One round of RDS maintenance, run by every worker: reports metrics, moves standbys off lost nodes, and purges long-removed databases. */
+export function createMaintenanceRound(services: MaintenanceServices): (nowMs: number) => Promise<void> {
+  const { nuwa, client, log } = services;
+  const records = new Records(nuwa);
+  const metrics = createMetrics(DATABASE_METRICS);
+  let downSinceMs = new Map<string, number>();
+
+  const move = async (database: Database, node: string): Promise<void> => {
+    const instances = await new Keepers(services).instances(database);
+    // Without a primary, the lost node may have the only copy of some commits.
+    if (!primaryOf(instances) || instances.some((each) => each.node === node)) return;
+    const [workflowId, args] = [databaseWorkflowId(database.name), [{ database: database.name, leave: [node], user: 'rds' }]];
+    await client.workflow
+      .start('rdsChange', { taskQueue: FEITIAN_QUEUE, workflowId, args, staticSummary: `leave ${node}` })
+      .catch((error) => {
+        if (!(error instanceof WorkflowExecutionAlreadyStartedError)) throw error;
+      });
+    log.warn({ database: database.name, node }, 'rds.node_lost');
+  };
+
+  return async (nowMs) => {
+    const databases = (await records.list()).filter(({ state }) => state !== 'creating' && state !== 'removing');
+    metrics.instances.reset();
+    for (const { name, instances } of databases) metrics.instances.set({ database: name }, instances);
+
+    const tubos = databases.length === 0 ? [] : await childrenOf(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`);
+    const down = databases.flatMap(({ nodes }) => nodes).filter((node) => !tubos.some(({ path }) => path.endsWith(`/${node}`)));
+    downSinceMs = new Map(down.map((node) => [node, downSinceMs.get(node) ?? nowMs]));
+    for (const [node, sinceMs] of downSinceMs) {
+      if (nowMs - sinceMs < LOST_MS) continue;
+      downSinceMs.set(node, nowMs);
+      for (const database of databases) if (database.nodes.includes(node)) await move(database, node);
+    }
+
+    const restored = await readRestored(process.env.FEITIAN_DIR);
+    if (restored?.expiryPaused) return;
+    for (const database of await records.removed())
+      if (nowMs - database.removedAtMs! > REMOVED_KEEP_MS)
+        await purgeDatabase(services, ownPartOf(database, restored?.at)).catch((error) =>
+          log.warn({ error, database: database.name }, 'rds.not_purged'),
+        );
+  };
+}
+
+/** A restored cluster never deletes backups outside Pangu that the original made, because the original may still run that database. */
+function ownPartOf(database: Database, restoredAt: string | undefined): Database {
+  const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
+  return isOriginals ? { ...database, backups: undefined } : database;
+}

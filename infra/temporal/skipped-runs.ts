@@ -1,0 +1,72 @@
+/**
+ * Finds the runs that a schedule skipped within the last day and that were not backfilled. After a schedule is changed, Temporal no longer knows its
+ * earlier times. So the runs skipped until then, or by the change itself, are kept in the memo of its action.
+ */
+import type { Client } from '@temporalio/client';
+import { timetableOf } from '../../services/base/timetable.ts';
+import type { Fields } from '../../services/fuxi/core/job-dates.ts';
+import { type ScheduleChange, scheduleChange } from '../../services/fuxi/core/schedule-change.ts';
+import { startedDates } from './job-runs.ts';
+import { type JobSchedule, lastRunMs, timesWithoutRun } from './job-schedules.ts';
+import { scheduleFields } from './schedule-fields.ts';
+
+const DAY_MS = 86_400_000;
+/** A schedule starts a run within this time. */
+const START_MS_MAX = 10_000;
+/** Most skipped runs to keep in the memo, which is copied into each run of the schedule. */
+const KEPT_MAX = 24;
+
+export interface SkippedRun {
+  date: string;
+  /** When the run was skipped. */
+  atMs: number;
+  /** The run is only buffered, and will start when the previous run has ended. */
+  waits?: true;
+}
+
+/** The skipped runs of a schedule, oldest first. */
+export async function skippedRuns(client: Client, schedule: JobSchedule): Promise<SkippedRun[]> {
+  const { document, described } = schedule;
+  const sinceMs = Date.now() - DAY_MS;
+  const timetable = timetableOf({
+    ...scheduleFields(described.raw.schedule?.spec ?? {}, document.timezone as string | undefined),
+    ...document,
+  });
+  const isQueue = described.policies.overlap === 'BUFFER_ALL' && !isBufferFull(schedule);
+  const times = described.state.paused ? [] : await timesWithoutRun(client, schedule, sinceMs, Date.now() - START_MS_MAX);
+  const missed = times.map(
+    (atMs): SkippedRun => ({ date: timetable.dateAt(atMs), atMs, ...(isQueue && atMs > lastRunMs(schedule) ? { waits: true } : {}) }),
+  );
+  const kept = ((described.action.memo?.leftOut ?? []) as SkippedRun[]).filter(({ atMs }) => atMs > sinceMs);
+  const withoutRun = async (runs: SkippedRun[], withScheduled: boolean): Promise<SkippedRun[]> => {
+    if (runs.length === 0) return [];
+    const dates = await startedDates(client, document, { sinceMs, withScheduled });
+    const periods = new Set(dates.map((date) => timetable.periodOf(date)));
+    return runs.filter(({ date }) => !periods.has(timetable.periodOf(date)));
+  };
+  return [...(await withoutRun(kept, true)), ...(await withoutRun(missed, false))];
+}
+
+/** Temporal buffers at most this many runs of a schedule, and drops later ones. */
+export const BUFFER_MAX = 1_000;
+
+export const isBufferFull = ({ described }: JobSchedule): boolean => Number(described.raw.info?.bufferSize ?? 0) >= BUFFER_MAX;
+
+/** Computes the effects of updating a schedule to this document. `kept` lists the skipped runs to store in its memo. */
+export async function planChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: SkippedRun[] }> {
+  const nowMs = Date.now();
+  const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
+  const lastMs = lastRunMs(before);
+  const change = scheduleChange(old, timetable, nowMs, lastMs > 0 ? old.dateAt(lastMs) : undefined);
+  const started = change.leftOut.length > 0 ? await startedDates(client, document, { sinceMs: nowMs - DAY_MS, withScheduled: true }) : [];
+  const periods = new Set(started.map((date) => timetable.periodOf(date)));
+  const leftOut = change.leftOut.filter((date) => !periods.has(timetable.periodOf(date)));
+  // Maps earlier skipped runs to the new times, the only ones that a backfill knows. A period whose new time is still ahead is dropped, because that
+  // run will cover it.
+  const earlier = (await skippedRuns(client, before)).flatMap(({ date, atMs, waits }) => {
+    const day = date.slice(0, 10);
+    const moved = waits ? undefined : timetable.dates(day, day).find((each) => timetable.periodOf(each) === timetable.periodOf(date));
+    return moved !== undefined && moved <= timetable.dateAt(nowMs) ? { date: moved, atMs } : [];
+  });
+  return { ...change, leftOut, kept: [...earlier, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
+}

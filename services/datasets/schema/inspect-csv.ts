@@ -1,0 +1,129 @@
+import { isAscii } from 'node:buffer';
+import { DatasetError, type TableOptions } from '../contract.ts';
+import { ColumnKinds } from '../core/column-kinds.ts';
+import type { CsvInspection } from '../core/csv-reading.ts';
+import { rowProblem } from '../core/csv-row-problem.ts';
+import { CsvRows } from '../core/csv-rows.ts';
+import { CSV_START_BYTES, type CsvStart, csvStart } from '../core/csv-start.ts';
+import { isSecondHeader } from '../core/second-header.ts';
+import { kindsOf, wholeKinds } from '../core/value-kinds.ts';
+import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './encodings.ts';
+import type { Sample, TableFile } from './samples.ts';
+
+/** Example values are truncated to this length. */
+const EXAMPLE_LENGTH_MAX = 40;
+
+/** Infers a CSV file's dialect and column kinds. @returns undefined if it has no rows */
+export async function inspectCsv(
+  file: TableFile,
+  fileIndex: number,
+  sample: Sample,
+  named: ReadonlySet<string>,
+  options: TableOptions,
+): Promise<CsvInspection | undefined> {
+  let head: Uint8Array = Buffer.alloc(0);
+  let wanted = CSV_START_BYTES;
+  let scan: CsvScan | undefined;
+  let bytes = 0;
+  let isPlain = true;
+  for await (const part of decoded(file.read(0, sample.bytes), options.encoding)) {
+    if (!hasUtf8(part)) {
+      if (!isPlain || !looksWestern(part)) throw notUtf8(file.path);
+      const inspection = await inspectCsv(file, fileIndex, sample, named, { ...options, encoding: WESTERN });
+      return inspection && { ...inspection, encoding: WESTERN };
+    }
+    isPlain &&= isAscii(part);
+    bytes += part.length;
+    if (scan) scan.push(part);
+    else {
+      head = head.length === 0 ? part : Buffer.concat([head, part]);
+      if (head.length < wanted) continue;
+      const start = csvStart(head, false, named, options);
+      // A single row gives nothing to compare, and the next may be long, so read more.
+      if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
+      else wanted *= 4;
+    }
+    if (bytes >= sample.bytes) break;
+  }
+  const isWhole = bytes < sample.bytes;
+  if (!scan) {
+    const start = csvStart(head, isWhole, named, options);
+    if (start.rows.length === 0) return undefined;
+    (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
+  }
+  scan.end(isWhole);
+  const { start, kinds, firstKinds, secondHeader, hasEmptyRows } = scan;
+  for (const position of sample.parts) await samplePart(file, position, sample.partBytes, options.encoding, start, kinds);
+  return { path: file.path, file: fileIndex, start, kinds, firstKinds, secondHeader, hasEmptyRows };
+}
+
+class CsvScan {
+  readonly start: CsvStart;
+  readonly kinds: ColumnKinds[];
+  readonly firstKinds: ColumnKinds[];
+  /** The first row that looks like the header of another table. */
+  secondHeader: number | undefined;
+  readonly #rows: CsvRows;
+
+  constructor(path: string, start: CsvStart) {
+    this.start = start;
+    const columns = (): ColumnKinds[] => Array.from({ length: start.width }, () => new ColumnKinds());
+    this.kinds = columns();
+    this.firstKinds = columns();
+    this.#rows = new CsvRows(start.syntax, (bytes) => {
+      const { cells, row } = this.#rows;
+      const problem = rowProblem(cells, start.width);
+      if (problem) throw new DatasetError('InputCorrupt', `${path}, row ${row}: ${problem}`);
+      if (row > 1 && this.secondHeader === undefined && isSecondHeader(cells, bytes, start, this.kinds)) this.secondHeader = row;
+      addKinds(this.#rows, bytes, row === 1 ? this.firstKinds : this.kinds, `${path}, row ${row}`);
+    });
+  }
+
+  get hasEmptyRows(): boolean {
+    return this.#rows.cells.hasEmptyRows;
+  }
+
+  push(part: Uint8Array): void {
+    this.#rows.push(part);
+  }
+
+  end(isWhole: boolean): void {
+    if (isWhole) this.#rows.push(Buffer.alloc(0), 0, 0, true);
+  }
+}
+
+function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnKinds[], where: string): void {
+  for (let i = 0; i < kinds.length; i++) {
+    const column = kinds[i]!;
+    const [start, end] = [cells.starts[i]!, cells.ends[i]!];
+    if (start === end) continue;
+    const found = column.isText ? 0 : kindsOf(bytes, start, end);
+    column.spellings.add(found, bytes, start, end);
+    if (column.isText) column.add(column.isMixed ? 0 : wholeKinds(bytes, start, end));
+    else {
+      column.add(found);
+      if (column.isText)
+        column.example = `${JSON.stringify(String(bytes.subarray(start, Math.min(end, start + EXAMPLE_LENGTH_MAX))))} in ${where}`;
+    }
+  }
+}
+
+/** Samples a range in the middle of the file. It may start inside a quoted value; then its rows don't fit, and it is ignored. */
+async function samplePart(
+  file: TableFile,
+  position: number,
+  length: number,
+  encoding: string | undefined,
+  { syntax, width }: CsvStart,
+  kinds: readonly ColumnKinds[],
+): Promise<void> {
+  const found = kinds.map(() => new ColumnKinds());
+  let mismatches = 0;
+  const rows = new CsvRows(syntax, (bytes) => {
+    if (rows.row === 1) return; // the tail of a partial row
+    if (rowProblem(rows.cells, width)) mismatches++;
+    else addKinds(rows, bytes, found, `${file.path}, about ${position} bytes from its beginning`);
+  });
+  for await (const part of decoded(file.read(position, length), encoding)) rows.push(part);
+  if (mismatches === 0) for (const [i, column] of found.entries()) kinds[i]!.merge(column);
+}

@@ -1,0 +1,34 @@
+import { DayuError } from '../contract.ts';
+
+/**
+ * Runs requests for one application, one at a time. A new request cancels the running one at once, and waits until that
+ * has stopped.
+ */
+export class RequestQueue {
+  readonly #application: string;
+  #last: { abort(reason: unknown): void; ended: Promise<unknown> } | undefined;
+
+  constructor(application: string) {
+    this.#application = application;
+  }
+
+  /** Errors: those of `work`, Superseded, the signal's reason. */
+  async run<T>(signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const own = new AbortController();
+    const either = AbortSignal.any([signal, own.signal]);
+    const before = this.#last;
+    before?.abort(new DayuError('Superseded', `it was replaced by a newer request for ${this.#application}`));
+    const running = (before?.ended ?? Promise.resolve()).then(() => {
+      either.throwIfAborted();
+      return work(either);
+    });
+    this.#last = { abort: (reason) => own.abort(reason), ended: running.catch(() => {}) };
+    return await running;
+  }
+
+  /** Cancels the running request, if any. */
+  async abort(reason: unknown): Promise<void> {
+    this.#last?.abort(reason);
+    await this.#last?.ended;
+  }
+}

@@ -1,0 +1,49 @@
+import type { SpawnOptions } from 'node:child_process';
+import { enterImage } from './enter-image.ts';
+import type { ImageOfTask, RunnerSandbox } from './messages.ts';
+
+/** Command prefix that starts a command in new namespaces, which end when it exits. */
+export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
+
+/**
+ * Script that runs as root in these namespaces: mounts a private /tmp, and starts the command as its user. The working directory is already open, so
+ * it can be below the old /tmp.
+ */
+const ENTER = `tmp=$0 uid=$1; shift
+mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- "$@"`;
+
+/** The directories and network access that a sandboxed command gets. */
+export interface SandboxOptions {
+  workDirectory: string;
+  /** Mounted as the command's /tmp. */
+  tmpDirectory: string;
+  image?: ImageOfTask | undefined;
+  network?: false | undefined;
+}
+
+export interface SandboxedCommand {
+  command: string[];
+  options: Pick<SpawnOptions, 'uid' | 'gid'>;
+  env: Record<string, string>;
+}
+
+/** Returns the command line and the spawn options that start a command inside the sandbox. */
+export function sandboxed(
+  command: readonly string[],
+  { uid, hasNamespaces }: RunnerSandbox,
+  sandboxOptions: SandboxOptions,
+): SandboxedCommand {
+  if (!hasNamespaces) return { command: [...command], options: { uid, gid: uid }, env: {} };
+  const { image, network, tmpDirectory } = sandboxOptions;
+  const namespaces = network === false ? [...NAMESPACES, '--net'] : NAMESPACES;
+  const entered = image ? enterImage(command, { ...sandboxOptions, image, uid }) : ['sh', '-c', ENTER, tmpDirectory, `${uid}`, ...command];
+  return { command: [...namespaces, ...entered], options: {}, env: { TMPDIR: '/tmp' } };
+}
+
+/** Permanently drops this process's privileges to the sandbox user. */
+export function becomeUser({ uid }: RunnerSandbox): void {
+  if (process.getuid?.() === uid) return;
+  process.setgroups?.([]);
+  process.setgid?.(uid);
+  process.setuid?.(uid);
+}

@@ -1,0 +1,117 @@
+/**
+ * The sandbox of a node. With `--fence`, the programs of each container run as a separate user, so they can't read the keys and files of the cluster
+ * or of other programs, or send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { chmod, chown, lstat, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { acquireLock } from '../../base/file-lock.ts';
+import { type BatchRequest, FuxiError } from '../contract.ts';
+import type { RunnerSandbox } from '../runner/messages.ts';
+import { NAMESPACES } from '../runner/sandbox.ts';
+import { areUsed, possibleUsers } from './free-users.ts';
+
+export interface Sandbox {
+  /** Whether commands can run in an image, and without network. */
+  readonly hasNamespaces: boolean;
+  /** Allocates the sandbox of a new container. `taken`: the uids of the other containers. */
+  next(taken: ReadonlySet<number>): RunnerSandbox;
+  /** Call when no container is left. */
+  close(): Promise<void>;
+}
+
+/** Sets up the sandbox, or throws an error that says why it is unavailable. `paths`: directories that programs must be able to read. */
+export async function openSandbox(dataDir: string, paths: readonly string[] = []): Promise<Sandbox> {
+  if (process.platform !== 'linux') throw new Error('--fence works on Linux only');
+  if (process.getuid?.() !== 0) throw new Error('--fence needs Tubo to run as root, because only root can start programs as other users');
+  for (const path of [dataDir, ...paths]) {
+    const closed = await inaccessibleAncestor(path);
+    if (closed !== undefined)
+      throw new Error(`--fence needs directories that other users can reach, but ${closed} is closed to them, and ${path} is in it`);
+  }
+  const hasNamespaces = await promisify(execFile)(NAMESPACES[0]!, [...NAMESPACES.slice(1), 'setpriv', '--clear-groups', 'true']).then(
+    // A private /tmp would hide the containers' directories if they are below /tmp.
+    () => !dataDir.startsWith('/tmp/'),
+    () => false,
+  );
+  const users = await claimUsers();
+  if (!users)
+    throw new Error('--fence has no users left for this Tubo: other Tubos, accounts, services or containers of this host use their ids');
+  let last = 0;
+  return {
+    hasNamespaces,
+    next(taken) {
+      for (let tried = 0; tried < UIDS_PER_NODE; tried++) {
+        last = (last + 1) % UIDS_PER_NODE;
+        const uid = users.first + last;
+        if (!taken.has(uid)) return { uid, hasNamespaces };
+      }
+      throw new FuxiError('NodeLost', `this node can sandbox ${UIDS_PER_NODE} containers at a time, and is at that limit`);
+    },
+    close: () => users.release(),
+  };
+}
+
+/** Kills all processes of a user at once, so that none can fork meanwhile. */
+export async function killUser(uid: number): Promise<void> {
+  // `kill -1` hits every process that the caller may signal, so check the uid: it must never be root. Fails if there are none.
+  await promisify(execFile)('sh', ['-c', '[ "$(id -u)" = "$1" ] && kill -9 -1', 'sh', `${uid}`], { uid, gid: uid }).catch(() => {});
+}
+
+/** Returns the first directory along the path that other users can't enter. */
+async function inaccessibleAncestor(path: string): Promise<string | undefined> {
+  const above = dirname(path);
+  const closed = above === path ? undefined : await inaccessibleAncestor(above);
+  if (closed !== undefined) return closed;
+  const { mode } = await stat(path);
+  return mode & 0o001 ? undefined : path;
+}
+
+/** Throws if the task needs an image or network isolation, and this node's sandbox can't provide it. */
+export function assertCanIsolate({ image, network }: BatchRequest, sandbox: RunnerSandbox | undefined): void {
+  const wanted = image !== undefined ? '"image"' : network === false ? '"network": false' : undefined;
+  if (wanted === undefined || sandbox?.hasNamespaces) return;
+  const missing = sandbox
+    ? 'the sandbox of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
+    : 'this node has none: start its Tubo as root with --fence';
+  throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a sandbox, and ${missing}`);
+}
+
+/** Creates a world-writable directory with the sticky bit, like /tmp. */
+export async function makeOpenDirectory(path: string): Promise<void> {
+  await mkdir(path, { recursive: true });
+  await chmod(path, 0o1777);
+}
+
+/** Recursively changes the owner of a directory. Symbolic links are not followed. */
+export async function chownTree(uid: number, path: string): Promise<void> {
+  const found = await lstat(path);
+  if (found.isSymbolicLink()) return;
+  await chown(path, uid, uid);
+  if (found.isDirectory()) for (const name of await readdir(path)) await chownTree(uid, join(path, name));
+}
+
+/**
+ * Number of uids that one Tubo claims. Several Tubos can run on one host, as in a local cluster, and each needs its own range, because it kills all
+ * processes of its uids. The claim is a lock that ends with the Tubo's process.
+ */
+export const UIDS_PER_NODE = 256;
+
+export interface ClaimedUsers {
+  first: number;
+  release(): Promise<void>;
+}
+
+/** Claims a free range of uids. @returns undefined if all ranges are in use. */
+export async function claimUsers(directory = '/run/feitian-users', isTaken = areUsed): Promise<ClaimedUsers | undefined> {
+  await mkdir(directory, { recursive: true });
+  for (const first of await possibleUsers(UIDS_PER_NODE)) {
+    const file = join(directory, `${first}.json`);
+    // Skip the check for a stale claim: any processes with these uids were started by the killed Tubo that left it.
+    if (!existsSync(file) && (await isTaken({ first, count: UIDS_PER_NODE }))) continue;
+    if ((await acquireLock(file)).acquired) return { first, release: () => rm(file, { force: true }) };
+  }
+  return undefined;
+}

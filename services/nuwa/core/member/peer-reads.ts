@@ -1,0 +1,57 @@
+import type { ServerId } from '../raft/types.ts';
+
+/** A ReadIndex request from another server. */
+export interface PeerRead {
+  readonly from: ServerId;
+  readonly askId: number;
+  /** Sessions for which that server has received keep-alives. */
+  readonly sessions: readonly string[];
+}
+
+/**
+ * The other servers' pending ReadIndex requests, on the leader. They first wait for a quorum. If they contain sessions, they also wait until this
+ * server has applied the read index, because the other server may already know a session that was just opened.
+ */
+export class PeerReads {
+  /** Requests of other servers, by their id in Raft. */
+  readonly #requests = new Map<number, PeerRead>();
+  #confirmed: { ask: PeerRead; index: number }[] = [];
+
+  add(id: number, ask: PeerRead): void {
+    this.#requests.set(id, ask);
+  }
+
+  /** @returns false if the id does not belong to another server's request */
+  confirmed(id: number, index: number): boolean {
+    const ask = this.#requests.get(id);
+    if (!ask) return false;
+    this.#requests.delete(id);
+    this.#confirmed.push({ ask, index });
+    return true;
+  }
+
+  unconfirmed(id: number): PeerRead | undefined {
+    const ask = this.#requests.get(id);
+    this.#requests.delete(id);
+    return ask;
+  }
+
+  takeReady(appliedIndex: number): { ask: PeerRead; index: number }[] {
+    if (this.#confirmed.length === 0) return [];
+    const waiting: { ask: PeerRead; index: number }[] = [];
+    const ready = this.#confirmed.filter((each) => {
+      if (each.ask.sessions.length === 0 || each.index <= appliedIndex) return true;
+      waiting.push(each);
+      return false;
+    });
+    this.#confirmed = waiting;
+    return ready;
+  }
+
+  takeAll(): PeerRead[] {
+    const all = [...this.#requests.values(), ...this.#confirmed.map(({ ask }) => ask)];
+    this.#requests.clear();
+    this.#confirmed = [];
+    return all;
+  }
+}

@@ -1,0 +1,27 @@
+import type { ServerStatus } from '../contract.ts';
+import type { Voting } from './voting.ts';
+
+/** Why a server does not take part in its group. `unwritable` and `refused` are permanent. */
+export type DownReason = 'starting' | 'stopped' | 'unwritable' | 'refused';
+
+/** The group refuses this server, because its files are not those that the group knows under its name. A restart does not help. */
+export class Refused extends Error {
+  override readonly name = 'Refused';
+}
+
+export function participationOf(down: DownReason | undefined, voting: Voting): ServerStatus['part'] {
+  if (down === 'refused') return 'refused';
+  if (down === 'starting') return 'waiting';
+  return voting.problem === undefined ? undefined : 'voteless';
+}
+
+/** Resolves with the reason when the group refuses this server. */
+export function refusalOf(leaving: AbortSignal): Promise<string> {
+  return new Promise((resolve) => {
+    const check = (): void => {
+      if (leaving.reason instanceof Refused) resolve(leaving.reason.message);
+    };
+    leaving.addEventListener('abort', check);
+    check();
+  });
+}

@@ -1,0 +1,102 @@
+/** A request that waits for its answer. */
+export interface Slot {
+  ready: boolean;
+  /** Reads the tree when its turn comes, so later changes must wait for it. */
+  readonly isRead: boolean;
+  /** Passes a change to the group. */
+  submit?: (() => void) | undefined;
+  /** Writes the answer. */
+  answer: () => void;
+  /** Size of the request. */
+  readonly bytes: number;
+  /** Arrival time. */
+  readonly atMs: number;
+}
+
+/** Remove answered slots from the list when there are this many. */
+const COMPACT_AT = 1_024;
+const ANSWERED: Slot = { ready: true, isRead: false, answer: () => {}, bytes: 0, atMs: 0 };
+
+/**
+ * The requests of a connection, in order. Answers are sent in this order. Changes are also submitted in this order, up to the first unanswered
+ * read.
+ *
+ * Invariant: slots before `#head` are answered; changes before `#submitted` were submitted.
+ */
+export class RequestQueue {
+  /** The client does not read, so no answers are written. */
+  stalled = false;
+  readonly #answered: (slot: Slot) => void;
+  #slots: Slot[] = [];
+  #head = 0;
+  #submitted = 0;
+  #heldBytes = 0;
+  #ended = false;
+
+  /** `answered` is called for each request after its answer was written. */
+  constructor(answered: (slot: Slot) => void = () => {}) {
+    this.#answered = answered;
+  }
+
+  get outstanding(): number {
+    return this.#slots.length - this.#head;
+  }
+
+  /** The total size of the unanswered requests. */
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  wait(from: Pick<Slot, 'isRead' | 'bytes' | 'atMs'>, answer: () => void = () => {}): Slot {
+    // All fields are listed explicitly, so that all slots have the same hidden class. There can be a million per second.
+    const slot: Slot = { ready: false, isRead: from.isRead, submit: undefined, answer, bytes: from.bytes, atMs: from.atMs };
+    this.#slots.push(slot);
+    this.#heldBytes += slot.bytes;
+    return slot;
+  }
+
+  /** Submits changes whose turn has come. */
+  submitReady(): void {
+    const slots = this.#slots;
+    while (this.#submitted < slots.length && !this.#ended) {
+      const slot = slots[this.#submitted]!;
+      if (slot.isRead && this.#submitted >= this.#head) return;
+      this.#submitted++;
+      slot.submit?.();
+    }
+  }
+
+  /** Whether the next answer can be written. */
+  get anyReady(): boolean {
+    return this.#head < this.#slots.length && this.#slots[this.#head]!.ready && !this.#ended && !this.stalled;
+  }
+
+  /** Writes answers that are ready, in order, as long as `hasTime` returns true. */
+  answerReady(hasTime: () => boolean = () => true): void {
+    const slots = this.#slots;
+    while (this.anyReady && hasTime()) {
+      const slot = slots[this.#head]!;
+      // Release the request, which the list would otherwise keep until it is shortened.
+      slots[this.#head++] = ANSWERED;
+      this.#heldBytes -= slot.bytes;
+      slot.answer();
+      this.#answered(slot);
+    }
+    if (this.#head === slots.length) {
+      slots.length = 0;
+      this.#head = this.#submitted = 0;
+    } else if (this.#head > COMPACT_AT) {
+      slots.splice(0, this.#head);
+      this.#submitted = Math.max(0, this.#submitted - this.#head);
+      this.#head = 0;
+    }
+    this.submitReady();
+  }
+
+  /** Stops all answers. */
+  end(): void {
+    this.#ended = true;
+    this.#slots = [];
+    this.#head = this.#submitted = this.#heldBytes = 0;
+  }
+}

@@ -1,0 +1,62 @@
+import { SqlError } from '../contract.ts';
+import type { ChangeOf } from './change.ts';
+import { UNDEFINED_COLUMN } from './sql-states.ts';
+import { findColumn, type TableColumn } from './table-columns.ts';
+
+interface Shape {
+  name: string;
+  columns: TableColumn[];
+  partitionedBy: number[];
+}
+
+/** The target columns of an insert, in the order of the query's columns. @param query the query's column names. Errors: InvalidSql. */
+export function targetColumns(
+  table: Shape,
+  { columns, partition = [], isByName }: Pick<ChangeOf<'insert'>, 'columns' | 'partition' | 'isByName'>,
+  query: readonly string[],
+): TableColumn[] {
+  const named = (name: string): TableColumn => namedColumn(table, name);
+  const other = partition.find(({ column }) => !table.partitionedBy.includes(named(column).id));
+  if (other) refuse(`the table ${table.name} is not partitioned by ${other.column}`);
+  const inClause = partition.map(({ column }) => named(column));
+  refuseDuplicates(inClause);
+  const fixed = partition.filter(({ value }) => value).map(({ column }) => named(column));
+  const given = (isByName ? query : columns)?.map(named) ?? expectedColumns(table, inClause, fixed);
+  refuseDuplicates([...fixed, ...given]);
+  if (given.length !== query.length)
+    refuse(
+      `${columns ? 'the statement names' : `the table ${table.name} has`} ${given.length} columns, but the query gives ${query.length}`,
+    );
+  return given;
+}
+
+/** Errors: InvalidSql if the table has no such column. */
+export const namedColumn = ({ name: table, columns }: Pick<Shape, 'name' | 'columns'>, name: string): TableColumn =>
+  findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`, UNDEFINED_COLUMN);
+
+/** @param columns the assigned columns. Errors: InvalidSql if one appears twice. */
+export function refuseDuplicates(columns: readonly TableColumn[]): void {
+  const twice = columns.find((column, i) => columns.indexOf(column) < i);
+  if (twice) refuse(`the column ${twice.name} gets two values`);
+}
+
+/** With a `partition` clause, partition columns come last, as in Hive. Columns named in the clause follow the clause's order. */
+function expectedColumns(
+  { columns, partitionedBy }: Shape,
+  inClause: readonly TableColumn[],
+  fixed: readonly TableColumn[],
+): TableColumn[] {
+  const open = columns.filter((column) => !fixed.includes(column));
+  if (inClause.length === 0) return open;
+  const isPartition = ({ id }: TableColumn): boolean => partitionedBy.includes(id);
+  const inOrder = partitionedBy.flatMap((id) => open.filter((column) => column.id === id));
+  const written = inClause.filter((column) => open.includes(column));
+  return [
+    ...open.filter((column) => !isPartition(column)),
+    ...inOrder.map((column) => (inClause.includes(column) ? written.shift()! : column)),
+  ];
+}
+
+const refuse = (message: string, sqlState?: string): never => {
+  throw new SqlError('InvalidSql', message, { details: sqlState === undefined ? {} : { sqlState } });
+};

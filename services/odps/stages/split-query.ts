@@ -1,0 +1,38 @@
+import type { QueryPlan } from '../../fuxi/query-contract.ts';
+import type { OpenQuery } from '../engine/open-query.ts';
+import { isOtsTable } from '../engine/open-source.ts';
+import { cannotBeJob } from '../ots/refusals.ts';
+import { planStages } from '../plan/plan-stages.ts';
+import type { ResultColumn } from '../session-contract.ts';
+import { assignTables } from './table-plans.ts';
+import { withViews } from './with-views.ts';
+
+export interface StagedQuery {
+  plan: QueryPlan;
+  /** Notices about the parts that run in a single instance, and why. */
+  notes: string[];
+  columns: ResultColumn[];
+}
+
+/** Splits a query into stages and assigns its tables' data to their instances. @param hasOneEnd a single instance produces the result */
+export async function splitQuery(
+  { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
+  partitions: number,
+  hasOneEnd = false,
+): Promise<StagedQuery> {
+  const otsTable = tables.find(isOtsTable);
+  if (otsTable) throw cannotBeJob(otsTable.name);
+  const shared = assignTables(tables, await needed(), partitions);
+  const { stages, notes, columns } = await planStages(await planner(), {
+    sql: withViews(sql, views),
+    partitions,
+    hasOneEnd,
+    functions: functions.map(({ name }) => name),
+    tables: tables.map(({ name, columns }) => {
+      const { rows, plan } = shared.get(name)!;
+      return { name, columns, rows, isSmall: plan.instances.length === 1 };
+    }),
+  });
+  const plans = Object.fromEntries([...shared].map(([name, { plan }]) => [name, plan]));
+  return { plan: { stages, partitions, tables: plans, ...(functions.length > 0 ? { functions } : {}) }, notes, columns };
+}

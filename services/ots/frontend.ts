@@ -1,0 +1,29 @@
+import type { Logger } from '../base/log.ts';
+import type { KuafuClient } from '../kuafu/contract.ts';
+import type { NuwaClient } from '../nuwa/contract.ts';
+import type { PanguClient } from '../pangu/contract.ts';
+import type { RequestLimits } from './request-limits.ts';
+import type { TableArchive } from './restore/archive.ts';
+import type { Replays } from './restore/replays.ts';
+import type { Store } from './store/open-store.ts';
+
+/** The dependencies of one frontend: a stateless process of the role `ots`. */
+export interface Frontend {
+  readonly cluster: string;
+  /** Read this again for each call, step or round, because the tables can move to another database. */
+  readonly store: Store;
+  readonly limits: RequestLimits;
+  readonly log: Logger;
+  nowMs(): number;
+  /** Wakes the background loops, after a table has changed or a task was created. */
+  wakeWork(): void;
+  /** Only exports, imports and restores need other services. */
+  readonly kuafu: KuafuClient;
+  readonly nuwa: NuwaClient;
+  pangu(): Promise<PanguClient>;
+  /** Directory for temporary files. */
+  readonly dataDir: string;
+  /** The WAL archive of the tables' database, if it has one. Restores need both this and `replays`. */
+  archive?(): Promise<TableArchive | undefined>;
+  readonly replays?: Replays;
+}

@@ -1,0 +1,47 @@
+import { may } from '../../access-keys/client.ts';
+import { quantity } from '../../base/units.ts';
+import type { ServiceHandlers } from '../../kuafu/contract.ts';
+import { applicationOf } from '../../rds/contract.ts';
+import { OtsError } from '../contract.ts';
+import { describeTablesLocation, type LocationStatus, type otsLocationService } from '../location-contract.ts';
+import { toOtsError } from '../ops/calls.ts';
+import { isFenced, tableNames } from './fence.ts';
+import { isTransientFailure, type LocationFollower, type LocationServices } from './follow-location.ts';
+import { readSetting } from './locate.ts';
+import { switchLocation } from './switch-location.ts';
+
+/** RPC handlers that report and switch the database that stores the tables. */
+export function locationHandlers(services: LocationServices, follower: LocationFollower): ServiceHandlers<typeof otsLocationService> {
+  const { cluster, nuwa, own, log } = services;
+  const status = async (): Promise<LocationStatus> => {
+    const { location } = await readSetting(nuwa);
+    await follower.refresh().catch(() => {}); // the store reports the error below
+    // This can happen after restoring the cluster's own database to a time before the switch.
+    const hidden = location ? (await tableNames(own.db)).length : 0;
+    const problems = hidden > 0 ? [`the cluster's own database also has ${quantity(hidden, 'table')}, which no client sees`] : [];
+    try {
+      const { db } = follower.current.store;
+      const again = `feitian ots use ${location ? `--database ${location.database}` : '--own'}`;
+      if (await isFenced(db)) problems.push(`a switch is under way or was interrupted, so no table can be created. This ends it: ${again}`);
+      return { place: location, tables: (await tableNames(db)).length, problems };
+    } catch (error) {
+      if (!isTransientFailure(error)) throw error;
+      return {
+        place: location,
+        problems: [...problems, error instanceof OtsError ? error.reason : `${describeTablesLocation(location)} does not answer`],
+      };
+    }
+  };
+  return {
+    status,
+    async use({ place: location, force }, { caller }) {
+      const service = location && `dayu://${cluster}/${applicationOf(location.database)}`;
+      if (service && !may(caller, 'admin', service))
+        throw new OtsError('AccessDeniedException', `${caller.name} needs the right ${service}:admin`);
+      await switchLocation(services, location, force).catch((error) => {
+        throw toOtsError(error, { action: 'use', log });
+      });
+      return status();
+    },
+  };
+}

@@ -1,0 +1,51 @@
+/** Resolves the location setting in Nuwa to a database URL. Passwords are derived here, and never leave this process. */
+import { unless } from '../../base/errors.ts';
+import type { NuwaClient } from '../../nuwa/contract.ts';
+import type { PanguClient } from '../../pangu/contract.ts';
+import { passwordOf, Records, readKey, storeOf } from '../../rds/client.ts';
+import { ADMIN, type Database } from '../../rds/contract.ts';
+import { OtsError } from '../contract.ts';
+import { parseTablesLocation, type RdsLocation, TABLES_LOCATION_PATH, type TablesLocation } from '../location-contract.ts';
+import type { TableArchive } from '../restore/archive.ts';
+
+export interface Setting {
+  readonly location: TablesLocation;
+  /** Version of the Nuwa node, if it exists. */
+  readonly version?: number;
+}
+
+export async function readSetting(nuwa: NuwaClient): Promise<Setting> {
+  const node = await nuwa.get(TABLES_LOCATION_PATH).catch(unless('NoNode'));
+  return node ? { location: parseTablesLocation(node.value), version: node.version } : { location: null };
+}
+
+/** Fails if the setting has changed since `before` was read. */
+export async function writeSetting(nuwa: NuwaClient, before: Setting, location: TablesLocation): Promise<void> {
+  const value = Buffer.from(JSON.stringify(location));
+  if (before.version === undefined) await nuwa.create(TABLES_LOCATION_PATH, value, { parents: true });
+  else await nuwa.set(TABLES_LOCATION_PATH, value, { version: before.version });
+}
+
+export interface Located {
+  readonly record: Database;
+  /** The database's URL at the routers, which forward it to the primary. */
+  urlOf(user: string): string;
+}
+
+/** Errors: ResourceNotFoundException, ServiceUnavailable. */
+export async function locate(nuwa: NuwaClient, { database: name, router }: RdsLocation): Promise<Located> {
+  const record = await new Records(nuwa).find(name);
+  if (!record) throw new OtsError('ResourceNotFoundException', `there is no database ${name}; see: feitian rds ls`);
+  if (record.state !== 'open')
+    throw new OtsError('ServiceUnavailable', `the database ${name} is being made, upgraded or removed; see: feitian rds status ${name}`);
+  const key = await readKey(nuwa, record.id);
+  return { record, urlOf: (user) => `postgres://${user}:${passwordOf(key, record, user)}@${router}:${record.port}/${name}` };
+}
+
+export const archiveOf = ({ record, urlOf }: Located, pangu: PanguClient): TableArchive => ({
+  store: storeOf(record, pangu),
+  cluster: record.id,
+  keepMs: record.keepMs,
+  adminUrl: urlOf(ADMIN),
+  keepCommand: (days) => `feitian rds set ${record.name} --keep ${days}d`,
+});

@@ -1,0 +1,43 @@
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../base/database.ts';
+import type { Sample } from '../base/metrics.ts';
+import type { Usage } from './core/describe.ts';
+import { expiryIndex } from './core/table.ts';
+import { attribute } from './core/value.ts';
+import { listTables } from './store/catalogue.ts';
+import { findExpired } from './store/expire.ts';
+import { openTasks } from './store/tasks.ts';
+import { tasks } from './tables.ts';
+
+/** The gauges of metrics.ts that are read from the database. */
+export const TABLE_GAUGES = ['contents', 'bytes', 'unfilled', 'expiredAt', 'openTasks'] as const;
+export type TableGauges = Record<(typeof TABLE_GAUGES)[number], Sample[]>;
+
+/** Runs three statements, and one more for each table with a TTL. */
+export async function readTableGauges(db: Queryable, nowMs: number): Promise<TableGauges> {
+  const tables = await listTables(db);
+  const usages = await rows<Usage & { id: number }>(
+    db,
+    sql`select table_id as id, sum(items)::bigint as items, sum(bytes)::bigint as bytes from ots.usage where index_id = 0 group by 1`,
+  );
+  const usageOf = new Map(usages.map((usage) => [usage.id, usage]));
+  const used = (what: keyof Usage): Sample[] =>
+    tables.map(({ id, name }) => ({ labels: { table: name }, value: usageOf.get(id)?.[what] ?? 0 }));
+  const expiredAt: Sample[] = [];
+  for (const table of tables) {
+    // Nothing expires while a table is being filled.
+    const [oldest] = table.isCreating ? [] : await findExpired(db, table, nowMs, 1);
+    if (oldest)
+      expiredAt.push({ labels: { table: table.name }, value: Number(attribute(oldest.item, expiryIndex(table)!.sort[0]!.name)!.N) });
+  }
+  const open = await openTasks(db);
+  return {
+    contents: used('items'),
+    bytes: used('bytes'),
+    unfilled: tables.flatMap(({ name: table, indexes }) =>
+      indexes.map(({ name, isFilled }) => ({ labels: { table, index: name }, value: Number(!isFilled) })),
+    ),
+    expiredAt,
+    openTasks: tasks.kind.enumValues.map((kind) => ({ labels: { kind }, value: open.filter((task) => task.kind === kind).length })),
+  };
+}

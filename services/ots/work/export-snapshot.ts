@@ -1,0 +1,40 @@
+import { messageOf } from '../../base/errors.ts';
+import { OtsError } from '../contract.ts';
+import type { ExportState, Snapshot } from '../core/copies/export.ts';
+import type { Frontend } from '../frontend.ts';
+import { findTables } from '../store/catalogue.ts';
+import { holdSnapshot } from '../store/snapshots.ts';
+import { findTask } from '../store/tasks.ts';
+
+/** A held snapshot stops Postgres from vacuuming any table. So an export that is paused for longer than this loses it, and restarts later. */
+export const IDLE_MS_MAX = 10 * 60_000;
+
+/**
+ * Holds a snapshot for an export, until the export has read all items, has ended or is idle. Errors: TableNotFoundException.
+ * @param store saves the snapshot in the task
+ * @returns false if this frontend holds too many snapshots
+ */
+export async function holdExportSnapshot(
+  { store: { db }, nowMs, log }: Frontend,
+  id: string,
+  table: ExportState['table'],
+  store: (snapshot: Snapshot) => Promise<unknown>,
+): Promise<boolean> {
+  let seen = { items: 0, atMs: nowMs() };
+  const isHeld = await holdSnapshot(db, {
+    async begin(snapshot, tx) {
+      const [found] = await findTables(tx, [table.name]);
+      if (found?.id !== table.id) throw new OtsError('TableNotFoundException', `the table ${table.name} was deleted`);
+      await store(snapshot);
+      return true;
+    },
+    async isNeeded(snapshot) {
+      const task = await findTask<ExportState>(db, 'export', id);
+      if (!task || task.endedAt || task.state.manifests || task.state.snapshot?.id !== snapshot.id) return false;
+      if (task.state.items !== seen.items) seen = { items: task.state.items, atMs: nowMs() };
+      return nowMs() - seen.atMs < IDLE_MS_MAX;
+    },
+    onLost: (error) => log.warn({ task: id, error: messageOf((error as Error).cause ?? error) }, 'ots.snapshot_lost'),
+  });
+  return isHeld ?? false;
+}

@@ -1,0 +1,34 @@
+import { statfs } from 'node:fs/promises';
+import type { Clock } from '../../../base/clock.ts';
+import type { Logger } from '../../../base/log.ts';
+import { type Loop, startLoop } from '../../../base/loop.ts';
+import type { ChunkStore } from '../chunk-store.ts';
+import { quarantinesOf } from '../disks/quarantines.ts';
+import type { RandomStore } from '../random/random-store.ts';
+
+/** Free space to keep on each disk: what writers can fill in a few seconds, so that it lasts until the next check. */
+const FREE_BYTES = 1024 * 1024 * 1024;
+/** Fraction of the disk to keep free, if that is less than `FREE_BYTES`. */
+const FREE_SHARE = 0.25;
+const CHECK_MS = 2_000;
+/** The check interval grows in proportion to the free space, up to this limit. */
+const CHECK_MS_MAX = 30_000;
+
+/** When a disk is nearly full, deletes quarantined chunks before they expire, oldest first. */
+export function startReclaimingSpace(context: { store: ChunkStore; random: RandomStore; clock: Clock; log: Logger }): Loop {
+  return startLoop({ name: 'quarantine', intervalMs: CHECK_MS, ...context, round: () => reclaimSpace(context) });
+}
+
+/** @returns the time until the next check */
+export async function reclaimSpace({ store, random, log }: { store: ChunkStore; random: RandomStore; log: Logger }): Promise<number> {
+  let pauseMs = CHECK_MS_MAX;
+  for (const { directory, quarantine } of quarantinesOf(store, random)) {
+    const { bavail, blocks, bsize } = await statfs(directory);
+    const lackingBytes = Math.min(FREE_BYTES, blocks * bsize * FREE_SHARE) - bavail * bsize;
+    pauseMs = Math.min(pauseMs, CHECK_MS * Math.max(1, -lackingBytes / FREE_BYTES));
+    if (lackingBytes <= 0) continue;
+    const deleted = await quarantine.reclaimSpace(lackingBytes);
+    log.warn({ directory, ...deleted }, 'quarantine.emptied-for-room');
+  }
+  return pauseMs;
+}

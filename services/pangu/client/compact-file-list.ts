@@ -1,0 +1,23 @@
+import type { ManyFiles } from '../master-contract.ts';
+
+interface Source {
+  from: string;
+  name: string;
+}
+
+/** Longer lists use the compact form. Older masters know only the plain list, which exceeds the request size limit at about 80,000 files. */
+const LONG_LIST_MAX = 20_000;
+/** Extra timeout per published file: many times what it takes on an idle host. */
+export const PUBLISH_MS_PER_FILE = 2;
+
+/** Encodes the files for a `publish` request. A long list names their directory only once, if they are all in the same one. */
+export function compactFileList(files: Source[]): Source[] | ManyFiles {
+  const directory = files[0]?.from.replace(/[^/]+$/, '');
+  if (
+    files.length <= LONG_LIST_MAX ||
+    !directory ||
+    !files.every(({ from }) => from.lastIndexOf('/') === directory.length - 1 && from.startsWith(directory))
+  )
+    return files;
+  return { directory, names: files.map(({ from, name }) => [from.slice(directory.length), name]) };
+}

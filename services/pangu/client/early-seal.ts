@@ -1,0 +1,58 @@
+import type { Clock } from '../../base/clock.ts';
+import { pause } from '../../base/pause.ts';
+
+/** How long an under-replicated chunk stays open at first: enough for a server to restart. */
+const UNDER_REPLICATED_MS = 5_000;
+const UNDER_REPLICATED_MS_MAX = 3_600_000;
+/** How long an idle chunk stays open: the time until a server that is down counts as dead. */
+const IDLE_MS = 600_000;
+
+/**
+ * Decides when a writer seals its open chunk before it is full. Masters only re-replicate sealed chunks, so an under-replicated chunk is sealed soon:
+ * then its replicas can be created, and the next chunk may get all of its servers. If it does not, as in a cluster of two nodes, the delay doubles
+ * with each such chunk. A chunk that is idle for a while is sealed too, so that later failures can be repaired.
+ */
+export class EarlySeal {
+  readonly #clock: Clock;
+  readonly #end: () => void;
+  #lacking = false;
+  #delayMs = UNDER_REPLICATED_MS;
+  #dueMs = Number.POSITIVE_INFINITY;
+  #waiting: AbortController | undefined;
+
+  constructor(clock: Clock, end: () => void) {
+    this.#clock = clock;
+    this.#end = end;
+  }
+
+  /** Called after each sync that leaves the chunk open. `lacking`: the chunk is under-replicated. */
+  synced(lacking: boolean): void {
+    if (lacking && this.#lacking) return;
+    if (!lacking) this.#delayMs = UNDER_REPLICATED_MS;
+    this.#dueMs = this.#clock.monotonicMs() + (lacking ? this.#delayMs : IDLE_MS);
+    if (this.#waiting && lacking === this.#lacking) return; // the timer checks again when it ends
+    this.#lacking = lacking;
+    this.#waiting?.abort();
+    this.#waiting = new AbortController();
+    void this.#wait(this.#waiting.signal);
+  }
+
+  /** Called when the chunk is sealed or the writer has failed. */
+  stop(): void {
+    this.#lacking = false;
+    this.#waiting?.abort();
+    this.#waiting = undefined;
+  }
+
+  async #wait(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const leftMs = this.#dueMs - this.#clock.monotonicMs();
+      if (leftMs <= 0) break;
+      await pause(leftMs, signal, { clock: this.#clock, ref: false });
+      if (signal.aborted) return;
+    }
+    if (this.#lacking) this.#delayMs = Math.min(2 * this.#delayMs, UNDER_REPLICATED_MS_MAX);
+    this.stop();
+    this.#end();
+  }
+}

@@ -1,0 +1,81 @@
+import { sql } from 'drizzle-orm';
+import type { Database } from '../../../base/database.ts';
+import { messageOf } from '../../../base/errors.ts';
+import type { Pace } from '../../core/pace.ts';
+import { pickCopy, splitByFreeSpace } from '../../core/pick-copy.ts';
+import type { ControlContext } from './context.ts';
+import { copyAtPace } from './copy-at-pace.ts';
+import type { Deviations } from './deviations.ts';
+import { healingMetrics } from './healing-metrics.ts';
+
+/**
+ * Re-replicates under-replicated chunks, most urgent first. Several are copied in parallel, with a limit per node and a total rate limit. Chunks that
+ * cannot be copied now are left to the next round. `copyReplica` does the actual work; there is no state here.
+ */
+export async function repairChunks(
+  control: ControlContext,
+  lacking: Deviations['lacking'],
+  pace: Pace,
+): Promise<{ made: number; bytes: number }> {
+  const { chunkServers, random, ending, log } = control;
+  const { copiesPerNode, repairBytesPerSecond } = await control.healing();
+  pace.bytesPerSecond = repairBytesPerSecond;
+  const atOnce = Math.floor((chunkServers.list().length * copiesPerNode) / 2);
+  const { fitting: left, short } = splitByFreeSpace(lacking, chunkServers.list());
+  await noteShort(control.db, short);
+  const busy = new Map<string, number>();
+  const countBusy = (node: string, change: 1 | -1): void => void busy.set(node, (busy.get(node) ?? 0) + change);
+  const running = new Set<Promise<void>>();
+  const total = { made: 0, bytes: 0 };
+
+  const copy = async ({ chunk, length, source, to }: NonNullable<ReturnType<typeof pickCopy>>): Promise<void> => {
+    try {
+      const outcome = await copyAtPace(control, { pace, atOnce, length }, { chunk, source, to });
+      if (outcome.outcome === 'done') {
+        total.made++;
+        total.bytes += length;
+        healingMetrics.replicasMade.inc();
+        healingMetrics.repairedBytes.inc(length);
+        log.debug({ chunk, node: outcome.node }, 'chunk.mended');
+      } else if (outcome.outcome !== 'gone') log.info({ chunk, outcome: outcome.outcome, reason: outcome.reason }, 'chunk.not-mended');
+    } catch (error) {
+      if (!ending.aborted) log.warn({ chunk, error: messageOf(error) }, 'chunk.mending.failed');
+    }
+  };
+  while (!ending.aborted) {
+    const picked = pickCopy(left, chunkServers.list(), busy, copiesPerNode, random);
+    if (!picked && running.size === 0) break;
+    if (!picked) {
+      await Promise.race(running);
+      continue;
+    }
+    left.splice(
+      left.findIndex(({ chunk }) => chunk === picked.chunk),
+      1,
+    );
+    for (const node of [picked.source, picked.to]) countBusy(node, 1);
+    const copying = copy(picked).finally(() => {
+      for (const node of [picked.source, picked.to]) countBusy(node, -1);
+      running.delete(copying);
+    });
+    running.add(copying);
+  }
+  await Promise.all(running);
+  return total;
+}
+
+/**
+ * Adds ledger entries for under-replicated chunks for which no server has space. Their writers were told that the data is safe, but not how few
+ * replicas there are. One entry per chunk until a replica is created.
+ */
+async function noteShort(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
+  if (chunks.length === 0) return;
+  const short = chunks.map(({ chunk, length, nodes }) => ({ chunk, length, nodes: nodes.join(', ') }));
+  await db.execute(sql`
+    insert into pangu.ledger (kind, chunk, bytes, cause)
+    select 'chunkShort', s.chunk, s.length, 'no chunk server has enough space for another replica; it is on ' || s.nodes
+    from jsonb_to_recordset(${JSON.stringify(short)}::jsonb) as s (chunk text, length bigint, nodes text)
+    where (
+      select l.kind from pangu.ledger l where l.chunk = s.chunk and l.kind in ('chunkShort', 'replicaMade') order by l.id desc limit 1
+    ) is distinct from 'chunkShort'`);
+}

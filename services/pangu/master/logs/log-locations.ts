@@ -1,0 +1,238 @@
+import { sql } from 'drizzle-orm';
+import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
+import { hasCode, messageOf } from '../../../base/errors.ts';
+import type { LogMark } from '../../chunk-contract.ts';
+import { PanguError } from '../../contract.ts';
+import { endOfLog } from '../../core/log-end.ts';
+import type { LogChunkLocation } from '../../log-contract.ts';
+import { discardChunks, discardReplicas, NODES, type PlacedChunk, placeChunk, toReplica } from '../chunks/chunks.ts';
+import { noteDamaged } from '../chunks/damaged-chunks.ts';
+import { type FrozenChunk, freezeChunk, sealAt } from '../chunks/freeze-chunk.ts';
+import type { MasterContext } from '../context.ts';
+import { copyWhole } from '../replicas/copy-whole.ts';
+import { deadNodes } from '../replicas/dead-nodes.ts';
+import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
+import { ACKNOWLEDGED } from '../tree/quotas.ts';
+import { reserve } from '../tree/reserve.ts';
+import { IS_REACHABLE } from '../tree/tree.ts';
+
+/**
+ * A log is a file of kind `log`. It has sealed chunks, and at most one open chunk to which its writers append records. One of that chunk's nodes, the
+ * primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is ended with the
+ * same steps as a file of a failed writer (recover-file.ts):
+ *
+ * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
+ * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
+ * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
+ *    records are down, the chunk cannot be ended, and nothing can be appended.
+ * 4. Record, in one transaction: the chunk, its valid replicas, the position of each writer's last call (`log_marks`), and the next chunk.
+ *
+ * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
+ * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
+ */
+export interface OpenLogChunk {
+  readonly file: Inode;
+  /** `length`: what the primary has reported as acknowledged. `lengthMax`: the maximum length because of a quota; null if there is none. */
+  readonly chunk: { id: string; index: number; offset: number; length: number; primary: string; nodes: string[]; lengthMax: number | null };
+}
+
+export type LogEnd = 'ended' | 'moved' | 'underway' | 'missing';
+
+const CLAIM_MS = 20_000;
+
+/** The open chunk of a log; undefined if there is none. */
+export async function openChunkOf(db: Queryable, file: string): Promise<OpenLogChunk['chunk'] | undefined> {
+  const [chunk] = await rows<OpenLogChunk['chunk']>(
+    db,
+    sql`
+      select c.id, c.index, c."offset", c.length, c.primary_node as primary, ${NODES} as nodes, i.reserved - c."offset" as "lengthMax"
+      from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} and c.state = 'open' and c.primary_node is not null`,
+  );
+  return chunk;
+}
+
+export function toLogChunkLocation(
+  context: MasterContext,
+  { id, index, offset, primary, nodes, lengthMax }: OpenLogChunk['chunk'],
+): LogChunkLocation {
+  const replicas = nodes.map((node) => toReplica(context, node));
+  return { chunk: id, index, offset, primary, replicas, ...(lengthMax === null ? {} : { lengthMax }) };
+}
+
+/**
+ * Adds the next chunk of a log, with space for `bytes`. Call it in a transaction that has locked the file's row. Errors: EDQUOT, and nothing has
+ * changed.
+ */
+export async function addLogChunk(tx: Queryable, file: Inode, placed: PlacedChunk, bytes: number): Promise<OpenLogChunk['chunk']> {
+  const primary = placed.nodes[0]!;
+  const reserved = await reserve(tx, file, { wanted: file.size + bytes, lengthMax: file.size + file.chunkBytes });
+  const [chunk] = await rows<{ index: number; offset: number }>(
+    tx,
+    sql`
+      insert into pangu.chunks (id, file, index, "offset", primary_node)
+      select ${placed.chunk}, ${file.id}, coalesce(max(index) + 1, 0), coalesce(max("offset" + length), 0), ${primary}
+      from pangu.chunks where file = ${file.id}
+      returning index, "offset"`,
+  );
+  await tx.execute(sql`
+    insert into pangu.replicas (chunk, node) select ${placed.chunk}, node from jsonb_array_elements_text(${JSON.stringify(placed.nodes)}::jsonb) node`);
+  await tx.execute(sql`update pangu.inodes set state = 'open' where id = ${file.id}`);
+  const lengthMax = reserved === undefined ? null : reserved - chunk!.offset;
+  return { id: placed.chunk, primary, nodes: placed.nodes, length: 0, lengthMax, ...chunk! };
+}
+
+export async function lockLog(tx: Queryable, file: string): Promise<Inode> {
+  const [inode] = await rows<Inode & { reachable: boolean }>(
+    tx,
+    sql`select ${INODE_COLUMNS}, ${IS_REACHABLE} as reachable from pangu.inodes i where i.id = ${file} and i.type = 'file' for update`,
+  );
+  if (!inode?.reachable) throw new PanguError('ENOENT', 'the log was removed');
+  if (inode.kind !== 'log') throw new PanguError('EBADF', 'the file is not a log');
+  return inode;
+}
+
+/** Places a log's next chunk, and falls back to the excluded nodes if no others are available. */
+export function placeLogChunk(context: MasterContext, file: Inode, exclude: readonly string[]): PlacedChunk {
+  try {
+    return placeChunk(context, { ...file, exclude });
+  } catch (error) {
+    if (!hasCode(error, 'EIO', 'ENOSPC') || exclude.length === 0) throw error;
+    return placeChunk(context, file);
+  }
+}
+
+/** `next`: continue in a new chunk with space for this many bytes. Without it, or if a quota is full, the log is closed until the next write. */
+interface EndRequest {
+  readonly file: string;
+  readonly chunk: string;
+  readonly next?: { readonly bytes: number; readonly exclude: readonly string[] };
+  readonly force?: boolean;
+}
+
+/** Ends the chunk if it is still the open one. */
+export async function endLogChunk(context: MasterContext, request: EndRequest): Promise<LogEnd> {
+  const { db, log } = context;
+  const claimed = await claim(db, request.file, request.chunk, request.force ?? false);
+  if (typeof claimed === 'string') return claimed;
+  const { chunk, file } = claimed;
+  const frozen = await freezeChunk(context, chunk.id, chunk.nodes);
+  const unclaim = () => db.execute(sql`update pangu.inodes set recovery_until = null where id = ${file.id} and epoch = ${file.epoch}`);
+  const { length, whole, short, unsure } = endOfLog(chunk.length, frozen.replicas);
+  if (frozen.replicas.length === 0 || (unsure && (await mayAnswer(db, frozen.silent, unsure)))) {
+    await unclaim();
+    return 'missing';
+  }
+  // All servers that could have the bytes have answered. Waiting would not help, and readers get an error for the lost range.
+  const lost = unsure === 'lost';
+  const longer = frozen.replicas.filter((replica) => replica.length > length).map(({ node }) => node);
+  const uncut = await sealAt(context, chunk.id, length, longer);
+  const cut = whole.filter((node) => !uncut.includes(node));
+  const recopied =
+    cut.length === 1 ? await copyWhole(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: cut[0]!, to: short }) : [];
+  const kept = frozen.replicas.filter(({ node }) => lost || cut.includes(node) || recopied.includes(node));
+  // Without space or a server for the next chunk, nothing is recorded. A repeated call finds the same state.
+  const outcome = await record(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {
+    await unclaim();
+    throw error;
+  });
+  log.info({ file: file.id, chunk: chunk.id, length: kept.length > 0 ? length : 0, kept: kept.length, outcome }, 'log.chunk.ended');
+  if (lost && outcome === 'ended') {
+    log.error({ file: file.id, chunk: chunk.id, toldLength: chunk.length, length }, 'log.bytes.lost');
+    await noteDamaged(db, chunk.id, length);
+  }
+  if (outcome === 'ended') void dropServerMarks(context, chunk.id, length, kept);
+  return outcome;
+}
+
+/** Whether to wait for unresponsive servers. Dead servers are not awaited for a last batch that may never have been acknowledged. */
+async function mayAnswer(db: Database, silent: readonly string[], unsure: 'lost' | 'lastBatch'): Promise<boolean> {
+  const dead = unsure === 'lost' || silent.length === 0 ? [] : await deadNodes(db);
+  return silent.some((node) => !dead.includes(node));
+}
+
+function claim(db: Database, id: string, chunkId: string, force: boolean): Promise<OpenLogChunk | LogEnd> {
+  return inTransaction(db, async (tx) => {
+    const file = await lockLog(tx, id);
+    const chunk = await openChunkOf(tx, id);
+    if (chunk?.id !== chunkId) return 'moved';
+    const [row] = await rows<{ claimed: boolean }>(
+      tx,
+      sql`select coalesce(recovery_until > now(), false) as claimed from pangu.inodes where id = ${id}`,
+    );
+    if (row!.claimed && !force) return 'underway';
+    await tx.execute(sql`
+      update pangu.inodes set epoch = epoch + 1, recovery_until = now() + make_interval(secs => ${CLAIM_MS / 1000}) where id = ${id}`);
+    return { file: { ...file, epoch: file.epoch + 1 }, chunk };
+  });
+}
+
+function record(
+  context: MasterContext,
+  { file, chunk }: OpenLogChunk,
+  found: {
+    kept: FrozenChunk['replicas'];
+    length: number;
+    frozen: FrozenChunk;
+    wish: EndRequest;
+  },
+): Promise<LogEnd> {
+  const { kept, length, frozen, wish: request } = found;
+  return inTransaction(context.db, async (tx) => {
+    const now = await lockLog(tx, file.id);
+    if (now.epoch !== file.epoch) return 'moved';
+    if (kept.length === 0) {
+      await discardChunks(tx, [chunk.id]);
+    } else {
+      await tx.execute(sql`update pangu.chunks set state = 'sealed', length = ${length} where id = ${chunk.id}`);
+      const lost = chunk.nodes.filter((node) => !kept.some((replica) => replica.node === node));
+      await discardReplicas(
+        tx,
+        lost.map((node) => ({ chunk: chunk.id, node })),
+        { kind: 'replicaMissed', cause: `log ${file.id} continued without it` },
+      );
+      const marks = marksUpTo(kept, length).map((mark) => ({ ...mark, offset: chunk.offset + mark.offset }));
+      await tx.execute(sql`
+        insert into pangu.log_marks (file, writer, sequence, "offset")
+        select ${file.id}, m.writer, m.sequence, m."offset"
+        from jsonb_to_recordset(${JSON.stringify(marks)}::jsonb) as m (writer text, sequence bigint, "offset" bigint)
+        on conflict (file, writer) do update set sequence = excluded.sequence, "offset" = excluded."offset", at = now()`);
+    }
+    const grown = kept.length > 0 ? length : 0;
+    await tx.execute(sql`
+      update pangu.inodes set recovery_until = null, size = size + ${grown}, reserved = null, modified_at = now(), state = 'closed'
+      from ${ACKNOWLEDGED} where id = ${file.id}`);
+    if (request.next) {
+      const ended = { ...now, size: now.size + grown, reserved: null };
+      const placed = placeLogChunk(context, now, [...request.next.exclude, ...frozen.silent]);
+      await addLogChunk(tx, ended, placed, request.next.bytes).catch((error) => {
+        if (!hasCode(error, 'EDQUOT')) throw error;
+      });
+    }
+    return 'ended';
+  });
+}
+
+/** Merges the marks. Replicas that grew with the chunk have all marks; one that was copied from a draining server has none. */
+function marksUpTo(kept: FrozenChunk['replicas'], length: number): LogMark[] {
+  const last = new Map<string, LogMark>();
+  for (const mark of kept.flatMap(({ marks }) => marks)) {
+    if (mark.offset < length && mark.sequence >= (last.get(mark.writer)?.sequence ?? 0)) last.set(mark.writer, mark);
+  }
+  return [...last.values()];
+}
+
+/** Tells the chunk servers that the marks are in the tables now. If a server does not get this, it only keeps some additional bytes. */
+async function dropServerMarks(
+  { chunkServers, chunkServerAt, log }: MasterContext,
+  chunk: string,
+  length: number,
+  kept: FrozenChunk['replicas'],
+): Promise<void> {
+  for (const { node } of kept) {
+    const address = chunkServers.get(node)?.address;
+    if (address === undefined) continue;
+    await chunkServerAt(address)
+      .seal({ node, chunk, length, durable: true, forget: true }, { timeoutMs: 5_000 })
+      .catch((error) => log.debug({ chunk, node, error: messageOf(error) }, 'log.forget.failed'));
+  }
+}

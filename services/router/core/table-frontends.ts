@@ -1,0 +1,26 @@
+/** The OTS (table service) frontends form a nameless service. It gets DynamoDB-protocol requests whose host names no other service. */
+import type { Wanted } from './host.ts';
+import type { Registered } from './services.ts';
+
+/** No application has the empty name. */
+export const TABLE_FRONTENDS = { application: '', role: 'ots' } as const satisfies Wanted;
+
+/** @param target the header `X-Amz-Target` */
+export const isForTables = (target: unknown): boolean => typeof target === 'string' && /^DynamoDB(Streams)?_20120810\./.test(target);
+
+export const isLoopback = (host: string): boolean => /^(127\.|localhost$|::1$)/.test(host);
+
+/**
+ * The OTS frontend of a process, from the attributes of its metrics registration. Undefined for a frontend without a fixed port (it announces no
+ * address), with its own certificate (the router speaks plain HTTP to instances), or on another host's loopback.
+ */
+export function frontendIn(
+  attributes: Readonly<Record<string, unknown>>,
+  pid: number | undefined,
+  ownHost: string,
+): Registered | undefined {
+  const [, host, port] = /^tcp:\/\/(.+):(\d+)$/.exec(String(attributes[`at.${TABLE_FRONTENDS.role}`])) ?? [];
+  if (host === undefined) return undefined;
+  if (isLoopback(host) && attributes.host !== ownHost) return undefined;
+  return { ...TABLE_FRONTENDS, version: String(attributes.version ?? ''), host, port: Number(port), pid };
+}

@@ -1,0 +1,171 @@
+/** Steps on one guest that several ECS workflows share. */
+import { CancellationScope, executeChild, ParentClosePolicy, uuid4 } from '@temporalio/workflow';
+import type { Activities } from '../../activities/index.ts';
+import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
+import { applicationOf, EcsError, type Engine, type Guest } from '../../services/ecs/contract.ts';
+import { unfinishedMessage } from '../../services/ecs/core/findings.ts';
+import { enginesAfter, placeGuests } from '../../services/ecs/core/placement.ts';
+import type { Boot, KeeperStatus } from '../../services/ecs/keeper-contract.ts';
+import type { DocumentSchema, GuestResult } from '../../services/ecs/work-contract.ts';
+import { agentOf, describeAgentFailure } from '../dayu/agent-requests.ts';
+import { probeNodes } from './probe-nodes.ts';
+import { long, quick, type WorkflowContext, withLocks } from './run.ts';
+
+export type Facts = Awaited<ReturnType<Activities['lookAtMachine']>>;
+type Change = Parameters<Activities['changeMachine']>[0]['change'];
+export interface Placement {
+  engine: Engine;
+  node: string;
+}
+
+export interface PlacementOptions {
+  /** Filters the eligible nodes. @default all */
+  isEligible?(node: string): boolean;
+  /** Prefers the guest's current node, if it has capacity. */
+  prefersCurrent?: boolean;
+  size?: Pick<Guest, 'cpu' | 'memoryMiB'>;
+  /** The current boot of the guest, for a live migration. */
+  boot?: Boot;
+}
+
+/** Runs a workflow on one existing guest, under its lock. `inAnyPhase`: even if its creation or removal was interrupted. */
+export function withGuest<Document extends { machine: string; user: string }>(
+  schema: DocumentSchema<Document>,
+  given: unknown,
+  act: (steps: GuestSteps, document: Document) => Promise<string | Omit<GuestResult, 'machine'>>,
+  { inAnyPhase = false } = {},
+): Promise<GuestResult> {
+  return withLocks(schema, given, (work, document) => {
+    const [guest] = work.found;
+    if (!guest) throw new EcsError('UnknownMachine', `there is no guest ${document.machine}; see: feitian ecs ls`);
+    if (guest.phase && !inAnyPhase) throw new EcsError('NotPossible', unfinishedMessage(guest));
+    return act(new GuestSteps(work, guest), document);
+  });
+}
+
+export class GuestSteps {
+  readonly name: string;
+  readonly step: WorkflowContext['step'];
+  /** The guest's record, as of the last change. */
+  guest: Guest;
+  readonly #work: WorkflowContext;
+
+  constructor(work: WorkflowContext, guest: Guest) {
+    this.#work = work;
+    this.guest = guest;
+    this.name = guest.name;
+    this.step = work.step;
+  }
+
+  /** Updates the record. Not cancellable, so that the workflow always knows what the record says. */
+  async change(change: Change): Promise<void> {
+    const [summary, guest] = [`record ${Object.keys(change).join(', ')}`, this.#named];
+    this.guest = await CancellationScope.nonCancellable(() =>
+      quick.changeMachine.executeWithOptions({ summary }, [{ machine: guest, change }]),
+    );
+  }
+
+  /** Like `change`, for changes that count against the quota. */
+  async enlarge(change: Partial<Guest>): Promise<void> {
+    const [summary, guest] = [`record ${Object.keys(change).join(', ')}`, this.#named];
+    this.guest = await CancellationScope.nonCancellable(() =>
+      quick.enlargeMachine.executeWithOptions({ summary }, [{ machine: guest, change }]),
+    );
+  }
+
+  inspect(): Promise<Facts> {
+    return quick.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.guest]);
+  }
+
+  /** Chooses a node and an engine, without changing anything. Errors: NoRoom, ProgramMissing. */
+  async choosePlacement({
+    isEligible = () => true,
+    prefersCurrent = false,
+    size = this.guest,
+    boot,
+  }: PlacementOptions = {}): Promise<Placement> {
+    const { guest } = this;
+    const wanted = { count: 1, cpu: size.cpu, memoryMiB: size.memoryMiB };
+    const { nodes, siblings } = await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [
+      { ...wanted, machine: guest },
+    ]);
+    const own = nodes.filter(({ id, room }) => prefersCurrent && id === guest.node && room > 0);
+    const engines = boot ? [boot.engine] : enginesAfter(guest.engine);
+    const probed = await probeNodes(own.length > 0 ? own : nodes.filter(({ id }) => isEligible(id)));
+    const { engine, nodes: chosen } = placeGuests(probed, { ...wanted, engines, siblings, model: boot?.model });
+    return { engine, node: chosen[0]! };
+  }
+
+  /** Has Dayu start a keeper on this node. Not cancellable, because the next step needs the service's lock. */
+  deploy(node: string): Promise<void> {
+    const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
+    const application = applicationOf(this.name);
+    return CancellationScope.nonCancellable(async () => {
+      const version = await quick.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.guest]);
+      const gate = { bakeMs: 0, healthyWithinMs: 120_000, health: 'none' };
+      const result: RolloutResult = await executeChild('dayuRollout', {
+        workflowId: rolloutWorkflowId(application, uuid4().slice(0, 6)),
+        args: [{ application, version, user: this.#work.user, targets: { nodes: [node] }, canary: 0, gate }],
+        parentClosePolicy: ParentClosePolicy.ABANDON,
+        staticSummary: summary,
+      });
+      if (result.outcome !== 'done' && result.outcome !== 'unchanged')
+        throw new EcsError('NotPossible', `the rollout was ${result.outcome}`);
+    });
+  }
+
+  /** Stops the guest's keepers on all nodes but the record's. A node that is down stops its keeper when it comes back. */
+  async releaseOthers({ placed, keepers, up }: Facts): Promise<void> {
+    const release = async (node: string): Promise<void> => {
+      const options = this.step(`end the keeper of ${this.name} on ${node}`);
+      if (up.includes(node))
+        await agentOf(node)
+          .removeApplication.executeWithOptions({ ...options, scheduleToStartTimeout: '10 seconds' }, [
+            { application: applicationOf(this.name) },
+          ])
+          .catch((error) => this.step(describeAgentFailure(node, error)));
+      await quick.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#work.holder }]);
+    };
+    const others = [...new Set([...placed, ...keepers])].filter((node) => node !== this.guest.node);
+    await CancellationScope.nonCancellable(() => Promise.all(others.map(release)));
+  }
+
+  async untilRunning(summary = `wait until ${this.name} accepts a login`): Promise<KeeperStatus> {
+    return (await long.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.guest, goal: 'running' }]))!;
+  }
+
+  /** Boots the guest. An earlier run on any node is fenced off the disk, and killed. @returns a suffix for the summary */
+  async boot({ engine, node }: Placement, { waits = true } = {}): Promise<string> {
+    await CancellationScope.nonCancellable(async () => {
+      await this.change({ wanted: 'running', engine, node, owner: null, moveTo: null, stuck: null });
+      await this.releaseOthers(await this.inspect());
+      await this.deploy(node);
+    });
+    const problem = waits && (await this.untilRunning()).problem;
+    return problem ? `, but ${problem}` : '';
+  }
+
+  /** Stops the guest and its keeper. @returns a suffix for the summary */
+  async shutDown({ force = false } = {}): Promise<string> {
+    const { node } = this.guest;
+    await this.change({ wanted: 'stopped', moveTo: null, stuck: null });
+    const facts = await this.inspect();
+    let status = facts.status ?? null;
+    if (node !== undefined && facts.keepers.includes(node)) {
+      const options = this.step(force ? `cut the power of ${this.name}` : `wait until ${this.name} has shut down`);
+      if (force) await quick.cutMachinePower.executeWithOptions(options, [this.guest]);
+      status = await long.awaitMachine.executeWithOptions(options, [{ machine: this.guest, goal: 'stopped' }]);
+    }
+    await CancellationScope.nonCancellable(async () => {
+      await this.change({ node: null, owner: null });
+      await this.releaseOthers(status ? facts : await this.inspect());
+    });
+    if (node !== undefined && !status)
+      return `. Its keeper on ${node} did not answer. If the guest still runs there, it is killed when that node is back`;
+    return status?.wasCutOff && !force ? '. It did not shut down by itself, so it has lost what it had not synced' : '';
+  }
+
+  get #named(): Pick<Guest, 'name' | 'id'> {
+    return { name: this.name, id: this.guest.id };
+  }
+}
