@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { filesBelow, type Import, importsOf, readSource, withoutComments } from './helpers/source-files.ts';
 
 /**
- * The house stays in order: imports point one way, cores are pure, files are named alike. A rule that the code outgrows is changed
+ * The rules of the tree: imports point one way, cores are pure, files are named alike. A rule that the code outgrows is changed
  * here, in the open, together with the code.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -17,28 +17,29 @@ const files = FOLDERS.flatMap((folder) => (existsSync(posix.join(ROOT, folder)) 
 const sources = files.filter((path) => /\.m?ts$/.test(path) && path !== 'test/house.test.ts');
 const importsByFile = new Map(sources.map((path) => [path, importsOf(readSource(ROOT, path))]));
 
-// ---- where a file stands ----
+// ---- the layer of a file ----
 
-type Place = 'workflows' | 'activities' | 'core' | 'contract' | 'shell' | 'base' | 'dashboards' | 'infra' | 'test';
+type Layer = 'workflows' | 'activities' | 'core' | 'contract' | 'shell' | 'base' | 'dashboards' | 'infra' | 'test';
 
-function placeOf(path: string): Place {
-  const [top, room, next] = path.split('/');
-  if (top !== 'services') return top as Place;
-  if (room === 'base') return 'base';
+function layerOf(path: string): Layer {
+  const [top, module, next] = path.split('/');
+  if (top !== 'services') return top as Layer;
+  if (module === 'base') return 'base';
   if (next === 'core') return 'core';
   return isContract(path) ? 'contract' : 'shell';
 }
 
-const roomOf = (path: string): string => path.split('/').slice(0, 2).join('/');
+const moduleOf = (path: string): string => path.split('/').slice(0, 2).join('/');
 const isContract = (path: string): boolean => /^services\/[^/]+\/(([a-z-]+-)?contract|contract-fields)\.ts$/.test(path);
 const isClient = (path: string): boolean => /^services\/[^/]+\/client\.ts$/.test(path);
-/** Says what is counted and runs nothing, so that dashboards and workflows can read it. */
+/** Declares metrics and runs nothing, so that dashboards and workflows can read it. */
 const isMetrics = (path: string): boolean => /^services\/(?!base\/)[^/]+\/metrics\.ts$/.test(path);
+const isIn = (path: string, ...folders: string[]): boolean => folders.some((folder) => path.startsWith(`infra/${folder}/`));
 const isPackage = (name: string): boolean => !name.startsWith('.');
 
 /** A file of `base` is pure when it imports nothing but other pure files of `base`. */
 const isPureBase = (path: string): boolean =>
-  placeOf(path) === 'base' &&
+  layerOf(path) === 'base' &&
   importsByFile
     .get(path)!
     .filter((each) => !each.typeOnly)
@@ -52,7 +53,7 @@ const resolve = (from: string, specifier: string): string =>
 /** What a file may import: `target` is a path from the root, or the name of a package. */
 type Rule = (target: string, from: string, each: Import) => boolean;
 
-const core = (target: string): boolean => placeOf(target) === 'core';
+const core = (target: string): boolean => layerOf(target) === 'core';
 const packages =
   (...names: string[]): Rule =>
   (target) =>
@@ -67,17 +68,19 @@ const types =
     each.typeOnly && rule(target, from, each);
 
 const sameTop: Rule = (target, from) => target.split('/')[0] === from.split('/')[0];
-const sameRoom: Rule = (target, from) => roomOf(target) === roomOf(from);
-const base: Rule = (target) => placeOf(target) === 'base';
+const sameModule: Rule = (target, from) => moduleOf(target) === moduleOf(from);
+const base: Rule = (target) => layerOf(target) === 'base';
+/** Fuxi's runner imports single files of `datasets`, so that it loads only what its task needs. */
+const datasetsForFuxi: Rule = (target, from) => moduleOf(from) === 'services/fuxi' && moduleOf(target) === 'services/datasets';
 const path =
   (name: string): Rule =>
   (target) =>
     target === name;
 
-/** Of packages, cores and contracts take only what is pure and runs in a workflow. */
+/** Cores and contracts may only import packages that are pure and run in a workflow. */
 const PURE_PACKAGES = packages('ignore', 'zod');
 
-const MAY_IMPORT: Record<Place, { own: Rule; packages: Rule }> = {
+const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
   workflows: {
     own: anyOf(sameTop, core, isContract, isMetrics, isPureBase, types(base), types(path('activities/index.ts'))),
     // @temporalio/common: what @temporalio/workflow is made of, and the only place of search attribute keys.
@@ -85,55 +88,63 @@ const MAY_IMPORT: Record<Place, { own: Rule; packages: Rule }> = {
   },
   activities: { own: anyOf(sameTop, isClient, isContract, core, base), packages: () => true },
   core: {
-    own: anyOf(coreOfRoom, contractOfRoom, isPureBase, types(base)),
+    own: anyOf(
+      coreOfModule,
+      contractOfModule,
+      isPureBase,
+      types(base),
+      (target, from, each) => datasetsForFuxi(target, from, each) && layerOf(target) !== 'shell',
+    ),
     packages: PURE_PACKAGES,
   },
   // A contract is what others may know, workflows among them, so it is as pure as a core. It may speak in another contract's words.
   contract: {
-    own: anyOf(isContract, coreOfRoom, isPureBase, types(base)),
+    own: anyOf(isContract, coreOfModule, isPureBase, types(base)),
     packages: anyOf(PURE_PACKAGES, types(packages('node:stream', 'node:tls', '@duckdb/node-api'))),
   },
-  // Every room answers its calls through Kuafu's server.
-  shell: { own: anyOf(sameRoom, isClient, isContract, base, path('services/kuafu/server.ts')), packages: () => true },
-  // A role is told whom it is and whom it answers, whatever decides that.
-  base: { own: anyOf(base, types(isContract)), packages: () => true },
+  // Every module answers its calls through Kuafu's server.
+  shell: { own: anyOf(sameModule, datasetsForFuxi, isClient, isContract, base, path('services/kuafu/server.ts')), packages: () => true },
+  base: { own: base, packages: () => true },
   dashboards: {
     own: anyOf(sameTop, isMetrics, types(base)),
     // Node's own are for writing the files out.
     packages: (target) => target.startsWith('@grafana/') || target.startsWith('node:'),
   },
-  infra: { own: (target) => placeOf(target) !== 'test', packages: () => true },
+  infra: {
+    own: (target, from) => layerOf(target) !== 'test' && (!isIn(target, 'cli') || isIn(from, 'cli', 'demo', 'manual')),
+    packages: () => true,
+  },
   test: { own: () => true, packages: () => true },
 };
 
-function coreOfRoom(target: string, from: string): boolean {
-  return core(target) && roomOf(target) === roomOf(from);
+function coreOfModule(target: string, from: string): boolean {
+  return core(target) && moduleOf(target) === moduleOf(from);
 }
 
-function contractOfRoom(target: string, from: string): boolean {
-  return isContract(target) && roomOf(target) === roomOf(from);
+function contractOfModule(target: string, from: string): boolean {
+  return isContract(target) && moduleOf(target) === moduleOf(from);
 }
 
 function offences(): string[] {
   return sources.flatMap((from) =>
     importsByFile.get(from)!.flatMap((each) => {
-      const rules = MAY_IMPORT[placeOf(from)];
+      const rules = MAY_IMPORT[layerOf(from)];
       const target = resolve(from, each.specifier);
       const allowed = isPackage(each.specifier) ? rules.packages(target, from, each) : rules.own(target, from, each);
-      return allowed ? [] : [`${from}:${each.line} (${placeOf(from)}) imports ${each.typeOnly ? 'types of ' : ''}${target}`];
+      return allowed ? [] : [`${from}:${each.line} (${layerOf(from)}) imports ${each.typeOnly ? 'types of ' : ''}${target}`];
     }),
   );
 }
 
-/** Each circle as the way around it. Types are erased, and lazy imports run when all modules are loaded, so both may go in circles. */
-function circles(): string[] {
+/** Each cycle as its chain of imports. Types are erased, and lazy imports run when all modules are loaded, so both may go in cycles. */
+function cycles(): string[] {
   const seen = new Set<string>();
-  const visit = (path: string, way: readonly string[]): string[] => {
-    if (way.includes(path)) return [[...way.slice(way.indexOf(path)), path].join(' -> ')];
+  const visit = (path: string, chain: readonly string[]): string[] => {
+    if (chain.includes(path)) return [[...chain.slice(chain.indexOf(path)), path].join(' -> ')];
     if (seen.has(path)) return [];
     seen.add(path);
     const running = (importsByFile.get(path) ?? []).filter((each) => !each.typeOnly && !each.isLazy);
-    return running.flatMap(({ specifier }) => visit(resolve(path, specifier), [...way, path]));
+    return running.flatMap(({ specifier }) => visit(resolve(path, specifier), [...chain, path]));
   };
   return sources.flatMap((path) => visit(path, []));
 }
@@ -143,8 +154,20 @@ describe('imports', () => {
     expect(offences()).toEqual([]);
   });
 
-  test('run in no circle', () => {
-    expect(circles()).toEqual([]);
+  test.each([
+    ['datasets', ['fuxi', 'odps']],
+    ['oss', ['odps']],
+  ])('of %s load nothing of %j', (lower, uppers) => {
+    const upward = sources
+      .filter((from) => moduleOf(from) === `services/${lower}`)
+      .filter((from) =>
+        importsByFile.get(from)!.some(({ specifier, typeOnly }) => !typeOnly && uppers.includes(resolve(from, specifier).split('/')[1]!)),
+      );
+    expect(upward).toEqual([]);
+  });
+
+  test('form no cycle', () => {
+    expect(cycles()).toEqual([]);
   });
 
   test('name files that are there, with their ending', () => {
@@ -196,7 +219,7 @@ test('cores have no clock, no randomness, no waiting of their own', () => {
   const impure =
     /\b(async|await|Date\.now|new Date\(\)|Math\.random|performance\.|setTimeout|setInterval|setImmediate|process\.|Promise\.)/;
   const found = sources
-    .filter((path) => placeOf(path) === 'core')
+    .filter((path) => layerOf(path) === 'core')
     .flatMap((path) =>
       withoutComments(readSource(ROOT, path))
         .split('\n')
@@ -221,6 +244,25 @@ test('nothing is left as a note to do later', () => {
   expect(found).toEqual([]);
 });
 
+test('the source uses the standard terms', () => {
+  const replacements: [RegExp, string][] = [
+    [/\b(type|interface) Place\b|\bplaceOf\b/, 'offset, address, location or placement'],
+    [/\bdoors?\b|Doors?\b/, 'listener'],
+    [/\bstand-ins?\b(?!-)|StandIn/, 'stub'],
+    [/\bsmall letters\b/, 'lowercase'],
+    [/(\/\*\*|\/\/) Of /, 'a comment that names its subject'],
+  ];
+  const found = sources
+    .filter((path) => layerOf(path) !== 'test')
+    .flatMap((path) => {
+      const text = readSource(ROOT, path);
+      return replacements
+        .filter(([word]) => word.test(text))
+        .map(([word, better]) => `${path}: replace "${word.exec(text)![0]}" by ${better}`);
+    });
+  expect(found).toEqual([]);
+});
+
 test('names are kebab-case', () => {
   const kebab = /^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z0-9]+)*$/;
   const asTheirToolsWantThem = /\/(README\.md|Dockerfile(\.dockerignore)?)$|\.snap$/;
@@ -229,9 +271,9 @@ test('names are kebab-case', () => {
   expect(odd).toEqual([]);
 });
 
-test('every room has a README', () => {
-  const rooms = readdirSync(posix.join(ROOT, 'services'), { withFileTypes: true }).filter(
+test('every module has a README', () => {
+  const modules = readdirSync(posix.join(ROOT, 'services'), { withFileTypes: true }).filter(
     (entry) => entry.isDirectory() && entry.name !== 'base',
   );
-  expect(rooms.map((room) => `services/${room.name}/README.md`).filter((path) => !existsSync(posix.join(ROOT, path)))).toEqual([]);
+  expect(modules.map((module) => `services/${module.name}/README.md`).filter((path) => !existsSync(posix.join(ROOT, path)))).toEqual([]);
 });

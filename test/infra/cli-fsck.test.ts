@@ -11,8 +11,8 @@ import { openStage, type Ran, runVerbs, type Stage } from './cli-stage.ts';
 describe('feitian fs fsck, locate, ledger and healing', () => {
   let stage: Stage;
   beforeAll(async () => {
-    // Chunk servers do not report lost replicas by themselves here, so that fsck finds them.
-    stage = await openStage({ report: { firstMs: 24 * 3600_000 } });
+    // Chunk servers do not report lost replicas and the master repairs none, so damage stays for fsck to find.
+    stage = await openStage({ report: { firstMs: 24 * 3600_000 } }, { control: 'off' });
     await writeFile(join(stage.dir, 'text'), 'x'.repeat(100_000));
     await feitian('put', join(stage.dir, 'text'), '/text');
   });

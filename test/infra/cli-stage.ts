@@ -6,7 +6,7 @@ import { migrateDatabase } from '../../infra/database.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';
 import { type ChunkServerOptions, startChunkServer } from '../../services/pangu/chunk/server.ts';
-import { startMaster } from '../../services/pangu/master/server.ts';
+import { type MasterOptions, startMaster } from '../../services/pangu/master/server.ts';
 import { withPostgres } from '../helpers/postgres.ts';
 
 export interface Ran {
@@ -62,7 +62,7 @@ export interface Stage {
 }
 
 /** Nuwa and Pangu on two nodes, and the `cluster.json` that tells of them. */
-export async function openStage(chunkServer: Omit<ChunkServerOptions, 'log'> = {}): Promise<Stage> {
+export async function openStage(chunkServer: Omit<ChunkServerOptions, 'log'> = {}, master: MasterOptions = {}): Promise<Stage> {
   const dir = await mkdtemp(join(tmpdir(), 'feitian-test-cli-'));
   const postgres = await withPostgres();
   await migrateDatabase(postgres.url);
@@ -74,7 +74,7 @@ export async function openStage(chunkServer: Omit<ChunkServerOptions, 'log'> = {
     { id: 'node-2', rack: 'rack-b' },
   ];
   const roles = await Promise.all([
-    startMaster({ ...base, dataDir: join(dir, 'master'), databaseUrl: postgres.url }, { log: silentLogger }),
+    startMaster({ ...base, dataDir: join(dir, 'master'), databaseUrl: postgres.url }, { ...master, log: silentLogger }),
     ...nodes.map((node) => startChunkServer({ ...base, node, dataDir: join(dir, node.id) }, { ...chunkServer, log: silentLogger })),
   ]);
   const info = {

@@ -28,9 +28,11 @@ export async function awaitLateEmits(waitMsMax = WAIT_MS_MAX): Promise<void> {
   await nextTurn();
   for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(PAUSE_MS_MAX, 2 * pauseMs)) {
     assertNoLateEmit();
+    // Read before the garbage collection, which can block overdue timers until after the deadline.
+    const isLate = performance.now() > deadlineMs;
     const pending = pendingWork();
     if (pending.length === 0 || !isReachable(lease)) return;
-    if (performance.now() > deadlineMs)
+    if (isLate)
       throw new FuxiError(
         'ProgramFailed',
         `the module has returned, but ${Math.round(waitMs / 1_000)} s later it still has work that can call emit (${pending.join(', ')}); await that work, and close connections and timers in "finish"`,

@@ -4,7 +4,7 @@ import { access, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { areUsed } from '../../../../services/fuxi/tubo/free-users.ts';
+import { areUsed, possibleUsers } from '../../../../services/fuxi/tubo/free-users.ts';
 import { claimUsers, openSandbox, UIDS_PER_NODE } from '../../../../services/fuxi/tubo/sandbox.ts';
 import { lacksLinux, lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
@@ -27,13 +27,16 @@ const sh = (script: string) => ({ command: ['sh', '-c', script] });
 
 test.skipIf(lacksRoot())('ids that others use are not claimed: those of processes, users, groups, services and containers', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-users-'));
-  const free = (await claimUsers(directory))!;
+  const [lowest] = await possibleUsers(UIDS_PER_NODE);
+  expect(lowest).toBeGreaterThan(65_535); // up to there are users, groups and the services of systemd
+  // Other tests claim and release the lowest ranges at the same time, so this one stays far above them.
+  const claim = async () => (await claimUsers(directory, async (range) => range.first < 99_000 || (await areUsed(range))))!;
+  const free = await claim();
   await free.release();
-  expect(free.first).toBeGreaterThan(65_535); // up to there are users, groups and the services of systemd
   expect(free.first + UIDS_PER_NODE).toBeLessThanOrEqual(100_000); // from there on are containers
   const other = spawn('sleep', ['60'], { uid: free.first + 7, gid: 0 });
   await once(other, 'spawn');
-  expect((await claimUsers(directory))!.first).not.toBe(free.first);
+  expect((await claim()).first).not.toBe(free.first);
   other.kill('SIGKILL');
   expect([await areUsed({ first: 0, count: 1 }), await areUsed({ first: 65_534, count: 1 })]).toEqual([true, true]);
   await rm(directory, { recursive: true });
