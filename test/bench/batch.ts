@@ -11,7 +11,7 @@ import type { BenchOptions, Row } from './main.ts';
 import { zipfText } from './text.ts';
 
 /**
- * Jobs over 1 GiB beside programs for one machine: `npm run bench -- batch --peers DIR`, where DIR is made by `python3 -m venv DIR` and
+ * Jobs over 1 GiB beside single-host programs: `npm run bench -- batch --peers DIR`, where DIR is made by `python3 -m venv DIR` and
  * `DIR/bin/pip install duckdb pyspark`. All systems take turns, and all results are compared. Feitian reads and writes files with replicas in a running
  * cluster; the others read and write local files, which are not synced.
  *
@@ -156,7 +156,7 @@ async function runPeer(job: JobName, output: string, command: (output: string) =
   return { ms, result };
 }
 
-/** Of a word count, how many words there are, and how many different ones; of a sort, the hash of everything. */
+/** Summarizes a result: total and distinct words for a word count, a hash of the output for a sort. */
 async function resultIn(job: JobName, parts: string[], read: (path: string) => AsyncIterable<Buffer>): Promise<string> {
   const hash = createHash('sha256');
   let counts = '';

@@ -15,7 +15,7 @@ import { addDebian } from '../services/ecs/debian.ts';
 import type { BenchOptions, Row } from './main.ts';
 
 /**
- * The time until a machine accepts a login, beside systemd-nspawn with the same files on a local disk. And 4 KiB reads and writes in the guest, with O_DIRECT,
+ * The time until a container or VM accepts a login, beside systemd-nspawn with the same files on a local disk. And 4 KiB reads and writes in the guest, with O_DIRECT,
  * beside Pangu's own client on a file of the same kind. Both sync each write on three replicas. It needs root; with KVM it measures a vm too.
  */
 const FILE_BYTES = 128 * MIB;
@@ -97,7 +97,7 @@ async function compareStarts({ cluster, ecs, kind, rounds, say }: Bench): Promis
   return { what: `${kind}: until a login works`, figures: { ...figures, 'create / systemd-nspawn': create / peer } };
 }
 
-/** Unpacks the disk of a machine that has booted once, with a key of ours. */
+/** Unpacks the disk of a container that has booted once, with a key of ours. */
 async function preparePeer(ecs: Bench['ecs'], directory: string): Promise<void> {
   const [key, disk, root] = ['id', 'disk.raw', 'root'].map((name) => join(directory, name)) as [string, string, string];
   await execute('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key);
@@ -110,7 +110,7 @@ async function preparePeer(ecs: Bench['ecs'], directory: string): Promise<void> 
   await execute('debugfs', '-R', `rdump / ${root}`, disk);
 }
 
-/** It shares the network of this computer, and listens on 127.0.0.1. @returns seconds until a login works */
+/** It shares the host's network, and listens on 127.0.0.1. @returns seconds until a login works */
 async function startPeer(directory: string): Promise<number> {
   const [root, port] = [join(directory, 'root'), await freePort()];
   await execute('sh', '-c', `echo "ListenAddress 127.0.0.1:${port}" >"$1/etc/ssh/sshd_config.d/port.conf"`, 'sh', root);

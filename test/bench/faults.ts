@@ -3,7 +3,7 @@ import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import type { Row } from './main.ts';
 
 /**
- * How much longer a job takes when nodes are slow, fail, or break programs. The instances only sleep, so that many nodes fit on one machine. A slow node takes
+ * How much longer a job takes when nodes are slow, fail, or break programs. The instances only sleep, so that many nodes fit on one host. A slow node takes
  * ten times as long for each. Fuxi's authors published 16 % and 20 % for faults on 5 % and 10 % of 300 nodes.
  */
 interface Faults {

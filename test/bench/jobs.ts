@@ -15,7 +15,7 @@ import { putInput, SMALL_JOBS } from './small-jobs.ts';
 type Say = BenchOptions['say'];
 
 /**
- * What an idle cluster, small jobs and short instances cost. Beside them, as a measure for the machine: starts of Node and of `true`, two at a time.
+ * What an idle cluster, small jobs and short instances cost. Beside them, as a measure of the host's speed: starts of Node and of `true`, two at a time.
  * `--only`: some of the parts below, or how many word counts to submit at once. With `together` among them, the cluster is one of `feitian up --together
  * --nuwa-servers 1`.
  *
@@ -88,7 +88,7 @@ async function manyJobs(cluster: TestCluster, kind: 'commands' | 'modules', jobs
     figures: {
       'seconds until all are done': seconds.at(-1)!,
       'seconds until the first is done': seconds[0]!,
-      'places off the order of submission, mean': await placesOffOrder(ended),
+      'positions off the order of submission, mean': await positionsOffOrder(ended),
       'MiB of the process with the worker, at most': await peakMibOfWorker(cluster),
       'events of one': events.length,
       'workflow tasks of one': events.filter(({ eventType }) => eventType === EVENT_TYPE_WORKFLOW_TASK_COMPLETED).length,
@@ -165,10 +165,10 @@ async function peakMibOfWorker({ cluster }: TestCluster): Promise<number> {
 }
 
 /** How far the order in which jobs ended is from the one in which Temporal took them. In a random order it is a third of their number. */
-async function placesOffOrder(ended: readonly WorkflowHandle[]): Promise<number> {
+async function positionsOffOrder(ended: readonly WorkflowHandle[]): Promise<number> {
   const startedMs = await Promise.all(ended.map(async (handle) => (await handle.describe()).startTime.getTime()));
-  const order = startedMs.map((ms, place) => ({ ms, place })).sort((a, b) => a.ms - b.ms);
-  return order.reduce((sum, { place }, i) => sum + Math.abs(place - i), 0) / ended.length;
+  const order = startedMs.map((ms, position) => ({ ms, position })).sort((a, b) => a.ms - b.ms);
+  return order.reduce((sum, { position }, i) => sum + Math.abs(position - i), 0) / ended.length;
 }
 
 async function timed(work: () => Promise<unknown>): Promise<{ ms: number; cpuMs: number }> {

@@ -9,8 +9,8 @@ import { streamerService } from '../services/kuafu/streamer.ts';
 import type { BenchOptions, Row } from './main.ts';
 
 /**
- * What the proxies of machines save and what they cost: connections in a cluster where everybody calls everybody, and calls beside direct ones, in turns, with caller,
- * server and the two proxies in a process each. All of it on one machine, so the two proxies take their time from the same processors as the caller and the server.
+ * What the per-host proxies save and what they cost: connections in a cluster where everybody calls everybody, and calls beside direct ones, in turns, with caller,
+ * server and the two proxies in a process each. All of it on one host, so the two proxies take their time from the same processors as the caller and the server.
  */
 const MACHINES = 4;
 const PROCESSES = 5;
@@ -28,7 +28,7 @@ export async function run({ quick, say, rounds = quick ? 2 : 5 }: BenchOptions):
 
 /** Each process is a server and a client of its own, as far as connections go. */
 async function countConnections(machines: Machines, say: (line: string) => void): Promise<Row> {
-  say(`${MACHINES} machines with ${PROCESSES} processes each …`);
+  say(`${MACHINES} hosts with ${PROCESSES} processes each …`);
   const servers: KuafuServer[] = [];
   const clients: KuafuClient[] = [];
   const places = machines.all.flatMap((machine) => Array.from({ length: PROCESSES }, () => machine));
@@ -45,11 +45,11 @@ async function countConnections(machines: Machines, say: (line: string) => void)
     const counts = await Promise.all(machines.all.map((machine) => machine.count()));
     const sum = (of: (count: (typeof counts)[number]) => number): number => counts.reduce((total, count) => total + of(count), 0);
     return {
-      what: `connections of ${MACHINES} machines with ${PROCESSES} processes each`,
+      what: `connections of ${MACHINES} hosts with ${PROCESSES} processes each`,
       figures: {
-        'between machines': sum(({ clientConnections }) => clientConnections),
+        'between hosts': sum(({ clientConnections }) => clientConnections),
         'without proxies': places.length * (MACHINES - 1) * PROCESSES,
-        'channels between machines': sum(({ channels }) => channels) / 2,
+        'channels between hosts': sum(({ channels }) => channels) / 2,
       },
     };
   } finally {

@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { cpus, loadavg, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type CertificateFiles, selfSigned } from './kuafu/certificate.ts';
 import { echoResource } from './kuafu/echo-contract.ts';
 import { GrpcGo } from './kuafu/grpc-go.ts';
@@ -12,14 +11,14 @@ import type { SystemName, SystemOptions } from './kuafu/systems.ts';
 import { rowOf } from './kuafu/table.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { type Case, type Contender, inRounds, type Line, linesOf } from './nuwa/rounds.ts';
+import { PEERS_DIRECTORY } from './peers/paths.ts';
 
 export { render } from './kuafu/table.ts';
 
 /**
  * Kuafu beside other ways to call: raw sockets as the bound, grpc-js and Connect as what a Node program would use, grpc-go as the stretch. Server and caller are two
- * processes with one connection, warm for the whole run, measured in turns. What counts is the ratio within a run: other work on the machine slows all of them.
+ * processes with one connection, warm for the whole run, measured in turns. What counts is the ratio within a run: other work on the host slows all of them.
  */
-const PEERS = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
 const IN_FLIGHT = [1, 64, 512];
 
 export const SECTIONS = ['unary', 'stream', 'token'] as const;
@@ -34,7 +33,7 @@ const PEER_SYSTEMS = {
 } as const satisfies Record<string, SystemName>;
 const HELD_AGAINST = [...Object.keys(PEER_SYSTEMS), 'grpc-go', 'node:tls', 'no guard'];
 
-export async function run({ quick, say, rounds = quick ? 1 : 5, peers: peersDir = PEERS, only }: BenchOptions): Promise<Row[]> {
+export async function run({ quick, say, rounds = quick ? 1 : 5, peers: peersDir = PEERS_DIRECTORY, only }: BenchOptions): Promise<Row[]> {
   const wanted = (only?.split(',') ?? SECTIONS) as Section[];
   const unknown = wanted.filter((section) => !SECTIONS.includes(section));
   if (unknown.length > 0) throw new Error(`no part ${unknown.join(', ')}: there are ${SECTIONS.join(', ')}`);
@@ -48,7 +47,7 @@ export async function run({ quick, say, rounds = quick ? 1 : 5, peers: peersDir 
     say('warming up …');
     const ready = await warm(cases, stage);
     const outcomes = await inRounds(ready, rounds, say);
-    const machine = {
+    const host = {
       'load before': loadBefore,
       'load after': loadavg()[0]!,
       processors: cpus().length,
@@ -60,7 +59,7 @@ export async function run({ quick, say, rounds = quick ? 1 : 5, peers: peersDir 
     return [
       ...lines.map(rowOf),
       ...(wanted.includes('token') ? [await checkRow(stage.keys!, lines)] : []),
-      { what: 'the machine', figures: machine },
+      { what: 'the host', figures: host },
       ...(stage.missing.length > 0
         ? [{ what: 'left out', figures: Object.fromEntries(stage.missing.map((text, i) => [i + 1, text])) }]
         : []),

@@ -11,14 +11,14 @@ export interface Row {
 }
 
 export interface BenchOptions {
-  /** Minutes instead of many: for a look, not for a verdict. */
+  /** A shorter run with less data, as a smoke test. Its figures are not to be quoted. */
   quick: boolean;
   say: (line: string) => void;
   /** How often each system is measured, in turns; a bench without peers ignores it. */
   rounds?: number;
   /** How much data, for benches that have a scale of their own. */
   scale?: number;
-  /** The directory with the peers' programs. */
+  /** Replaces `test/bench/peers`. For `batch` and `odps`, a Python environment. */
   peers?: string;
   /** Some parts of the bench, by name with commas between. */
   only?: string;

@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { renderTable } from '../../infra/terminal/table.ts';
 import type { BenchOptions, Row } from './main.ts';
 import { syncsPerSecond } from './nuwa/disk.ts';
@@ -13,17 +12,17 @@ import { type OwnShare, ownLoad, shared } from './nuwa/own-load.ts';
 import { openPeers, type PeerGroup, type Peers } from './nuwa/peers.ts';
 import { withServerCost } from './nuwa/processes.ts';
 import { type Case, type Contender, inRounds, type Line, linesOf, type Measured } from './nuwa/rounds.ts';
+import { PEERS_DIRECTORY } from './peers/paths.ts';
 
 /**
  * Nuwa beside etcd and ZooKeeper: three servers each, on one disk, synced, the same values and as many clients, in turns. The peers' load generator
- * (Go) drives all three, Nuwa through its ZooKeeper door; our own client is measured beside it.
+ * (Go) drives all three, Nuwa through its ZooKeeper listener; our own client is measured beside it.
  *
- * Reads are linearizable ones: etcd's `get`; ZooKeeper's `sync` and `get`; at Nuwa's door a `get` is linearizable by itself, and what ZooKeeper's clients
+ * Reads are linearizable ones: etcd's `get`; ZooKeeper's `sync` and `get`; at Nuwa's listener a `get` is linearizable by itself, and what ZooKeeper's clients
  * do for it, `sync` and `get`, is measured too.
  *
  * To profile it: NODE_OPTIONS=--perf-basic-prof perf record -a -- npm run bench -- nuwa --only writes --quick; perf report --sort comm,dso
  */
-const PEERS = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
 const VALUE_BYTES = 256;
 const CLIENTS = [1, 64, 1_000];
 const WATCHERS = 1_000;
@@ -36,7 +35,7 @@ const OWN_SESSIONS = 4;
 export const SECTIONS = ['writes', 'reads', 'watch', 'growth'] as const;
 type Section = (typeof SECTIONS)[number];
 
-export async function run({ quick, say, rounds = quick ? 1 : 3, peers: peersDir = PEERS, only }: BenchOptions): Promise<Row[]> {
+export async function run({ quick, say, rounds = quick ? 1 : 3, peers: peersDir = PEERS_DIRECTORY, only }: BenchOptions): Promise<Row[]> {
   const wanted = (only?.split(',') ?? SECTIONS) as Section[];
   const seconds = quick ? 1.5 : 4;
   const dir = await mkdtemp(join(tmpdir(), 'feitian-bench-nuwa-'));
@@ -53,9 +52,9 @@ export async function run({ quick, say, rounds = quick ? 1 : 3, peers: peersDir 
       const peers = await openPeers(resolve(peersDir), dir, say);
       for (const group of [peers.etcd, peers.zookeeper])
         ending.push(async () => await Promise.all((group?.servers ?? []).map((server) => server.stop())));
-      const door = await doorOf(nuwa, peers);
+      const listener = await listenerOf(nuwa, peers);
       for (const what of peers.missing) say(`left out: ${what}`);
-      const cases = compared.flatMap((section) => casesOf(section, { nuwa, peers, door, seconds }));
+      const cases = compared.flatMap((section) => casesOf(section, { nuwa, peers, listener, seconds }));
       say('warming up …');
       await warmUp(cases);
       const outcomes = await inRounds(cases, rounds, say);
@@ -80,14 +79,14 @@ interface Stage {
   nuwa: NuwaGroup;
   peers: Peers;
   /** Nuwa as the Go client sees it. */
-  door: PeerGroup | undefined;
+  listener: PeerGroup | undefined;
   seconds: number;
 }
 
-async function doorOf(nuwa: NuwaGroup, peers: Peers): Promise<PeerGroup | undefined> {
+async function listenerOf(nuwa: NuwaGroup, peers: Peers): Promise<PeerGroup | undefined> {
   const statuses = await Promise.all(nuwa.servers.map(({ name }) => nuwa.status(name)));
   if (statuses.every((status) => status?.zookeeper)) return { endpoints: nuwa.zookeeper, servers: nuwa.servers };
-  peers.missing.push("Nuwa's ZooKeeper door: the servers do not tell of one");
+  peers.missing.push("Nuwa's ZooKeeper listener: the servers do not tell of one");
   return undefined;
 }
 
@@ -115,7 +114,7 @@ function casesOf(section: Section, stage: Stage): Case[] {
       return CLIENTS.map((clients) => ({
         name: `write, ${clients} under way`,
         contenders: [
-          ...go('Nuwa', stage.door, 'zk', 'set', clients),
+          ...go('Nuwa', stage.listener, 'zk', 'set', clients),
           ...go('etcd', peers.etcd, 'etcd', 'put', clients),
           ...go('ZooKeeper', peers.zookeeper, 'zk', 'set', clients),
           own('set', clients),
@@ -125,8 +124,8 @@ function casesOf(section: Section, stage: Stage): Case[] {
       return CLIENTS.map((clients) => ({
         name: `linearizable read, ${clients} under way`,
         contenders: [
-          ...go('Nuwa', stage.door, 'zk', 'get', clients),
-          ...go('Nuwa, sync and get', stage.door, 'zk', 'syncget', clients),
+          ...go('Nuwa', stage.listener, 'zk', 'get', clients),
+          ...go('Nuwa, sync and get', stage.listener, 'zk', 'syncget', clients),
           ...go('etcd', peers.etcd, 'etcd', 'get', clients),
           ...go('ZooKeeper', peers.zookeeper, 'zk', 'syncget', clients),
           own('get', clients),
@@ -137,7 +136,7 @@ function casesOf(section: Section, stage: Stage): Case[] {
         {
           name: `events to ${WATCHERS} watchers`,
           contenders: [
-            ...(stage.door ? [{ system: 'Nuwa', measure: () => fanOut(nuwa, seconds, stage.door!.endpoints) }] : []),
+            ...(stage.listener ? [{ system: 'Nuwa', measure: () => fanOut(nuwa, seconds, stage.listener!.endpoints) }] : []),
             { system: 'Nuwa, own client', measure: () => fanOut(nuwa, seconds) },
             ...go('etcd', peers.etcd, 'etcd', 'watch', WRITERS, WATCHERS),
           ],
@@ -167,7 +166,7 @@ async function ownMeasured(nuwa: NuwaGroup, own: Pick<OwnShare, 'operation' | 'i
 
 /**
  * As many watchers and writers as the peers' client has: of our own client on 32 sessions, which ask once for all that watch the same; at the
- * door each is a session, as ZooKeeper knows one watch of a path per session. What bounds it is how fast the writers write.
+ * listener each is a session, as ZooKeeper knows one watch of a path per session. What bounds it is how fast the writers write.
  */
 async function fanOut(nuwa: NuwaGroup, seconds: number, zookeeper?: string[]): Promise<Measured> {
   const base = shareOf(nuwa, { operation: zookeeper ? 'watchDoor' : 'watch', inFlight: WATCHERS, seconds });

@@ -15,7 +15,7 @@ import { type Answer, openDuckDb, openFeitian, openSpark, type System, storeTabl
  * disk. All systems take turns, and all answers are compared.
  */
 const SCALE = 5;
-/** Of the others. Feitian has its default of 1 GiB. */
+/** Memory of the peers. Feitian has its default of 1 GiB. */
 const MEMORY_MIB = 4096;
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, scale = quick ? 0.1 : SCALE, peers, only }: BenchOptions): Promise<Row[]> {

@@ -1,8 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
 import { sql } from 'drizzle-orm';
@@ -16,25 +14,25 @@ import { type Aim, type Figure, rowsOf } from './pangu/figures.ts';
 import { figureOf, measurePeer } from './pangu/peers.ts';
 import { CREATE, READ_SMALL } from './pangu/small.ts';
 import { openStage, type Stage } from './pangu/stage.ts';
+import { PEERS_DIRECTORY, PEERS_HOME } from './peers/paths.ts';
 
 export { render } from './pangu/figures.ts';
 
 /**
- * Object storage beside MinIO: `npm run bench -- oss [--only data,list]`. Both get the same requests from the same client, a program in Go that the peers' script
- * builds. MinIO writes each byte twice (2 + 2), Feitian three times. With `--conformance`, it runs a suite of S3 tests instead.
+ * Object storage beside SeaweedFS: `npm run bench -- oss [--only data,list]`. Both get the same requests from the same client, `peers/s3-load`.
+ * Both write three replicas; only Feitian syncs them. With `--conformance`, it runs a suite of S3 tests instead.
  *
  * To profile it: NODE_OPTIONS=--perf-basic-prof perf record -a -- npm run bench -- oss --only data --rounds 1; perf report --sort pid,sym
  */
-const PEERS_DIRECTORY = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
-const CLIENT = join(process.env.PEERS_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'peers'), 'bin', 's3bench');
+const CLIENT = join(PEERS_HOME, 'bin', 's3bench');
 const CLIENT_MS_MAX = 300_000;
 
 const OURS = 'Feitian';
 const AIMS: Aim[] = [
-  { case: WRITE, system: OURS, over: 'MinIO (2 + 2)', bound: 1 },
-  { case: READ, system: OURS, over: 'MinIO (2 + 2)', bound: 1 },
-  { case: CREATE, system: OURS, over: 'MinIO', bound: 1.5 },
-  { case: READ_SMALL, system: OURS, over: 'MinIO', bound: 1.5 },
+  { case: WRITE, system: OURS, over: 'SeaweedFS', bound: 1 },
+  { case: READ, system: OURS, over: 'SeaweedFS', bound: 1 },
+  { case: CREATE, system: OURS, over: 'SeaweedFS', bound: 1.5 },
+  { case: READ_SMALL, system: OURS, over: 'SeaweedFS', bound: 1.5 },
 ];
 
 export async function run(options: BenchOptions): Promise<Row[]> {
@@ -42,8 +40,8 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   const measured: Figure[][] = [];
   for (let round = 0; round < rounds && only.includes('data'); round++) {
     const [bigBytes, seconds] = [quick ? 1 << 28 : 1 << 30, quick ? 2 : 4];
-    // Not at the same time: both are to have the machine for themselves. The first one also builds the client.
-    const theirs = await measurePeer('minio', { directory: peers, bigBytes, seconds });
+    // Not at the same time: each system gets the whole host. The script of the peer also builds the client.
+    const theirs = await measurePeer('seaweedfs', { directory: peers, bigBytes, seconds });
     const ours = await measureOurs({ quick, peers });
     measured.push([...theirs, ...ours]);
     for (const { case: name, system, unit, perSecond } of measured.at(-1)!) say(`${name}, ${system}: ${Math.round(perSecond)} ${unit}`);
@@ -61,9 +59,9 @@ async function measureOurs(wanted: { quick: boolean; peers: string }): Promise<F
     const { stdout } = await promisify(execFile)(CLIENT, [...load, `${stage.bigBytes >> 20}`, `${stage.seconds}`], {
       timeout: CLIENT_MS_MAX,
     });
-    return stdout.split('\n').flatMap((line) => {
-      const figure = figureOf('minio', `minio\t\t${line}`);
-      return figure ? [{ ...figure, system: OURS }] : [];
+    return stdout.split('\n').flatMap((line): Figure[] => {
+      const figure = figureOf('seaweedfs', line);
+      return figure ? [{ ...figure, system: OURS, synced: figure.synced === '-' ? '-' : 'yes' }] : [];
     });
   } finally {
     await oss.stop();

@@ -5,7 +5,7 @@ import { randomCalls } from '../services/ots/peer/random-calls.ts';
 import { type Json, plainClient } from '../services/ots/plain-client.ts';
 import type { BenchOptions, Row } from './main.ts';
 
-/** Sends the same calls to a front and to dynoxide, and compares the answers. `scale`: so many more seeds. `--only record` stores dynoxide's answers for `npm test`. */
+/** Sends the same calls to an OTS frontend and to dynoxide, and compares the answers. `scale`: so many more seeds. `--only record` stores dynoxide's answers for `npm test`. */
 export async function run({ say, quick, only, scale = quick ? 3 : 30 }: BenchOptions): Promise<Row[]> {
   const dynoxide = await startDynoxide();
   const front = await withFront();

@@ -1,6 +1,5 @@
 import { cpus, loadavg } from 'node:os';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { BenchOptions, Row } from './main.ts';
 import { data, dataAims } from './pangu/data.ts';
 import { type Aim, type Figure, rowsOf } from './pangu/figures.ts';
@@ -12,15 +11,14 @@ import { random } from './pangu/random.ts';
 import { repair } from './pangu/repair.ts';
 import { small, smallAims } from './pangu/small.ts';
 import { openStage, type Stage } from './pangu/stage.ts';
+import { PEERS_DIRECTORY } from './peers/paths.ts';
 
 export { render } from './pangu/figures.ts';
 
 /**
- * Pangu beside HDFS and MinIO, and beside what the disk and a socket do alone: `npm run bench -- pangu [--only data,small,random,log,names]`. What counts are ratios within a
- * round: other work on the machine slows all. Each figure says whether it was on disk when it was told.
+ * Pangu beside HDFS and SeaweedFS, and beside what the disk and a socket do alone: `npm run bench -- pangu [--only data,small,random,log,names]`. What counts are ratios within a
+ * round: other work on the host slows every system. Each figure says whether the data was synced before the write was acknowledged.
  */
-const PEERS_DIRECTORY = fileURLToPath(new URL('../../../shared/peers', import.meta.url));
-
 const PARTS: Record<string, (stage: Stage) => Promise<Figure[]>> = { data, small, random, log };
 /** Those that have a cluster of their own. */
 const APART: Record<string, (options: BenchOptions) => Promise<Row[]>> = { names, repair };
@@ -36,7 +34,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   if (unknown.length > 0) throw new Error(`no part ${unknown.join(', ')}; there are ${ALL.join(', ')}`);
   const missing: Record<string, string> = {};
   const measured: Figure[][] = [];
-  const machine: Row['figures'] = { processors: cpus().length, node: process.version, rounds, 'load before': loadavg()[0]! };
+  const host: Row['figures'] = { processors: cpus().length, node: process.version, rounds, 'load before': loadavg()[0]! };
   const parts = wanted.filter((name) => PARTS[name]);
   const peersWanted = wanted.some((name) => WITH_PEERS.includes(name)) ? [...PEERS] : [];
   for (let round = 0; round < rounds && parts.length > 0; round++) {
@@ -54,7 +52,7 @@ export async function run(options: BenchOptions): Promise<Row[]> {
     } finally {
       await stage.stop();
     }
-    // Not at the same time: both are to have the machine for themselves.
+    // Not at the same time: each system gets the whole host.
     for (const peer of peersWanted.filter((name) => !missing[name])) {
       try {
         told(peer, await measurePeer(peer, { directory: resolve(peers), bigBytes: stage.bigBytes, seconds: stage.seconds }));
@@ -66,11 +64,11 @@ export async function run(options: BenchOptions): Promise<Row[]> {
   }
   const apart: Row[] = [];
   for (const name of wanted) if (APART[name]) apart.push(...(await APART[name](options)));
-  machine['load after'] = loadavg()[0]!;
+  host['load after'] = loadavg()[0]!;
   return [
     ...rowsOf(measured, AIMS),
     ...apart,
-    { what: 'the machine', figures: machine },
+    { what: 'the host', figures: host },
     ...(Object.keys(missing).length > 0 ? [{ what: 'left out', figures: missing }] : []),
   ];
 }

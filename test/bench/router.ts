@@ -9,7 +9,7 @@ import { runProgram } from '../../services/base/run-program.ts';
 import type { BenchOptions, Row } from './main.ts';
 
 /**
- * The router beside haproxy with one thread and a bare proxy in Node, in turns, in front of the same instance. Needs `haproxy` and `wrk` on PATH. Everything runs on one machine, so
+ * The router beside haproxy with one thread and a bare proxy in Node, in turns, in front of the same instance. Needs `haproxy` and `wrk` on PATH. Everything runs on one host, so
  * processor time per request says more than requests per second when there are few cores.
  *
  * To profile the router: NODE_OPTIONS=--perf-basic-prof perf record -a -g -- npm run bench -- router --quick; perf report --no-children

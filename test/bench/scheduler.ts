@@ -12,7 +12,7 @@ import type { BenchOptions, Row } from './main.ts';
 
 /**
  * The decisions of FuxiMaster without a network: clusters of several sizes, each with more work than it can hold. About a fifth of the containers on each node come
- * back every two seconds, and each is given to the next request. Times are processor time, so that other work on the machine counts less. Figures from the paper on Fuxi (VLDB 2014), for 5,000 nodes: 0.88 ms for a request on average, and
+ * back every two seconds, and each is given to the next request. Times are processor time, so that other work on the host counts less. Figures from the paper on Fuxi (VLDB 2014), for 5,000 nodes: 0.88 ms for a request on average, and
  * 3 ms at most.
  */
 const SIZES = [500, 5_000, 20_000];

@@ -2,7 +2,7 @@ import { seededRandom } from '../../services/base/random.ts';
 
 /**
  * Text from a seed: `words` distinct words whose frequencies follow Zipf's law (s = 1.05), lines of about 12 words. Frequencies are kept in a
- * table of 2^20 entries, so that drawing a word is one look-up.
+ * table of 2^20 entries, so that drawing a word is one lookup.
  */
 export function* zipfText(bytes: number, { seed = 42, words = 200_000, blockBytes = 1 << 22 } = {}): Generator<Buffer> {
   const random = seededRandom(seed);

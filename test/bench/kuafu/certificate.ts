@@ -6,7 +6,7 @@ export interface CertificateFiles {
   certFile: string;
 }
 
-/** For a day, for this machine, by itself: server, caller and authority in one. P-256, as machines of a cluster have. */
+/** A self-signed certificate for this host, valid for a day, used as server, client and CA. P-256, like those of a cluster's hosts. */
 export async function selfSigned(dir: string): Promise<CertificateFiles> {
   const [keyFile, certFile] = [join(dir, 'key.pem'), join(dir, 'cert.pem')];
   const kind = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-x509', '-days', '1'];

@@ -34,9 +34,9 @@ test('the table has a column for each that others are held against', () => {
     { case: 'calls', system: 'grpc-js', runs: [{ ...measured, perSecond: 80 }] },
     { case: 'MB', system: 'Kuafu', runs: [{ perSecond: 900, p50Ms: Number.NaN, p99Ms: Number.NaN }] },
   ];
-  const text = render([...linesOf(outcomes, ['grpc-js']).map(rowOf), { what: 'the machine', figures: { load: 1.5 } }]);
+  const text = render([...linesOf(outcomes, ['grpc-js']).map(rowOf), { what: 'the host', figures: { load: 1.5 } }]);
   expect(text).toMatch(/^case +per second .* × grpc-js$/m);
   expect(text).toMatch(/^calls: Kuafu +1,000 +1,000 +1,000 +1\.00 +2\.00 +3\.1 +2\.5 +12\.50$/m);
   expect(text).toMatch(/^MB: Kuafu +900 +900 +900$/m);
-  expect(text).toMatch(/the machine\nfigure +value\nload +1\.50$/);
+  expect(text).toMatch(/the host\nfigure +value\nload +1\.50$/);
 });

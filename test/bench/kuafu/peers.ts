@@ -1,12 +1,11 @@
 /**
- * The peers' packages are none of ours: they are installed beside the other peers' programs, as the scripts of the peers' directory do, and the Go program is built
- * from its source there. What cannot be had is said, and the bench goes on without it.
+ * Installs grpc-js and Connect outside the repository, and builds `peers/grpc-go`. A peer that is unavailable is reported and skipped.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runProgram } from '../../../services/base/run-program.ts';
+import { PEERS_HOME } from '../peers/paths.ts';
 
 const DEPENDENCIES = {
   '@bufbuild/protobuf': '2.17.0',
@@ -27,7 +26,6 @@ export interface RpcPeers {
 }
 
 export async function openRpcPeers(peersDir: string, say: (line: string) => void): Promise<RpcPeers> {
-  const home = process.env.PEERS_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'peers');
   const peers: RpcPeers = { versions: {}, missing: [] };
   const attempt = async (name: string, work: () => Promise<void>): Promise<void> => {
     try {
@@ -37,7 +35,7 @@ export async function openRpcPeers(peersDir: string, say: (line: string) => void
     }
   };
   await attempt('grpc-js and connect', async () => {
-    const dir = join(home, 'kuafu-bench');
+    const dir = join(PEERS_HOME, 'kuafu-bench');
     if (!(await holds(dir))) {
       say('installing grpc-js and connect …');
       await mkdir(dir, { recursive: true });
@@ -48,12 +46,12 @@ export async function openRpcPeers(peersDir: string, say: (line: string) => void
     Object.assign(peers.versions, DEPENDENCIES);
   });
   await attempt('grpc-go', async () => {
-    const program = join(home, 'bin', 'grpcgo');
-    const source = join(peersDir, 'rpc', 'go');
+    const program = join(PEERS_HOME, 'bin', 'grpcgo');
+    const source = join(peersDir, 'grpc-go');
     if (!existsSync(program)) {
       if (!existsSync(source)) throw new Error(`neither ${program} nor its source ${source} is there (--peers names the directory)`);
       say('building grpc-go …');
-      await mkdir(join(home, 'bin'), { recursive: true });
+      await mkdir(join(PEERS_HOME, 'bin'), { recursive: true });
       await runProgram('go', ['build', '-C', source, '-o', program, '.'], { timeoutMs: INSTALL_MS_MAX, env: { GOTOOLCHAIN: 'local' } });
     }
     peers.grpcGo = program;

@@ -44,7 +44,7 @@ async function answer(question: Question): Promise<unknown> {
   }
 }
 
-/** As many messages as take about so long, so that a fast system is measured for longer than a moment too. */
+/** Chooses the number of messages by duration, so that a fast system is measured long enough too. */
 async function streamed(stream: (messages: number) => Promise<void>, seconds: number): Promise<StreamTold> {
   const startedCpuMs = cpuMs();
   const warmMs = await timed(() => stream(WARM_UP_MESSAGES));

@@ -27,7 +27,7 @@ export type SystemName = keyof typeof SYSTEMS;
 export interface Part {
   system: SystemName;
   options: SystemOptions;
-  /** Of the caller: where its server is. */
+  /** For the caller: its server's address. */
   address?: string;
 }
 

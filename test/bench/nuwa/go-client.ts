@@ -17,7 +17,7 @@ export interface GoLoad {
 
 /** The client warms up, connects and drains; a service that hangs is to fail the bench, not to hold it. */
 const EXTRA_MS = 90_000;
-/** Of which it measures none. */
+/** The client does not measure during its warm-up. */
 const WARM_UP_SECONDS = 0.7;
 
 /** One run of the peers' load generator: closed loops over at most 32 connections spread over the members. */

@@ -11,7 +11,7 @@ import { memoryMiB } from './processes.ts';
 
 const LOAD_IN_FLIGHT = 1_024;
 const PROCESSES = 3;
-/** The changes whose time is watched while a snapshot is taken: enough to be never idle, few enough to leave the processors room. */
+/** The changes whose time is watched while a snapshot is taken: enough to be never idle, few enough to leave spare CPU time. */
 const STEADY_IN_FLIGHT = 16;
 const SNAPSHOT_MS_MAX = 600_000;
 
@@ -106,7 +106,7 @@ async function restarted(group: NuwaGroup, id: string): Promise<number> {
   return performance.now() - startedMs;
 }
 
-/** A server that has nothing is added, as one is whose machine is a new one. */
+/** Adds a server without data, as on a new host. */
 async function caughtUp(group: NuwaGroup, leader: string): Promise<number> {
   const id = 'nuwa-9';
   await group.beginNew(id);

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Latencies } from './latencies.ts';
 import { type OwnResult, wallMs } from './own-plan.ts';
 
-/** Of so many watchers one notes how long events took; all of them count. */
+/** One in this many watchers records event latencies; all of them count events. */
 const SAMPLED_EVERY = 10;
 
 /** What all watchers of this process hear. */

@@ -11,7 +11,7 @@ import { awaitPort, type ServerProcess, startServer } from './processes.ts';
 
 const FEITIAN = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.meta.url));
 
-interface Place {
+interface ServerAddress {
   id: string;
   port: number;
   zookeeperPort: number;
@@ -20,7 +20,7 @@ interface Place {
 /** A group of Nuwa servers as people run them: processes of the compiled command, each with a directory of its own. */
 export class NuwaGroup {
   readonly #dir: string;
-  readonly #places: Place[] = [];
+  readonly #addresses: ServerAddress[] = [];
   readonly #servers = new Map<string, ServerProcess>();
   readonly #kuafu: KuafuClient = createKuafuClient({ log: silentLogger });
 
@@ -30,25 +30,25 @@ export class NuwaGroup {
 
   static async start(dir: string, size: number): Promise<NuwaGroup> {
     const group = new NuwaGroup(dir);
-    for (let i = 1; i <= size; i++) await group.#place(`nuwa-${i}`);
-    const members = group.#places.map(({ id, port }) => `${id}=tcp://127.0.0.1:${port}`).join(',');
-    await Promise.all(group.#places.map(({ id }) => group.begin(id, members)));
+    for (let i = 1; i <= size; i++) await group.#allocatePorts(`nuwa-${i}`);
+    const members = group.#addresses.map(({ id, port }) => `${id}=tcp://127.0.0.1:${port}`).join(',');
+    await Promise.all(group.#addresses.map(({ id }) => group.begin(id, members)));
     await group.leader();
     return group;
   }
 
-  async #place(id: string): Promise<Place> {
-    const place = { id, port: await freePort(), zookeeperPort: await freePort() };
-    this.#places.push(place);
-    return place;
+  async #allocatePorts(id: string): Promise<ServerAddress> {
+    const address = { id, port: await freePort(), zookeeperPort: await freePort() };
+    this.#addresses.push(address);
+    return address;
   }
 
   get addresses(): string[] {
-    return this.#places.filter(({ id }) => this.#servers.has(id)).map(({ port }) => `tcp://127.0.0.1:${port}`);
+    return this.#addresses.filter(({ id }) => this.#servers.has(id)).map(({ port }) => `tcp://127.0.0.1:${port}`);
   }
 
   get zookeeper(): string[] {
-    return this.#places.filter(({ id }) => this.#servers.has(id)).map(({ zookeeperPort }) => `127.0.0.1:${zookeeperPort}`);
+    return this.#addresses.filter(({ id }) => this.#servers.has(id)).map(({ zookeeperPort }) => `127.0.0.1:${zookeeperPort}`);
   }
 
   get servers(): ServerProcess[] {
@@ -60,7 +60,7 @@ export class NuwaGroup {
   }
 
   addressOf(id: string): string {
-    return `tcp://127.0.0.1:${this.#places.find((place) => place.id === id)!.port}`;
+    return `tcp://127.0.0.1:${this.#addresses.find((address) => address.id === id)!.port}`;
   }
 
   rpc(id: string): ServiceClient<typeof nuwaService> {
@@ -69,7 +69,7 @@ export class NuwaGroup {
 
   /** Starts a server, or starts it again with the files it has. */
   async begin(id: string, members?: string): Promise<void> {
-    const { port, zookeeperPort } = this.#places.find((place) => place.id === id)!;
+    const { port, zookeeperPort } = this.#addresses.find((address) => address.id === id)!;
     const env = {
       FEITIAN_DATA: this.dataOf(id),
       FEITIAN_LISTEN: `tcp://127.0.0.1:${port}`,
@@ -87,7 +87,7 @@ export class NuwaGroup {
 
   /** A server that was never there, which waits to be added. */
   async beginNew(id: string): Promise<void> {
-    await this.#place(id);
+    await this.#allocatePorts(id);
     await this.begin(id);
   }
 

@@ -108,12 +108,12 @@ function watchAll(): () => Promise<OwnResult> {
 
 async function watchAllAtDoor(): Promise<() => Promise<OwnResult>> {
   const heard = new Heard(plan.seconds);
-  const doors = plan.zookeeper!;
+  const listeners = plan.zookeeper!;
   const ends: (() => void)[] = [];
   // One after another: a server that is asked for hundreds of sessions at once answers none of them in time.
   for (let loop = 0; loop < plan.inFlight; loop++) {
     const onCreated = (path: string): void => heard.event(loop, () => Number.parseFloat(path.slice(WATCHED.length + 1)));
-    ends.push(await watchCreations(doors[(plan.process + loop) % doors.length]!, WATCHED, onCreated));
+    ends.push(await watchCreations(listeners[(plan.process + loop) % listeners.length]!, WATCHED, onCreated));
   }
   return async () => {
     const result = await heard.listen();

@@ -1,7 +1,7 @@
 /** What one process of our own client is to do. */
 export interface OwnPlan {
   addresses: string[];
-  /** `watchDoor`: watchers are sessions at the ZooKeeper door, and nodes that are made say when. */
+  /** `watchDoor`: watchers are sessions at the ZooKeeper listener, and each created node carries its creation time. */
   operation: 'set' | 'get' | 'watch' | 'announce' | 'watchDoor' | 'announceNodes' | 'load';
   /** Sessions of this process. */
   clients: number;
@@ -10,10 +10,10 @@ export interface OwnPlan {
   seconds: number;
   warmUpSeconds: number;
   valueBytes: number;
-  /** Of `load`: nodes from this number on, up to the next one. */
+  /** For `load`: nodes from this number on, up to the next one. */
   from?: number;
   to?: number;
-  /** Of `watchDoor`, `host:port` each. */
+  /** For `watchDoor`, `host:port` each. */
   zookeeper?: string[];
   /** Tells processes apart in the names of nodes. */
   process: number;
@@ -36,5 +36,5 @@ export const LOADED = '/loaded';
 /** A directory of a million would be listed for seconds. */
 export const PER_DIRECTORY = 1_000;
 
-/** On one machine all processes share it. */
+/** All processes of a host share this clock. */
 export const wallMs = (): number => performance.timeOrigin + performance.now();

@@ -1,13 +1,13 @@
 /**
- * etcd and ZooKeeper beside Nuwa, and the Go client that drives all three alike. Looked for, and the Go programs built, as the scripts of the peers'
- * directory do; what cannot be had is said, and the bench goes on without it.
+ * Starts etcd and ZooKeeper. etcd and the load generator for all three systems are built from `peers/etcd`. A peer that is unavailable is
+ * reported and skipped.
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { runProgram } from '../../../services/base/run-program.ts';
+import { PEERS_HOME } from '../peers/paths.ts';
 import { awaitPort, type ServerProcess, startServer } from './processes.ts';
 
 export interface PeerGroup {
@@ -31,7 +31,7 @@ const SERVERS = 3;
 
 export async function openPeers(peersDir: string, dir: string, say: (line: string) => void): Promise<Peers> {
   const missing: string[] = [];
-  const bin = join(process.env.PEERS_HOME ?? join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'peers'), 'bin');
+  const bin = join(PEERS_HOME, 'bin');
   const build = async (name: string, source: string): Promise<string | undefined> => {
     const program = join(bin, name);
     if (existsSync(program)) return program;

@@ -18,7 +18,7 @@ describe('rounds', () => {
     expect(order.join('')).toBe('abcbcacab');
   });
 
-  test('hold ours against a peer by the ratio of the medians, so that one bad moment does not count', () => {
+  test('hold ours against a peer by the ratio of the medians, so that one slow round does not count', () => {
     const runs = (...rates: number[]) => rates.map((perSecond) => ({ perSecond, p50Ms: 1, p99Ms: 2, errors: 1 }));
     const [ours, theirs] = linesOf(
       [

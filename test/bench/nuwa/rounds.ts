@@ -1,5 +1,5 @@
 /**
- * Comparing services on a machine whose pace changes: each is measured in turn, A B C A B C …, so that all of them meet the same quiet and busy moments,
+ * Comparing services on a host whose speed varies: each is measured in turn, A B C A B C …, so that all of them meet the same quiet and busy periods,
  * and what counts is the ratio of the medians.
  */
 export interface Measured {
@@ -47,7 +47,7 @@ export async function inRounds(cases: readonly Case[], rounds: number, say: (lin
   return outcomes;
 }
 
-/** Nobody is always the one after an idle moment. */
+/** Rotates the order, so that no system always runs right after an idle period. */
 function rotated<T>(items: readonly T[], by: number): T[] {
   const at = items.length === 0 ? 0 : by % items.length;
   return [...items.slice(at), ...items.slice(0, at)];

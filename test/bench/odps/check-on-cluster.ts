@@ -38,7 +38,7 @@ const connection = await (await DuckDBInstance.create(':memory:', { threads: '2'
 const test = await openCluster({ nodes: NODES });
 const ended = new AbortController();
 let stages: StageProgress[] = [];
-/** Of the query that ran last. */
+/** Set by the most recent query. */
 let workflowId = '';
 const shares = new Shares();
 const alone: string[] = [];

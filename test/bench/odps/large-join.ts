@@ -44,7 +44,7 @@ try {
 }
 process.exit();
 
-/** Both tables have the same rows. @param number of a row, from its place `range`. @returns its bytes */
+/** Both tables have the same rows. @param number SQL for the number of a row, given its index `range`. @returns its bytes */
 async function storeTable(name: string, number: string): Promise<number> {
   const connection = await (await DuckDBInstance.create()).connect();
   const local = join(test.dir, 'part.parquet');

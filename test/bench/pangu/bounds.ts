@@ -128,21 +128,16 @@ export async function socketMegabytesPerSecond(seconds: number): Promise<number>
   }
 }
 
-/** The same by the programs of the peers' `rpc.sh`, whose caller has made calls for some seconds by then. Undefined where they are not. */
+/** The same with `peers/socket`, which warms up for several seconds first. Undefined if `--peers` names a directory without it. */
 export async function peersSocketMegabytesPerSecond({ peers, bigBytes }: Stage): Promise<number | undefined> {
-  const cwd = join(peers, 'rpc');
-  if (!existsSync(join(cwd, 'raw-client.mjs'))) return undefined;
+  const cwd = join(peers, 'socket');
+  if (!existsSync(join(cwd, 'client.mjs'))) return undefined;
   const port = String(await freePort());
-  const server = spawn(process.execPath, ['raw-server.mjs', port], { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
+  const server = spawn(process.execPath, ['server.mjs', port], { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     await once(server.stdout, 'data');
-    // It sends four times as much as it is told.
-    const args = [`port=${port}`, 'secs=1', `mib=${bigBytes >> 22}`];
-    const client = spawn(process.execPath, ['raw-client.mjs', ...args], { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
-    for await (const line of createInterface({ input: client.stdout })) {
-      const { op, MBps } = JSON.parse(line) as { op: string; MBps: number };
-      if (op === 'stream-down-1MiB') return MBps;
-    }
+    const client = spawn(process.execPath, ['client.mjs', port, `${bigBytes >> 20}`], { cwd, stdio: ['ignore', 'pipe', 'inherit'] });
+    for await (const line of createInterface({ input: client.stdout })) return Number(line);
     return undefined;
   } finally {
     server.kill();

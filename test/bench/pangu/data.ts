@@ -34,7 +34,7 @@ export async function data(stage: Stage): Promise<Figure[]> {
   const socket = { case: READ, synced: '-', unit: 'MB/s' } as const;
   figures.push({ ...socket, system: 'a file through a socket, summed', perSecond: sentPerSecond });
   const ofPeers = await peersSocketMegabytesPerSecond(stage);
-  if (ofPeers !== undefined) figures.push({ ...socket, system: 'a socket (rpc.sh)', perSecond: ofPeers });
+  if (ofPeers !== undefined) figures.push({ ...socket, system: 'a socket, warmed up', perSecond: ofPeers });
   figures.push({ ...socket, system: 'a socket, nothing else', perSecond: await socketMegabytesPerSecond(stage.seconds / 2) });
   figures.push(await measure(READ_LOCAL, 'Pangu', '-', () => readAll(local, '/big')), readFile);
   figures.push(await measure(WRITE, 'Pangu, sync: false', 'no', () => write('/big-unsynced', false)));
@@ -50,6 +50,6 @@ export const dataAims: Aim[] = [
   { case: WRITE, system: 'Pangu', over: 'HDFS', bound: 1 },
   { case: WRITE, system: 'Pangu', over: 'the disk ÷ 3', bound: 0.8 },
   { case: READ, system: 'Pangu', over: 'HDFS', bound: 1 },
-  { case: READ, system: 'Pangu', over: 'a socket (rpc.sh)', bound: 0.7 },
+  { case: READ, system: 'Pangu', over: 'a socket, warmed up', bound: 0.7 },
   { case: READ_LOCAL, system: 'Pangu', over: 'the file', bound: 0.8 },
 ];

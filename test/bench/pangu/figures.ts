@@ -19,7 +19,7 @@ export interface Aim {
   case: string;
   system: string;
   over: string;
-  /** Of the rates, or, where `of` says so, of the medians of times. */
+  /** Compares median latencies instead of rates. */
   of?: 'p50';
   /** At least; of times, at most. */
   bound: number;
@@ -49,7 +49,7 @@ export function medians(figures: readonly Figure[]): Figure[] {
   return each.sort((a, b) => cases.indexOf(a.case) - cases.indexOf(b.case));
 }
 
-/** Each round's own ratio, and of these the median: what else the machine did in a round is in both. */
+/** The median of the rounds' ratios: other load on the host affects both systems of a round. */
 export function ratioOf(rounds: readonly (readonly Figure[])[], { case: name, system, over, of }: Aim): number | undefined {
   const ratios = rounds.flatMap((figures) => {
     const figureOf = (wanted: string): number | undefined => {

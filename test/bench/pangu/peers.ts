@@ -1,6 +1,5 @@
 /**
- * HDFS and MinIO, as the scripts of the peers' directory start, load and end them: one namenode and three datanodes with three copies; one MinIO over four
- * directories, erasure coded 2 + 2. Each round runs a script once, beside what Pangu does in that round. What cannot be had is said, and the bench goes on without it.
+ * Runs `peers/hdfs.sh` or `peers/seaweedfs.sh`, once per round. Each script starts its system with three replicas, measures it and stops it.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -19,7 +18,7 @@ interface Meaning {
   synced: Figure['synced'];
 }
 
-/** By the peer's script and the operation that it prints. MinIO syncs what it writes unless it is told not to. */
+/** By the peer's script and the operation that it prints. */
 const MEANINGS: Record<Peer, Record<string, Meaning>> = {
   hdfs: {
     'write-big': { case: WRITE, system: 'HDFS', synced: 'no' },
@@ -30,16 +29,16 @@ const MEANINGS: Record<Peer, Record<string, Meaning>> = {
     'read-4KiB-c32': { case: READ_SMALL, system: 'HDFS', synced: '-' },
     'list-status-c32': { case: STAT, system: 'HDFS', synced: '-' },
   },
-  minio: {
-    'write-big': { case: WRITE, system: 'MinIO (2 + 2)', synced: 'yes' },
-    'read-big': { case: READ, system: 'MinIO (2 + 2)', synced: '-' },
-    'write-4KiB-c32': { case: CREATE, system: 'MinIO', synced: 'yes' },
-    'read-4KiB-c32': { case: READ_SMALL, system: 'MinIO', synced: '-' },
+  seaweedfs: {
+    'write-big': { case: WRITE, system: 'SeaweedFS', synced: 'no' },
+    'read-big': { case: READ, system: 'SeaweedFS', synced: '-' },
+    'write-4KiB-c32': { case: CREATE, system: 'SeaweedFS', synced: 'no' },
+    'read-4KiB-c32': { case: READ_SMALL, system: 'SeaweedFS', synced: '-' },
   },
 };
 
-export type Peer = 'hdfs' | 'minio';
-export const PEERS: readonly Peer[] = ['hdfs', 'minio'];
+export type Peer = 'hdfs' | 'seaweedfs';
+export const PEERS: readonly Peer[] = ['hdfs', 'seaweedfs'];
 
 export async function measurePeer(
   peer: Peer,
@@ -47,7 +46,7 @@ export async function measurePeer(
 ): Promise<Figure[]> {
   const script = join(directory, `${peer}.sh`);
   if (!existsSync(script)) throw new Error(`no ${script} (--peers names the directory)`);
-  const env = { ...process.env, RUNS: '1', SECS: String(seconds), MIB: String(bigBytes >> 20) };
+  const env = { ...process.env, SECS: String(seconds), MIB: String(bigBytes >> 20) };
   // A group of its own: what the script started ends with it when it takes too long.
   const child = spawn('bash', [script], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
   const end = (): void => {
@@ -68,15 +67,15 @@ export async function measurePeer(
   const ended = await code;
   clearTimeout(timer);
   process.off('exit', end);
-  if (figures.length === 0) throw new Error(`${script} ended with ${ended} and no figures: ${complaint.trim()}`);
+  if (ended !== 0 || figures.length === 0)
+    throw new Error(`${script} ended with ${ended} after ${figures.length} figures: ${complaint.trim()}`);
   return figures;
 }
 
-/** A line of a script: label, load, what was measured as JSON, with tabs between. */
+/** Parses a line of a load generator's output, which is one JSON object per operation. */
 export function figureOf(peer: Peer, line: string): Figure | undefined {
-  const [label, , json] = line.split('\t');
-  if (label !== peer || !json?.startsWith('{')) return undefined;
-  const { op, MBps, per_s, p50_ms, p99_ms } = JSON.parse(json) as { op: string } & Record<string, number | undefined>;
+  if (!line.startsWith('{')) return undefined;
+  const { op, MBps, per_s, p50_ms, p99_ms } = JSON.parse(line) as { op: string } & Record<string, number | undefined>;
   const meaning = MEANINGS[peer][op];
   if (!meaning) return undefined;
   return {

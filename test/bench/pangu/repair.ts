@@ -10,16 +10,16 @@ import { PIECE_BYTES } from './stage.ts';
 
 /**
  * What the loss of a node costs: how much is copied for what it held, how long that takes at the pace that a cluster has unless told otherwise, and how much later those
- * who read and write meanwhile have their answers. Each chunk server is a process, and all share this machine's disk.
+ * who read and write meanwhile have their answers. Each chunk server is a process, and all share the host's disk.
  */
 const NODES = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const FILES = 32;
 const READ_BYTES = 64 * 1024;
 const SMALL_BYTES = 4 * 1024;
-/** People who wait for one thing after the other, and look at it for a moment. */
+/** Foreground clients: one request at a time, with a short pause after each. */
 const READERS = 4;
 const WRITERS = 2;
-const LOOK_MS = 20;
+const PAUSE_MS = 20;
 const BEFORE_SECONDS = 15;
 
 export async function repair({ quick, say }: BenchOptions): Promise<Row[]> {
@@ -51,7 +51,7 @@ export async function repair({ quick, say }: BenchOptions): Promise<Row[]> {
   }
 }
 
-/** From the moment in which masters hold it dead until nothing lacks a replica. */
+/** Measures from when the masters declare the node dead until no chunk lacks a replica. */
 async function loseNode(
   cluster: PanguCluster,
   master: ServiceClient<MasterContract>,
@@ -107,7 +107,7 @@ class Foreground {
         const beganMs = performance.now();
         await once();
         latencies.add(performance.now() - beganMs);
-        await delay(LOOK_MS);
+        await delay(PAUSE_MS);
       }
     };
     const people = [

@@ -36,8 +36,8 @@ export async function small({ local, remote, piece, seconds }: Stage): Promise<F
 export const smallAims: Aim[] = [
   { case: CREATE, system: 'Pangu', over: 'HDFS, hsync', bound: 10 },
   { case: CREATE, system: 'Pangu', over: 'HDFS', bound: 10 },
-  { case: CREATE, system: 'Pangu', over: 'MinIO', bound: 1 },
-  { case: READ_SMALL, system: 'Pangu', over: 'MinIO', bound: 1 },
+  { case: CREATE, system: 'Pangu', over: 'SeaweedFS', bound: 1 },
+  { case: READ_SMALL, system: 'Pangu', over: 'SeaweedFS', bound: 1 },
   { case: READ_SMALL, system: 'Pangu', over: 'HDFS', bound: 1 },
   { case: STAT, system: 'Pangu', over: 'HDFS', bound: 1 },
 ];

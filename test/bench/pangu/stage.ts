@@ -11,11 +11,11 @@ export const PIECE_BYTES = 1 << 20;
 
 /**
  * A Pangu for figures: three chunk servers and a master, each a process, over a Postgres that syncs each commit; the client is this process. All share one disk and
- * the machine's processors, as the peers' servers do.
+ * the host's CPUs, as the peers' servers do.
  */
 export interface Stage {
   readonly cluster: PanguCluster;
-  /** Of no node: what it reads comes through a socket. */
+  /** A client on none of the nodes, so it reads through a socket. */
   readonly remote: PanguClient;
   /** Runs on a node that has a replica of everything. */
   readonly local: PanguClient;
