@@ -111,7 +111,8 @@ const MAY_IMPORT: Record<Layer, { own: Rule; packages: Rule }> = {
     packages: (target) => target.startsWith('@grafana/') || target.startsWith('node:'),
   },
   infra: {
-    own: (target, from) => layerOf(target) !== 'test' && (!isIn(target, 'cli') || isIn(from, 'cli', 'demo', 'manual')),
+    own: (target, from, { typeOnly }) =>
+      layerOf(target) !== 'test' && (!isIn(target, 'cli') || typeOnly || isIn(from, 'cli', 'demo', 'manual')),
     packages: () => true,
   },
   test: { own: () => true, packages: () => true },

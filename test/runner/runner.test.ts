@@ -6,8 +6,14 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ROOT, SLOW_FILES } from './suites.ts';
 
-const IMPORTS = `import { existsSync, writeFileSync } from 'node:fs';
-  import { expect, test } from 'vitest'; import { lacks } from './helpers/requirements.ts'; import { RUN_SEED } from './helpers/seeds.ts';`;
+const IMPORTS = Object.entries({
+  'node:fs': 'existsSync, writeFileSync',
+  vitest: 'expect, test',
+  './helpers/requirements.ts': 'lacks',
+  './helpers/seeds.ts': 'RUN_SEED',
+})
+  .map(([from, names]) => `import { ${names} } from ${JSON.stringify(from)};`)
+  .join('');
 
 function run(tests: Record<string, string>, env: Record<string, string>) {
   const root = mkdtempSync(join(tmpdir(), 'feitian-test-runner-'));
