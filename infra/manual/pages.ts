@@ -16,7 +16,7 @@ const COMPOSE = 'infra/compose.yaml';
 
 const PAGES_BY_GROUP: PagesByGroup = {
   app: '[Web apps](apps.md)',
-  archive: '[Backup](backup.md#any-moment)',
+  archive: '[Backup](backup.md#point-in-time-recovery)',
   backup: '[Backup](backup.md)',
   'cluster-file': '[Operations](operations.md#7-use-the-cluster)',
   logs: '[Operations](operations.md#logs-and-load)',
@@ -36,7 +36,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   restore: '[Backup](backup.md)',
   sql: '[SQL](sql.md)',
   rpc: '[Kuafu](design/kuafu.md)',
-  run: '[Operations](operations.md#many-machines), [settings](configuration.md#settings-of-a-role)',
+  run: '[Operations](operations.md#multiple-hosts), [settings](configuration.md#settings-of-a-role)',
   up: '[Operations](operations.md#a-local-cluster)',
 };
 

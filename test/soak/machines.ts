@@ -67,7 +67,7 @@ export async function run({ say }: { say: (line: string) => void }): Promise<voi
 async function play(machines: SystemdMachine[], place: string, databaseUrl: string, say: (line: string) => void): Promise<void> {
   const startedMs = performance.now();
   const step = (what: string): void => say(`${((performance.now() - startedMs) / 1_000).toFixed(0).padStart(4)} s  ${what}`);
-  const [variables, keys, zhongkui, nuwa, masters, node, use] = (await blocksOf('Five machines')) as [string, ...string[]];
+  const [variables, keys, zhongkui, nuwa, masters, node, use] = (await blocksOf('Five hosts')) as [string, ...string[]];
   const type = (machine: SystemdMachine, ...blocks: (string | undefined)[]) =>
     machine.type([variables.replace(/postgres:\S+/, `'${databaseUrl}'`), ...blocks].join('\n'));
   const [first] = machines as [SystemdMachine];
