@@ -1,5 +1,4 @@
 /** Activities for the placement of a guest: its nodes, and its service in Dayu. */
-import { unless } from '../../services/base/errors.ts';
 import { packDescriptor, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { Guests, Keepers, readMaintenanceFacts } from '../../services/ecs/client.ts';
 import { applicationOf, type Guest } from '../../services/ecs/contract.ts';
@@ -7,6 +6,7 @@ import type { MaintenanceFacts } from '../../services/ecs/core/maintenance.ts';
 import type { Candidate, PlacementRequest } from '../../services/ecs/core/placement.ts';
 import { descriptorOf, KEEPER_ROLE, OVERHEAD_MIB, routesOf } from '../../services/ecs/core/service.ts';
 import type { KeeperStatus } from '../../services/ecs/keeper-contract.ts';
+import { findApplication, removeFromNode } from '../keepers/dayu-service.ts';
 import type { Holder } from '../run-lock.ts';
 import type { EcsServices } from './services.ts';
 
@@ -26,8 +26,6 @@ export interface CapacityRequest extends Pick<PlacementRequest, 'count' | 'cpu' 
 
 export function createNodeActivities(services: EcsServices) {
   const { nuwa, pangu, dayuMaster, fuxiMaster } = services;
-  const applicationIfAny = (name: string) =>
-    dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
     async findMachineRoom({
       count,
@@ -55,7 +53,7 @@ export function createNodeActivities(services: EcsServices) {
     async lookAtMachine(guest: Guest): Promise<GuestFacts> {
       const [factsOf, application, status] = await Promise.all([
         readMaintenanceFacts(services),
-        applicationIfAny(guest.name),
+        findApplication(services, applicationOf(guest.name)),
         new Keepers(services).status(guest),
       ]);
       return {
@@ -71,7 +69,7 @@ export function createNodeActivities(services: EcsServices) {
     /** Registers a Dayu release for the guest's current size, and opens its router ports. @returns the version of the release */
     async registerMachine(guest: Guest): Promise<string> {
       const descriptor = descriptorOf(guest);
-      if (!(await applicationIfAny(guest.name))?.releases.some(({ version }) => version === descriptor.version)) {
+      if (!(await findApplication(services, descriptor.name))?.releases.some(({ version }) => version === descriptor.version)) {
         const packed = await packDescriptor(descriptor);
         await uploadPackage(pangu, packed);
         await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes });
@@ -80,10 +78,7 @@ export function createNodeActivities(services: EcsServices) {
       return descriptor.version;
     },
 
-    /** Removes the keeper from a node in Dayu. If the node is down, it stops the keeper when it comes back. */
-    async releaseMachineNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
-      const application = applicationOf(name);
-      if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });
-    },
+    releaseMachineNode: ({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> =>
+      removeFromNode(services, applicationOf(name), node, holder),
   };
 }

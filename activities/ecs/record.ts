@@ -15,19 +15,19 @@ import {
 import { freeAddress } from '../../services/ecs/core/addresses.ts';
 import { hasNameOrGroup, withoutNames } from '../../services/ecs/core/rules.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import type { RecordChange } from '../../services/keepers/contract.ts';
+import { assertNoOtherService } from '../keepers/dayu-service.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { RouterPorts } from './router-ports.ts';
 import type { EcsServices } from './services.ts';
 
 /** A new guest's record, without the fields that are assigned when it is added, such as its address and ports. */
 export type Draft = Omit<Guest, 'revision' | 'address' | 'ports' | 'reaches' | 'phase' | 'wanted' | 'snapshots' | 'createdAtMs'>;
-/** Null removes a field. */
-export type GuestChange = { [Field in keyof Guest]?: Guest[Field] | null };
 
 export function createRecordActivities(services: EcsServices) {
   const { nuwa, pangu } = services;
   const guests = new Guests(nuwa);
-  const withoutNulls = (change: GuestChange): Partial<Guest> =>
+  const withoutNulls = (change: RecordChange<Guest>): Partial<Guest> =>
     Object.fromEntries(Object.entries(change).map(([field, value]) => [field, value ?? undefined]));
   return {
     /** @returns the records of the named guests that exist. Failures: MachineBusy. */
@@ -45,7 +45,8 @@ export function createRecordActivities(services: EcsServices) {
 
     /** Adds all the records atomically. Failures: MachineExists, QuotaExceeded, NoRoom. */
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Guest[]> {
-      await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, name)));
+      const refuse = (why: string): EcsError => new EcsError('MachineExists', `the guest ${why}`);
+      await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, applicationOf(name), refuse)));
       await assertQuotaGroup(services, drafts[0]!.quotaGroup);
       return await guests.admit(async (all) => {
         const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
@@ -67,7 +68,7 @@ export function createRecordActivities(services: EcsServices) {
       });
     },
 
-    changeMachine: ({ machine: guest, change }: { machine: GuestRef; change: GuestChange }): Promise<Guest> =>
+    changeMachine: ({ machine: guest, change }: { machine: GuestRef; change: RecordChange<Guest> }): Promise<Guest> =>
       guests.update(guest, () => withoutNulls(change)),
 
     /** Applies a change that counts against the quota. Failures: QuotaExceeded. */
@@ -105,11 +106,4 @@ async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string)
   const known = [...Object.keys(await new Guests(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];
   if (!known.some((group) => name === group || name.startsWith(`${group}/`)))
     throw new EcsError('InvalidMachine', `there is no quota group ${name}; see: feitian ecs quota`);
-}
-
-async function assertNoOtherService({ dayuMaster }: EcsServices, name: string): Promise<void> {
-  const application = applicationOf(name);
-  const found = await dayuMaster.application({ application }).catch(unless('UnknownApplication'));
-  if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
-    throw new EcsError('MachineExists', `the guest would be the service ${application}, which is another one; choose another name`);
 }

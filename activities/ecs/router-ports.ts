@@ -1,6 +1,7 @@
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { EcsError, type Guest, type GuestRef } from '../../services/ecs/contract.ts';
-import { candidatePorts, routesOf } from '../../services/ecs/core/service.ts';
+import { ROUTER_PORTS, routesOf } from '../../services/ecs/core/service.ts';
+import { candidatePorts, listServicePorts } from '../keepers/router-ports.ts';
 import type { EcsServices } from './services.ts';
 
 /** Allocates the routers' TCP ports to guests. Only this host is checked: routers on other hosts report later if they can't open a port. */
@@ -11,13 +12,9 @@ export class RouterPorts {
     this.#used = used;
   }
 
-  static async read({ dayuMaster }: EcsServices, guests: readonly Guest[]): Promise<RouterPorts> {
-    const { applications } = await dayuMaster.applications({});
-    const owners = [
-      ...applications.map(({ application, routerPorts = {} }) => ({ name: application, ports: routerPorts })),
-      ...guests.map((guest) => ({ name: guest.name, ports: routesOf(guest) })),
-    ];
-    return new RouterPorts(new Map(owners.flatMap(({ name, ports }) => Object.values(ports).map((port) => [port, name] as const))));
+  static async read(services: EcsServices, guests: readonly Guest[]): Promise<RouterPorts> {
+    const guestPorts = guests.flatMap((guest) => Object.values(routesOf(guest)).map((port) => [port, guest.name] as const));
+    return new RouterPorts(new Map([...(await listServicePorts(services)), ...guestPorts]));
   }
 
   /** Errors: NoRoom. */
@@ -25,7 +22,7 @@ export class RouterPorts {
     if (wanted !== undefined && this.#used.has(wanted))
       throw new EcsError('NoRoom', `port ${wanted} of the router leads to ${this.#used.get(wanted)}; choose another one`);
     if (wanted !== undefined) return wanted;
-    for (const port of candidatePorts(id)) {
+    for (const port of candidatePorts(id, ROUTER_PORTS)) {
       if (this.#used.has(port) || !(await isPortFree(port))) continue;
       this.#used.set(port, name);
       return port;

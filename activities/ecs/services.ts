@@ -1,9 +1,1 @@
-import type { KuafuClient } from '../../services/kuafu/contract.ts';
-import type { DayuServices } from '../dayu/services.ts';
-import type { FuxiServices } from '../fuxi/services.ts';
-import type { RunLockServices } from '../run-lock.ts';
-
-/** Dependencies of the ECS activities. */
-export interface EcsServices extends RunLockServices, Pick<DayuServices, 'dayuMaster'>, Pick<FuxiServices, 'fuxiMaster' | 'pangu'> {
-  kuafu: KuafuClient;
-}
+export type { KeeperServices as EcsServices } from '../keepers/services.ts';

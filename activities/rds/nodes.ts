@@ -3,14 +3,14 @@
 import { unless } from '../../services/base/errors.ts';
 import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { removedSet, volumeSetsPath } from '../../services/dayu/core/volumes.ts';
-import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
-import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import { listLiveNodes } from '../../services/keepers/client.ts';
 import { parseTablesLocation, TABLES_LOCATION_PATH } from '../../services/ots/location-contract.ts';
 import { Keepers, zookeeperAddresses } from '../../services/rds/client.ts';
 import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
 import { chooseNodes, type NodeRequest } from '../../services/rds/core/choose-nodes.ts';
 import { primaryOf } from '../../services/rds/core/goals.ts';
 import { descriptorOf, KEEPER_ROLE, ROUTES } from '../../services/rds/core/service.ts';
+import { findApplication, removeFromNode } from '../keepers/dayu-service.ts';
 import type { Holder } from '../run-lock.ts';
 import type { RdsServices } from './services.ts';
 
@@ -36,8 +36,6 @@ export interface DatabaseFacts {
 
 export function createNodeActivities(services: RdsServices) {
   const { nuwa, kuafu, pangu, dayuMaster, fuxiMaster, nuwaServers } = services;
-  const applicationIfAny = (name: string) =>
-    dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
   return {
     /** `before`: the resources of each current instance. Failures: NoRoom; ProgramMissing, if Patroni could not reach Nuwa. */
     async chooseDatabaseNodes({ before, ...wanted }: NodeRequest & { before: { cpu: number; memoryMiB: number } }): Promise<string[]> {
@@ -59,15 +57,15 @@ export function createNodeActivities(services: RdsServices) {
     },
 
     async lookAtDatabase(database: Database): Promise<DatabaseFacts> {
-      const [tubos, application, instances, otsLocation] = await Promise.all([
-        childrenOf(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`),
-        applicationIfAny(database.name),
+      const [up, application, instances, otsLocation] = await Promise.all([
+        listLiveNodes(nuwa),
+        findApplication(services, applicationOf(database.name)),
         new Keepers(services).instances(database),
         nuwa.get(TABLES_LOCATION_PATH).catch(unless('NoNode')),
       ]);
       const primary = primaryOf(instances);
       return {
-        up: tubos.map(({ path }) => path.slice(path.lastIndexOf('/') + 1)),
+        up,
         placed: application?.placements.map(({ node }) => node) ?? [],
         answering: instances.map(({ node }) => node),
         primary: primary?.node,
@@ -104,7 +102,7 @@ export function createNodeActivities(services: RdsServices) {
     /** Removes the instance from a node in Dayu. Its files are deleted within a minute, or when the node comes back. */
     async releaseDatabaseNode({ name, node, holder }: { name: string; node: string; holder: Holder }): Promise<void> {
       const application = applicationOf(name);
-      if (await applicationIfAny(name)) await dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });
+      await removeFromNode(services, application, node, holder);
       for (const { path, value, version } of await childrenOf(nuwa, `${volumeSetsPath(application)}/${KEEPER_ROLE}`)) {
         const set = parseSet(value);
         if (set.node === node) await nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });

@@ -1,16 +1,18 @@
 /** Activities that lock a database, and create, change and delete its record in Nuwa. */
 
-import { unless } from '../../services/base/errors.ts';
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { Routes } from '../../services/dayu/client.ts';
+import type { RecordChange } from '../../services/keepers/contract.ts';
 import { ensureSharedKey } from '../../services/nuwa/client.ts';
 import { GUESTS_PATH } from '../../services/nuwa/contract.ts';
-import { deleteTree, purgeDatabase, type RecordChange, Records, readKey } from '../../services/rds/client.ts';
+import { deleteTree, purgeDatabase, Records, readKey } from '../../services/rds/client.ts';
 import { applicationOf, type Database, keyPath, lockPath, RdsError } from '../../services/rds/contract.ts';
 import { type Draft, replacesSource } from '../../services/rds/core/new-database.ts';
 import { scopeOf } from '../../services/rds/core/patroni-settings.ts';
-import { candidatePorts } from '../../services/rds/core/service.ts';
+import { ROUTER_PORTS } from '../../services/rds/core/service.ts';
 import { withHeartbeats } from '../heartbeats.ts';
+import { assertNoOtherService } from '../keepers/dayu-service.ts';
+import { candidatePorts, listServicePorts } from '../keepers/router-ports.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import type { RdsServices } from './services.ts';
 
@@ -31,7 +33,7 @@ export function createRecordActivities(services: RdsServices) {
     async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
       const found = await records.find(draft.name);
       if (found) return found; // created by an earlier attempt
-      await assertNoOtherService(services, draft.name);
+      await assertNoOtherService(services, applicationOf(draft.name), (why) => new RdsError('DatabaseExists', `the database ${why}`));
       const port = await choosePort(services, draft, id);
       if (draft.origin && replacesSource(draft.name, draft.origin)) {
         await deleteTree(nuwa, keyPath(id));
@@ -42,7 +44,7 @@ export function createRecordActivities(services: RdsServices) {
       return database;
     },
 
-    changeDatabase: ({ name, change }: { name: string; change: RecordChange }): Promise<Database> => records.change(name, change),
+    changeDatabase: ({ name, change }: { name: string; change: RecordChange<Database> }): Promise<Database> => records.change(name, change),
 
     /** Deletes Patroni's state for a major version that no instance runs. */
     forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
@@ -58,23 +60,12 @@ export function createRecordActivities(services: RdsServices) {
   };
 }
 
-async function assertNoOtherService({ dayuMaster }: RdsServices, name: string): Promise<void> {
-  const application = applicationOf(name);
-  const found = await dayuMaster.application({ application }).catch(unless('UnknownApplication'));
-  if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
-    throw new RdsError('DatabaseExists', `the database would be the service ${application}, which is another one; choose another name`);
-}
-
 /** The ports of removed databases stay reserved for a restore. Routers on other hosts report later if they can't open a port. */
-async function choosePort({ nuwa, dayuMaster }: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
-  const records = new Records(nuwa);
+async function choosePort(services: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
+  const records = new Records(services.nuwa);
   const portsOf = (databases: Database[]) =>
     databases.flatMap(({ name, port, readPort }) => [port, readPort].map((each) => [each, name] as const));
-  const { applications } = await dayuMaster.applications({});
-  const servicePorts = applications.flatMap(({ application, routerPorts = {} }) =>
-    Object.values(routerPorts).map((port) => [port, application] as const),
-  );
-  const used = new Map([...servicePorts, ...portsOf(await records.list())]);
+  const used = new Map([...(await listServicePorts(services)), ...portsOf(await records.list())]);
   if (wanted !== undefined) {
     const taken = [wanted, wanted + 1].find((port) => used.has(port));
     if (taken !== undefined) throw new RdsError('NoRoom', `port ${taken} of the router leads to ${used.get(taken)}; choose another --port`);
@@ -82,6 +73,6 @@ async function choosePort({ nuwa, dayuMaster }: RdsServices, { port: wanted }: D
   }
   const reserved = new Map(portsOf(await records.removed()));
   const isUsable = async (port: number): Promise<boolean> => !used.has(port) && !reserved.has(port) && (await isPortFree(port));
-  for (const port of candidatePorts(id)) if ((await isUsable(port)) && (await isUsable(port + 1))) return port;
+  for (const port of candidatePorts(id, ROUTER_PORTS)) if ((await isUsable(port)) && (await isUsable(port + 1))) return port;
   throw new RdsError('NoRoom', 'no port of the router is free; choose one with --port');
 }

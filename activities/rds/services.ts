@@ -1,11 +1,7 @@
-import type { KuafuClient } from '../../services/kuafu/contract.ts';
-import type { DayuServices } from '../dayu/services.ts';
-import type { FuxiServices } from '../fuxi/services.ts';
-import type { RunLockServices } from '../run-lock.ts';
+import type { KeeperServices } from '../keepers/services.ts';
 
 /** Dependencies of the RDS activities. */
-export interface RdsServices extends RunLockServices, Pick<DayuServices, 'dayuMaster'>, Pick<FuxiServices, 'fuxiMaster' | 'pangu'> {
-  kuafu: KuafuClient;
+export interface RdsServices extends KeeperServices {
   /** Kuafu addresses of the Nuwa servers. */
   nuwaServers: readonly string[];
 }

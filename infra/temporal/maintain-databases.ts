@@ -1,12 +1,7 @@
-import { type Client, WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
-import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
-import { childrenOf } from '../../services/dayu/client.ts';
-import { FEITIAN_QUEUE, TUBO_SERVICE } from '../../services/fuxi/contract.ts';
-import type { KuafuClient } from '../../services/kuafu/contract.ts';
-import { type NuwaClient, SERVICES_PATH } from '../../services/nuwa/contract.ts';
+import { listLiveNodes } from '../../services/keepers/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { Keepers, purgeDatabase, Records } from '../../services/rds/client.ts';
 import { type Database, REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
@@ -14,6 +9,7 @@ import { primaryOf } from '../../services/rds/core/goals.ts';
 import { DATABASE_METRICS } from '../../services/rds/metrics.ts';
 import { databaseWorkflowId } from '../../services/rds/work-contract.ts';
 import { readRestored } from '../backup/restored-file.ts';
+import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
 
 const POLL_MS = 15_000;
 /**
@@ -22,21 +18,15 @@ const POLL_MS = 15_000;
  */
 const LOST_MS = 10 * 60_000;
 
-export interface MaintenanceServices {
-  nuwa: NuwaClient;
-  kuafu: KuafuClient;
-  pangu: PanguClient;
-  client: Client;
-  log: Logger;
-}
+type Services = MaintenanceServices & { pangu: PanguClient };
 
-export function startDatabaseMaintenance(services: MaintenanceServices): Loop {
+export function startDatabaseMaintenance(services: Services): Loop {
   const round = createMaintenanceRound(services);
   return startLoop({ name: 'rds.care', intervalMs: POLL_MS, clock: systemClock, log: services.log, round: () => round(Date.now()) });
 }
 
 /** One round of RDS maintenance, run by every worker: reports metrics, moves standbys off lost nodes, and purges long-removed databases. */
-export function createMaintenanceRound(services: MaintenanceServices): (nowMs: number) => Promise<void> {
+export function createMaintenanceRound(services: Services): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = services;
   const records = new Records(nuwa);
   const metrics = createMetrics(DATABASE_METRICS);
@@ -46,12 +36,12 @@ export function createMaintenanceRound(services: MaintenanceServices): (nowMs: n
     const instances = await new Keepers(services).instances(database);
     // Without a primary, the lost node may have the only copy of some commits.
     if (!primaryOf(instances) || instances.some((each) => each.node === node)) return;
-    const [workflowId, args] = [databaseWorkflowId(database.name), [{ database: database.name, leave: [node], user: 'rds' }]];
-    await client.workflow
-      .start('rdsChange', { taskQueue: FEITIAN_QUEUE, workflowId, args, staticSummary: `leave ${node}` })
-      .catch((error) => {
-        if (!(error instanceof WorkflowExecutionAlreadyStartedError)) throw error;
-      });
+    const document = { database: database.name, leave: [node], user: 'rds' };
+    await startIfIdle(client, 'rdsChange', {
+      workflowId: databaseWorkflowId(database.name),
+      args: [document],
+      staticSummary: `leave ${node}`,
+    });
     log.warn({ database: database.name, node }, 'rds.node_lost');
   };
 
@@ -60,8 +50,8 @@ export function createMaintenanceRound(services: MaintenanceServices): (nowMs: n
     metrics.instances.reset();
     for (const { name, instances } of databases) metrics.instances.set({ database: name }, instances);
 
-    const tubos = databases.length === 0 ? [] : await childrenOf(nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`);
-    const down = databases.flatMap(({ nodes }) => nodes).filter((node) => !tubos.some(({ path }) => path.endsWith(`/${node}`)));
+    const up = databases.length === 0 ? [] : await listLiveNodes(nuwa);
+    const down = databases.flatMap(({ nodes }) => nodes).filter((node) => !up.includes(node));
     downSinceMs = new Map(down.map((node) => [node, downSinceMs.get(node) ?? nowMs]));
     for (const [node, sinceMs] of downSinceMs) {
       if (nowMs - sinceMs < LOST_MS) continue;

@@ -1,4 +1,3 @@
-import { WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
 import { unless } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
@@ -11,15 +10,14 @@ import { MAINTENANCE, type Maintenance, maintenanceFor } from '../../services/ec
 import { quotaUsageOf, RESOURCES } from '../../services/ecs/core/quota.ts';
 import { GUEST_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { guestWorkflowId, MAINTENANCE_WORKFLOW } from '../../services/ecs/work-contract.ts';
-import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
-import type { MaintenanceServices as Services } from './maintain-databases.ts';
+import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
 
 const POLL_MS = 2_000;
 const IDLE_POLL_MS = 15_000;
 
 /** Reports metrics of ECS guests, and starts the workflow `ecsCare` for guests that need recovery. Every worker runs this loop. */
-export function startGuestMaintenance(services: Omit<Services, 'pangu'> & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
+export function startGuestMaintenance(services: MaintenanceServices & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
   const report = createReport();
   /** Pending action of each guest, by guest id. `dueMs` is when its workflow is started next. */
@@ -34,13 +32,8 @@ export function startGuestMaintenance(services: Omit<Services, 'pangu'> & { dayu
 
   const start = async ({ name }: Guest, action: Maintenance): Promise<boolean> => {
     if ((action === 'failOver' || action === 'retryBoot') && !(await mayBoot(name))) return false;
-    const options = { taskQueue: FEITIAN_QUEUE, workflowId: guestWorkflowId(name), staticSummary: `${action} ${name}` };
-    try {
-      await client.workflow.start(MAINTENANCE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] });
-    } catch (error) {
-      if (error instanceof WorkflowExecutionAlreadyStartedError) return false;
-      throw error;
-    }
+    const options = { workflowId: guestWorkflowId(name), staticSummary: `${action} ${name}` };
+    if (!(await startIfIdle(client, MAINTENANCE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] }))) return false;
     log.info({ machine: name, care: action }, 'ecs.care');
     return true;
   };

@@ -7,6 +7,7 @@
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import { resourceName } from '../keepers/contract.ts';
 
 export const ECS_CODES = [
   'InvalidMachine', // a document has errors
@@ -63,10 +64,7 @@ export const OUTSIDE = 'outside';
 export const NODES = 'nodes';
 export const SSH_PORT = 22;
 
-export const guestName = z
-  .string()
-  .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
-  .refine((name) => name !== OUTSIDE && name !== NODES, 'is reserved for rules');
+export const guestName = resourceName().refine((name) => name !== OUTSIDE && name !== NODES, 'is reserved for rules');
 /** Name of an image or a snapshot. */
 export const diskName = z
   .string()

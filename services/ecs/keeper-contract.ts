@@ -43,8 +43,6 @@ export const keeperStatusSchema = z.object({
 export type KeeperStatus = z.output<typeof keeperStatusSchema>;
 
 export const KEEPER_SERVICE = 'ecs-keeper';
-/** The name under which a keeper is registered. */
-export const keeperName = (id: string, node: string): string => `${id}.${node}`;
 
 const named = z.object({ machine: z.string() });
 const access = (operation: 'read' | 'run' | 'peer') =>

@@ -1,12 +1,11 @@
 import { unless } from '../base/errors.ts';
-import { childrenOf } from '../dayu/client.ts';
+import { askStatus, listKeepers } from '../keepers/client.ts';
+import { keeperName } from '../keepers/contract.ts';
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
 import type { GuestRef } from './contract.ts';
-import { KEEPER_SERVICE, type KeeperStatus, keeperName, keeperService } from './keeper-contract.ts';
+import { KEEPER_SERVICE, type KeeperStatus, keeperService } from './keeper-contract.ts';
 
-/** Short, because a keeper answers from memory. */
-const STATUS_MS_MAX = 3_000;
 const DIRECTORY = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
@@ -25,11 +24,8 @@ export class Keepers {
 
   /** @returns a function that gives the nodes on which a guest has a registered keeper */
   async registered(): Promise<(guest: GuestRef) => string[]> {
-    const paths = (await childrenOf(this.#nuwa, DIRECTORY)).map(({ path }) => path);
-    return ({ id }) => {
-      const prefix = `${DIRECTORY}/${keeperName(id, '')}`;
-      return paths.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
-    };
+    const keepersOf = await listKeepers(this.#nuwa, KEEPER_SERVICE);
+    return ({ id }) => keepersOf(id).map(({ node }) => node);
   }
 
   /** A client for the guest's keeper on `node`; undefined if none is registered. */
@@ -41,9 +37,6 @@ export class Keepers {
   /** Undefined if the keeper does not answer. Errors: PermissionDenied. */
   async status(guest: OnNode): Promise<KeeperStatus | undefined> {
     const keeper = await this.of(guest);
-    return await keeper?.status({ machine: guest.name }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
-      if (error?.code === 'PermissionDenied') throw error;
-      return undefined;
-    });
+    return keeper && (await askStatus((options) => keeper.status({ machine: guest.name }, options)));
   }
 }

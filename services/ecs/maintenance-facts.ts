@@ -1,8 +1,8 @@
 import { childrenOf } from '../dayu/client.ts';
-import { TUBO_SERVICE } from '../fuxi/contract.ts';
 import { storedDrains } from '../fuxi/settings-contract.ts';
+import { listLiveNodes } from '../keepers/client.ts';
 import type { KuafuClient } from '../kuafu/contract.ts';
-import { type NuwaClient, SERVICES_PATH } from '../nuwa/contract.ts';
+import type { NuwaClient } from '../nuwa/contract.ts';
 import type { GuestRef } from './contract.ts';
 import type { MaintenanceFacts } from './core/maintenance.ts';
 import { Keepers } from './keepers.ts';
@@ -12,12 +12,11 @@ export async function readMaintenanceFacts(member: {
   nuwa: NuwaClient;
   kuafu: KuafuClient;
 }): Promise<(guest: GuestRef) => MaintenanceFacts> {
-  const [tubos, drains, keepersOf] = await Promise.all([
-    childrenOf(member.nuwa, `${SERVICES_PATH}/${TUBO_SERVICE}`),
+  const [up, drains, keepersOf] = await Promise.all([
+    listLiveNodes(member.nuwa),
     childrenOf(member.nuwa, storedDrains.path),
     new Keepers(member).registered(),
   ]);
-  const up = tubos.map(({ path }) => path.slice(path.lastIndexOf('/') + 1));
   const drained = drains.flatMap((node) => storedDrains.read(node)?.[0] ?? []);
   return (guest) => ({ up, drained, keepers: keepersOf(guest) });
 }

@@ -1,45 +1,32 @@
 /** The guests' records and the quotas, in Nuwa. */
 import { hasCode, unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
-import type { NuwaClient, Operation } from '../nuwa/contract.ts';
+import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
+import type { Operation } from '../nuwa/contract.ts';
 import { EcsError, GUEST_RECORDS_PATH, type Guest, type GuestRef, guestSchema, keysPath, QUOTAS_PATH, type Quotas } from './contract.ts';
 import { assertQuotas } from './core/quota.ts';
 
 const recordPath = (name: string): string => `${GUEST_RECORDS_PATH}/${name}`;
-const parse = (value: Uint8Array): unknown => JSON.parse(Buffer.from(value).toString());
-const encode = (data: unknown): Buffer => Buffer.from(JSON.stringify(data));
 /** Preserves unknown fields, because a keeper runs its old code through an upgrade and also writes the record. */
-export const parseGuest = (value: Uint8Array): Guest => guestSchema.loose().parse(parse(value));
+export const parseGuest = (value: Uint8Array): Guest => guestSchema.loose().parse(decodeRecord(value));
 
-export class Guests {
-  readonly #nuwa: NuwaClient;
+export class Guests extends RecordStore<Guest> {
+  protected readonly directory = GUEST_RECORDS_PATH;
+  protected readonly parse = parseGuest;
 
-  constructor(nuwa: NuwaClient) {
-    this.#nuwa = nuwa;
-  }
-
-  async list(): Promise<Guest[]> {
-    return (await childrenOf(this.#nuwa, GUEST_RECORDS_PATH)).map(({ value }) => parseGuest(value));
-  }
-
-  async find(name: string): Promise<Guest | undefined> {
-    return (await this.#read(name))?.machine;
-  }
-
-  /** Errors: UnknownMachine. */
-  async get(name: string): Promise<Guest> {
-    return (await this.find(name)) ?? unknown(name);
+  protected unknown(name: string): never {
+    throw new EcsError('UnknownMachine', `there is no guest ${name}; see: feitian ecs ls`);
   }
 
   /** Changes one record. `decide` may be called several times, and returns undefined for no change. Errors: UnknownMachine, those of `decide`. */
   update({ name, id }: GuestRef, decide: (guest: Guest) => Partial<Guest> | undefined): Promise<Guest> {
     return retryOnConflict(async () => {
-      const found = await this.#read(name);
-      if (found?.machine.id !== id) return unknown(name);
-      const change = decide(found.machine);
-      if (!change) return found.machine;
-      const after = { ...found.machine, ...change, revision: found.machine.revision + 1 };
-      await this.#nuwa.set(recordPath(name), encode(after), { version: found.version });
+      const found = await this.read(name);
+      if (found?.record.id !== id) return this.unknown(name);
+      const change = decide(found.record);
+      if (!change) return found.record;
+      const after = { ...found.record, ...change, revision: found.record.revision + 1 };
+      await this.nuwa.set(recordPath(name), encodeRecord(after), { version: found.version });
       return after;
     });
   }
@@ -51,23 +38,23 @@ export class Guests {
   admit(decide: (all: Guest[]) => Guest[] | Promise<Guest[]>): Promise<Guest[]> {
     return retryOnConflict(async () => {
       const { quotas, write } = await this.#quotas();
-      const nodes = await childrenOf(this.#nuwa, GUEST_RECORDS_PATH);
+      const nodes = await childrenOf(this.nuwa, GUEST_RECORDS_PATH);
       const all = nodes.map(({ value }) => parseGuest(value));
       const changed = (await decide(all)).map((guest) => ({ ...guest, revision: guest.revision + 1 }));
       assertQuotas(quotas, all, [...all.filter(({ name }) => !changed.some((each) => each.name === name)), ...changed]);
       const operations = changed.map((guest): Operation => {
-        const [path, value] = [recordPath(guest.name), encode(guest)];
+        const [path, value] = [recordPath(guest.name), encodeRecord(guest)];
         const version = nodes.find((node) => node.path === path)?.version;
         return version === undefined ? { kind: 'create', path, value, parents: true } : { kind: 'set', path, value, version };
       });
-      await this.#nuwa.transact([write(quotas), ...operations]);
+      await this.nuwa.transact([write(quotas), ...operations]);
       return changed;
     });
   }
 
   async remove({ name, id }: GuestRef): Promise<void> {
-    await this.#nuwa.delete(keysPath(id)).catch(unless('NoNode'));
-    if ((await this.find(name))?.id === id) await this.#nuwa.delete(recordPath(name)).catch(unless('NoNode'));
+    await this.nuwa.delete(keysPath(id)).catch(unless('NoNode'));
+    if ((await this.find(name))?.id === id) await this.nuwa.delete(recordPath(name)).catch(unless('NoNode'));
   }
 
   async quotas(): Promise<Quotas> {
@@ -78,7 +65,7 @@ export class Guests {
     return retryOnConflict(async () => {
       const { quotas, write } = await this.#quotas();
       const after = decide(quotas);
-      await this.#nuwa.transact([write(after)]);
+      await this.nuwa.transact([write(after)]);
       return after;
     });
   }
@@ -86,27 +73,13 @@ export class Guests {
   /** Reads the quotas. The operation from `write` fails if they have been written since. */
   async #quotas(): Promise<{ quotas: Quotas; write(quotas: Quotas): Operation }> {
     const path = QUOTAS_PATH;
-    const node = await this.#nuwa.get(path).catch(unless('NoNode'));
-    if (!node) return { quotas: {}, write: (quotas) => ({ kind: 'create', path, value: encode(quotas), parents: true }) };
+    const node = await this.nuwa.get(path).catch(unless('NoNode'));
+    if (!node) return { quotas: {}, write: (quotas) => ({ kind: 'create', path, value: encodeRecord(quotas), parents: true }) };
     return {
-      quotas: parse(node.value) as Quotas,
-      write: (quotas) => ({ kind: 'set', path, value: encode(quotas), version: node.version }),
+      quotas: decodeRecord(node.value) as Quotas,
+      write: (quotas) => ({ kind: 'set', path, value: encodeRecord(quotas), version: node.version }),
     };
   }
-
-  async #read(name: string): Promise<{ machine: Guest; version: number } | undefined> {
-    try {
-      const { value, version } = await this.#nuwa.get(recordPath(name));
-      return { machine: parseGuest(value), version };
-    } catch (error) {
-      if (hasCode(error, 'NoNode', 'BadPath')) return undefined;
-      throw error;
-    }
-  }
-}
-
-function unknown(name: string): never {
-  throw new EcsError('UnknownMachine', `there is no guest ${name}; see: feitian ecs ls`);
 }
 
 /** Retries an optimistic read-modify-write until it has no conflict. */

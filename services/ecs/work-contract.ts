@@ -78,19 +78,6 @@ export const ruleSchema = z
   });
 export type Rule = z.output<typeof ruleSchema>;
 
-/** Any of the schemas above. */
-export type DocumentSchema<Document> = z.ZodType<Document>;
-
-/** Answer of the query `progress`. */
-export interface GuestProgress {
-  machine: string;
-  phase: 'running' | 'done' | 'failed' | 'cancelled';
-  /** The steps so far. The last one is in progress. */
-  steps: string[];
-  startedAtMs: number;
-  finishedAtMs?: number;
-}
-
 /** The result of each workflow. */
 export interface GuestResult {
   machine: string;

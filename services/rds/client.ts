@@ -3,6 +3,6 @@ export { findSpan, storeOf } from './backup-store.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';
 export { passwordOf, readKey } from './passwords.ts';
 export { purgeDatabase } from './purge.ts';
-export { deleteTree, type RecordChange, Records } from './records.ts';
+export { deleteTree, Records } from './records.ts';
 export { rejectedParameters } from './rejected-parameters.ts';
 export { zookeeperAddresses } from './zookeeper.ts';

@@ -7,6 +7,7 @@
  */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
+import { resourceName } from '../keepers/contract.ts';
 
 export const RDS_CODES = [
   'InvalidDatabase', // a document has errors; details.problems
@@ -49,10 +50,7 @@ const GIB = 1024 ** 3;
 
 const RESERVED = /^(postgres|template[01]|public|none|all|pgbouncer|replication|pg_.*|feitian_.*)$/;
 const notReserved = (name: string): boolean => !RESERVED.test(name);
-export const databaseName = z
-  .string()
-  .regex(/^[a-z]([a-z0-9-]{0,28}[a-z0-9])?$/, 'must be 1 to 30 lower-case letters, digits and "-", and begin with a letter')
-  .refine(notReserved, 'is reserved in Postgres');
+export const databaseName = resourceName().refine(notReserved, 'is reserved in Postgres');
 export const userName = z
   .string()
   .regex(/^[a-z][a-z0-9_-]{0,39}$/, 'must be 1 to 40 lower-case letters, digits, "_" and "-", and begin with a letter')

@@ -72,8 +72,6 @@ export const instanceSchema = z.object({
 export type DatabaseInstance = z.output<typeof instanceSchema>;
 
 export const KEEPER_SERVICE = 'rds-keeper';
-/** The name under which a keeper is registered. */
-export const keeperName = (id: string, node: string): string => `${id}.${node}`;
 
 const named = z.object({ database: z.string() });
 const access = (operation: 'read' | 'run') =>

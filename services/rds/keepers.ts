@@ -1,12 +1,9 @@
-import { childrenOf } from '../dayu/client.ts';
+import { askStatus, listKeepers } from '../keepers/client.ts';
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
-import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../nuwa/contract.ts';
+import type { NuwaClient } from '../nuwa/contract.ts';
 import type { Database } from './contract.ts';
 import { primaryOf } from './core/goals.ts';
-import { type DatabaseInstance, KEEPER_SERVICE, keeperName, keeperService } from './keeper-contract.ts';
-
-/** Short, because a keeper answers from memory. */
-const STATUS_MS_MAX = 3_000;
+import { type DatabaseInstance, KEEPER_SERVICE, keeperService } from './keeper-contract.ts';
 
 export type KeeperClient = ServiceClient<typeof keeperService>;
 
@@ -22,10 +19,8 @@ export class Keepers {
 
   /** Clients for the database's registered keepers, by node. */
   async of({ id }: Pick<Database, 'id'>): Promise<Map<string, KeeperClient>> {
-    const directory = `${SERVICES_PATH}/${KEEPER_SERVICE}`;
-    const own = (await childrenOf(this.#nuwa, directory)).filter(({ path }) => path.startsWith(`${directory}/${keeperName(id, '')}`));
-    const infos = own.map(({ value }) => parseServiceInfo(value));
-    return new Map(infos.map(({ node, address }) => [node!, this.#kuafu.service(keeperService, address)]));
+    const own = (await listKeepers(this.#nuwa, KEEPER_SERVICE))(id);
+    return new Map(own.map(({ node, address }) => [node, this.#kuafu.service(keeperService, address)]));
   }
 
   /** The statuses of the keepers that answer. Errors: PermissionDenied. */
@@ -43,10 +38,6 @@ export class Keepers {
 }
 
 async function askAll(keepers: ReadonlyMap<string, KeeperClient>, database: string): Promise<DatabaseInstance[]> {
-  const ask = (keeper: KeeperClient): Promise<DatabaseInstance | undefined> =>
-    keeper.status({ database }, { timeoutMs: STATUS_MS_MAX }).catch((error) => {
-      if (error?.code === 'PermissionDenied') throw error;
-      return undefined;
-    });
+  const ask = (keeper: KeeperClient) => askStatus((options) => keeper.status({ database }, options));
   return (await Promise.all([...keepers.values()].map(ask))).filter((each) => each !== undefined);
 }

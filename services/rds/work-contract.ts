@@ -70,19 +70,6 @@ export const upgradeSchema = z.strictObject({ ...common, version: majorVersion.o
 /** `force`: remove the database even if no final backup can be made. */
 export const removeSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
 
-/** Any of the schemas above. */
-export type DocumentSchema<Document> = z.ZodType<Document>;
-
-/** Answer of the query `progress`. */
-export interface DatabaseProgress {
-  database: string;
-  phase: 'running' | 'done' | 'failed' | 'cancelled';
-  /** The steps so far. The last one is in progress. */
-  steps: string[];
-  startedAtMs: number;
-  finishedAtMs?: number;
-}
-
 /** The result of each workflow. It never contains a password. */
 export interface DatabaseResult {
   database: string;

@@ -7,36 +7,36 @@ import { unfinishedMessage } from '../../services/ecs/core/findings.ts';
 import { enginesFor, type ProbedNode, placeGuests, whatIsMissing } from '../../services/ecs/core/placement.ts';
 import { type Create, createSchema, type GuestResult, namesOf } from '../../services/ecs/work-contract.ts';
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
+import type { KeeperRun } from '../keepers/run.ts';
+import { orUndo } from '../keepers/steps.ts';
 import { GuestSteps } from './guest-steps.ts';
 import { probeNodes } from './probe-nodes.ts';
-import { long, quick, type WorkflowContext, withLocks } from './run.ts';
+import { long, quick, withLocks } from './run.ts';
 
 type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 
 export function ecsCreate(document: unknown): Promise<GuestResult> {
-  return withLocks(createSchema, document, async (work, create) => {
-    if (work.found[0]?.phase) throw new EcsError('MachineExists', unfinishedMessage(work.found[0]));
-    if (work.found[0]) throw new EcsError('MachineExists', `there is a guest ${work.found[0].name} already; choose another name`);
+  return withLocks(createSchema, document, async (run, create, [found]) => {
+    if (found?.phase) throw new EcsError('MachineExists', unfinishedMessage(found));
+    if (found) throw new EcsError('MachineExists', `there is a guest ${found.name} already; choose another name`);
     const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
-    const { drafts, notes } = await plan(work, create, origin);
+    const { drafts, notes } = await plan(run, create, origin);
     const added = await CancellationScope.nonCancellable(() =>
       quick.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
     );
-    const all = added.map((guest) => new GuestSteps(work, guest));
-    try {
+    const all = added.map((guest) => new GuestSteps(run, guest));
+    const start = async (): Promise<void> => {
       notes.push(...new Set((await allOrNone(all.map((steps) => () => make(steps, origin)))).flat()));
       await Promise.all(all.map((steps) => steps.change({ phase: null })));
-    } catch (error) {
-      await CancellationScope.nonCancellable(() => Promise.all(all.map(undo)));
-      throw error;
-    }
+    };
+    await orUndo(start, () => Promise.all(all.map(undo)));
     const ready = added.map(({ name, node }) => `${name} on ${node}`).join(', ');
     const kind = kindOf(added[0]!.engine);
     return [`${ready} ${added.length > 1 ? `are ready, as ${kind}s` : `is ready, as a ${kind}`}`, ...notes].join('. ');
   });
 }
 
-async function plan({ step, user }: WorkflowContext, create: Create, origin: Origin) {
+async function plan({ step, user }: KeeperRun, create: Create, origin: Origin) {
   const defaults = origin.machine ?? { ...SIZE_DEFAULT, quotaGroup: DEFAULT_GROUP, keys: [] };
   const { cpu = defaults.cpu, memoryMiB = defaults.memoryMiB, quotaGroup = defaults.quotaGroup, keys } = create;
   const { diskBytes = origin.machine ? origin.bytes : Math.max(defaults.diskBytes, origin.bytes) } = create;

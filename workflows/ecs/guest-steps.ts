@@ -1,15 +1,16 @@
 /** Steps on one guest that several ECS workflows share. */
-import { CancellationScope, executeChild, ParentClosePolicy, uuid4 } from '@temporalio/workflow';
+import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
 import { applicationOf, EcsError, type Engine, type Guest } from '../../services/ecs/contract.ts';
 import { unfinishedMessage } from '../../services/ecs/core/findings.ts';
 import { enginesAfter, placeGuests } from '../../services/ecs/core/placement.ts';
 import type { Boot, KeeperStatus } from '../../services/ecs/keeper-contract.ts';
-import type { DocumentSchema, GuestResult } from '../../services/ecs/work-contract.ts';
-import { agentOf, describeAgentFailure } from '../dayu/agent-requests.ts';
+import type { GuestResult } from '../../services/ecs/work-contract.ts';
+import type { DocumentSchema } from '../../services/keepers/contract.ts';
+import type { KeeperRun } from '../keepers/run.ts';
+import { changeRecord, isRolledOut, rollOut, stopKeeper } from '../keepers/steps.ts';
 import { probeNodes } from './probe-nodes.ts';
-import { long, quick, type WorkflowContext, withLocks } from './run.ts';
+import { long, type Outcome, quick, withLocks } from './run.ts';
 
 export type Facts = Awaited<ReturnType<Activities['lookAtMachine']>>;
 type Change = Parameters<Activities['changeMachine']>[0]['change'];
@@ -32,45 +33,37 @@ export interface PlacementOptions {
 export function withGuest<Document extends { machine: string; user: string }>(
   schema: DocumentSchema<Document>,
   given: unknown,
-  act: (steps: GuestSteps, document: Document) => Promise<string | Omit<GuestResult, 'machine'>>,
+  act: (steps: GuestSteps, document: Document) => Promise<Outcome>,
   { inAnyPhase = false } = {},
 ): Promise<GuestResult> {
-  return withLocks(schema, given, (work, document) => {
-    const [guest] = work.found;
+  return withLocks(schema, given, (run, document, [guest]) => {
     if (!guest) throw new EcsError('UnknownMachine', `there is no guest ${document.machine}; see: feitian ecs ls`);
     if (guest.phase && !inAnyPhase) throw new EcsError('NotPossible', unfinishedMessage(guest));
-    return act(new GuestSteps(work, guest), document);
+    return act(new GuestSteps(run, guest), document);
   });
 }
 
 export class GuestSteps {
   readonly name: string;
-  readonly step: WorkflowContext['step'];
+  readonly step: KeeperRun['step'];
   /** The guest's record, as of the last change. */
   guest: Guest;
-  readonly #work: WorkflowContext;
+  readonly #run: KeeperRun;
 
-  constructor(work: WorkflowContext, guest: Guest) {
-    this.#work = work;
+  constructor(run: KeeperRun, guest: Guest) {
+    this.#run = run;
     this.guest = guest;
     this.name = guest.name;
-    this.step = work.step;
+    this.step = run.step;
   }
 
-  /** Updates the record. Not cancellable, so that the workflow always knows what the record says. */
   async change(change: Change): Promise<void> {
-    const [summary, guest] = [`record ${Object.keys(change).join(', ')}`, this.#named];
-    this.guest = await CancellationScope.nonCancellable(() =>
-      quick.changeMachine.executeWithOptions({ summary }, [{ machine: guest, change }]),
-    );
+    this.guest = await changeRecord(quick.changeMachine, { machine: this.#named, change });
   }
 
   /** Like `change`, for changes that count against the quota. */
   async enlarge(change: Partial<Guest>): Promise<void> {
-    const [summary, guest] = [`record ${Object.keys(change).join(', ')}`, this.#named];
-    this.guest = await CancellationScope.nonCancellable(() =>
-      quick.enlargeMachine.executeWithOptions({ summary }, [{ machine: guest, change }]),
-    );
+    this.guest = await changeRecord(quick.enlargeMachine, { machine: this.#named, change });
   }
 
   inspect(): Promise<Facts> {
@@ -103,14 +96,8 @@ export class GuestSteps {
     return CancellationScope.nonCancellable(async () => {
       const version = await quick.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.guest]);
       const gate = { bakeMs: 0, healthyWithinMs: 120_000, health: 'none' };
-      const result: RolloutResult = await executeChild('dayuRollout', {
-        workflowId: rolloutWorkflowId(application, uuid4().slice(0, 6)),
-        args: [{ application, version, user: this.#work.user, targets: { nodes: [node] }, canary: 0, gate }],
-        parentClosePolicy: ParentClosePolicy.ABANDON,
-        staticSummary: summary,
-      });
-      if (result.outcome !== 'done' && result.outcome !== 'unchanged')
-        throw new EcsError('NotPossible', `the rollout was ${result.outcome}`);
+      const result = await rollOut(summary, { application, version, user: this.#run.user, targets: { nodes: [node] }, canary: 0, gate });
+      if (!isRolledOut(result)) throw new EcsError('NotPossible', `the rollout was ${result.outcome}`);
     });
   }
 
@@ -119,12 +106,8 @@ export class GuestSteps {
     const release = async (node: string): Promise<void> => {
       const options = this.step(`end the keeper of ${this.name} on ${node}`);
       if (up.includes(node))
-        await agentOf(node)
-          .removeApplication.executeWithOptions({ ...options, scheduleToStartTimeout: '10 seconds' }, [
-            { application: applicationOf(this.name) },
-          ])
-          .catch((error) => this.step(describeAgentFailure(node, error)));
-      await quick.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#work.holder }]);
+        await stopKeeper(this.#run, applicationOf(this.name), node, { ...options, scheduleToStartTimeout: '10 seconds' });
+      await quick.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#run.holder }]);
     };
     const others = [...new Set([...placed, ...keepers])].filter((node) => node !== this.guest.node);
     await CancellationScope.nonCancellable(() => Promise.all(others.map(release)));

@@ -10,8 +10,9 @@ import {
   stayingNodes,
 } from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
+import { orUndo } from '../keepers/steps.ts';
 import { noteRebuild, prepareMove, primaryIn, reopen, restartAll, switchTo } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, guardsMoves, long, orUndo, quick, withDatabase } from './run.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, long, quick, withDatabase } from './run.ts';
 
 export function rdsChange(document: unknown): Promise<DatabaseResult> {
   return withDatabase(changeSchema, document, async (run, change) => {

@@ -4,7 +4,8 @@ import { needsOf } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
 import { createSchema, type DatabaseResult, restoreSchema } from '../../services/rds/work-contract.ts';
 import { agentOf } from '../dayu/agent-requests.ts';
-import { type DatabaseRun, failure, guardsMoves, long, orUndo, quick, withDatabase } from './run.ts';
+import { orUndo } from '../keepers/steps.ts';
+import { type DatabaseRun, failure, guardsMoves, long, quick, withDatabase } from './run.ts';
 
 export function rdsCreate(document: unknown): Promise<DatabaseResult> {
   return withDatabase(createSchema, document, async (run, create) => {

@@ -1,6 +1,7 @@
 /** Workflow steps for switchovers and rolling restarts. */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
-import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo } from './run.ts';
+import { orUndo } from '../keepers/steps.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long } from './run.ts';
 
 /** Reverts what an interrupted workflow has left in the record, and starts missing keepers. */
 export async function reopen(run: DatabaseRun): Promise<Facts> {

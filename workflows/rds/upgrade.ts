@@ -12,9 +12,10 @@ import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
+import { orUndo } from '../keepers/steps.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { noteRebuild, prepareMove, primaryIn, reopen, restartAll } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, orUndo, quick, withDatabase } from './run.ts';
+import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, quick, withDatabase } from './run.ts';
 
 export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   return withDatabase(upgradeSchema, document, async (run, { version }) => {

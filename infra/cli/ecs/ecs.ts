@@ -1,19 +1,19 @@
 import type { Command } from 'commander';
 import { Guests } from '../../../services/ecs/client.ts';
 import { applicationOf, lockPath } from '../../../services/ecs/contract.ts';
+import { SHUTDOWN_MS_MAX } from '../../../services/ecs/core/service.ts';
+import { KEEPER_SERVICE } from '../../../services/ecs/keeper-contract.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { listInstanceLogs } from '../../connect/dayu.ts';
 import { print, say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { sanitizeText } from '../../terminal/sanitize.ts';
-import { printLogs } from '../dayu/instance-logs.ts';
 import { activeWorkflow } from '../shared/active-workflow.ts';
 import { wholeNumber } from '../shared/arguments.ts';
+import { type LogOptions, printKeeperLogs } from '../shared/keeper-logs.ts';
+import { registerKeep } from '../shared/run-keeper.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attachConsole, serveScreen } from './console.ts';
 import { diskProblems } from './disk-problems.ts';
 import { registerImages } from './ecs-image.ts';
-import { registerKeep } from './ecs-keep.ts';
 import { registerQuota } from './ecs-quota.ts';
 import { registerRules } from './ecs-rules.ts';
 import { registerChanges, registerCreate } from './ecs-work.ts';
@@ -83,18 +83,13 @@ export function register(program: Command): void {
   verb(ecs, 'logs <name>', "print the end of a guest's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'how many lines', wholeNumber, 50)
-    .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number }) => {
-      const { follow = false, lines, json } = options;
-      const application = applicationOf(name);
-      // A guest whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
-      if ((await listInstanceLogs(member, application).catch(() => [])).length === 0) await new Guests(member.nuwa).get(name);
-      const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
-      await untilInterrupted((signal) => printLogs(member, { application }, { lines, follow, signal, print: show }));
-    });
+    .run(onCluster, (member: Membership, name: string, options: LogOptions) =>
+      printKeeperLogs(member, applicationOf(name), options, () => new Guests(member.nuwa).get(name)),
+    );
 
   registerChanges(ecs);
   registerRules(ecs);
   registerQuota(ecs);
   registerImages(ecs);
-  registerKeep(ecs);
+  registerKeep(ecs, KEEPER_SERVICE, SHUTDOWN_MS_MAX, async () => (await import('../../../services/ecs/keeper/server.ts')).startKeeper);
 }

@@ -1,17 +1,16 @@
 import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
+import { STOP_MS_MAX } from '../../../services/rds/core/service.ts';
+import { KEEPER_SERVICE } from '../../../services/rds/keeper-contract.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { listInstanceLogs } from '../../connect/dayu.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { sanitizeText } from '../../terminal/sanitize.ts';
-import { printLogs } from '../dayu/instance-logs.ts';
 import { wholeNumber } from '../shared/arguments.ts';
+import { type LogOptions, printKeeperLogs } from '../shared/keeper-logs.ts';
+import { registerKeep } from '../shared/run-keeper.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { addressOf, loginOf } from './address.ts';
 import { runPsql } from './psql.ts';
-import { registerKeep } from './rds-keep.ts';
 import { registerUsers } from './rds-users.ts';
 import { registerChanges, registerCreate } from './rds-work.ts';
 import { allStatuses, listText, removedText, statusOf, statusText } from './status.ts';
@@ -86,14 +85,12 @@ export function register(program: Command): void {
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'lines of each instance', wholeNumber, 50)
     .option('--node <name>', 'only the instance on this node')
-    .run(onCluster, async (member: Membership, name: string, options: VerbOptions & { follow?: boolean; lines: number; node?: string }) => {
-      const { follow = false, lines, node, json } = options;
-      // A database whose creation failed has no record but still has logs. Only fail for an unknown name if there are none.
-      if ((await listInstanceLogs(member, applicationOf(name)).catch(() => [])).length === 0) await new Records(member.nuwa).get(name);
-      const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
-      await untilInterrupted((signal) =>
-        printLogs(member, { application: applicationOf(name), node }, { lines, follow, signal, print: show }),
-      );
-    });
-  registerKeep(rds);
+    .run(onCluster, (member: Membership, name: string, options: LogOptions) =>
+      printKeeperLogs(member, applicationOf(name), options, () => new Records(member.nuwa).get(name)),
+    );
+  registerKeep(rds, KEEPER_SERVICE, STOP_MS_MAX, async () => {
+    const { startKeeper } = await import('../../../services/rds/keeper/server.ts');
+    const { databasePrograms } = await import('../../setup/database-programs.ts');
+    return (config, start) => startKeeper(config, { ...start, programs: databasePrograms(config.node!.id) });
+  });
 }

@@ -1,22 +1,30 @@
-import type { Logger } from '../../../services/base/log.ts';
-import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
+import type { Command } from 'commander';
 import { BUILT_IN_CONFIG } from '../../../services/dayu/contract.ts';
-import { UsageError } from '../../terminal/action.ts';
+import type { KeeperStart } from '../../../services/keepers/contract.ts';
+import type { RoleConfig, RunningRole } from '../../../services/roles/config-contract.ts';
+import { action, UsageError } from '../../terminal/action.ts';
 
-/** Starts a keeper. `write` takes the output lines of the program that the keeper supervises. */
-type StartKeeper = (config: RoleConfig, output: { log: Logger; write(line: string): void }) => Promise<RunningRole>;
+type LoadKeeper = () => Promise<(config: RoleConfig, start: KeeperStart) => Promise<RunningRole>>;
 
-/** Runs a keeper, a built-in Dayu role, in this process. `stopMsMax` is how long its supervised program may take to stop. */
-export async function runKeeper(role: string, stopMsMax: number, start: StartKeeper): Promise<void> {
+/** Adds the internal command `keep`, with which Dayu's agent runs a keeper. `stopMsMax` is how long its supervised program may take to stop. */
+export function registerKeep(parent: Command, role: string, stopMsMax: number, load: LoadKeeper): void {
+  parent
+    .command('keep <name> <id>', { hidden: true })
+    .action(action((name: string, id: string) => runKeeper({ name, id }, role, stopMsMax, load)));
+}
+
+async function runKeeper(resource: { name: string; id: string }, role: string, stopMsMax: number, load: LoadKeeper): Promise<void> {
   const given = process.env[BUILT_IN_CONFIG];
   if (!given) throw new UsageError("this command is started by a node's agent");
-  const [{ createLogger, createWriter }, { runRoles }] = await Promise.all([
+  const [{ createLogger, createWriter }, { runRoles }, startKeeper] = await Promise.all([
     import('../../../services/base/log.ts'),
     import('../cluster/run-roles.ts'),
+    load(),
   ]);
   const writer = createWriter();
   const log = createLogger({ role }, undefined, writer);
   const write = (line: string): void => void writer.write(`${line}\n`);
   const configs = [JSON.parse(given) as RoleConfig];
-  await runRoles({ roles: [role], configs, start: (_role, config) => start(config, { log, write }), stopMsMax: stopMsMax + 10_000, log });
+  const start = (_role: string, config: RoleConfig) => startKeeper(config, { ...resource, env: process.env, log, write });
+  await runRoles({ roles: [role], configs, start, stopMsMax: stopMsMax + 10_000, log });
 }

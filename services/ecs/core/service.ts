@@ -36,10 +36,4 @@ export const routesOf = ({ ports }: Pick<Guest, 'ports'>): Record<string, number
 export const sshPortOf = (guest: Pick<Guest, 'ports'>): number | undefined => routesOf(guest)[routeOf(SSH_PORT)];
 
 /** Router ports for guests. The range lies below that of the databases. */
-const PORTS = { first: 10_000, count: 5_000 };
-
-/** Starts at an offset derived from the id, so that clusters on one host rarely want the same port. */
-export function* candidatePorts(id: string): Generator<number> {
-  const start = Number.parseInt(id.slice(0, 6), 16);
-  for (let i = 0; i < PORTS.count; i++) yield PORTS.first + ((start + i) % PORTS.count);
-}
+export const ROUTER_PORTS = { first: 10_000, step: 1 };

@@ -1,32 +1,23 @@
 /** Entry point of a keeper, the process that Dayu starts to run one guest. */
-import { createServer } from 'node:http';
 import { systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { listenAt } from '../../base/listen-at.ts';
-import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
+import { serveHealthCheck } from '../../keepers/client.ts';
+import { type KeeperStart, keeperName } from '../../keepers/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed } from '../../nuwa/contract.ts';
 import { createPangu } from '../../pangu/client.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { type BridgeEntry, followBridges, hostIdentity } from '../bridge/registry.ts';
-import { EcsError, GUEST_RECORDS_PATH, type Guest, type GuestRef } from '../contract.ts';
-import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
+import { EcsError, GUEST_RECORDS_PATH, type Guest } from '../contract.ts';
+import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Guests, parseGuest } from '../records.ts';
 import { clusterHosts } from './cluster-hosts.ts';
 import { GuestConsole } from './console.ts';
 import { keeperCalls } from './handlers.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
-
-export interface KeeperStart extends GuestRef {
-  /** The environment variables set by Dayu. */
-  env: NodeJS.ProcessEnv;
-  /** Logs a console line. Must not block on the disk. */
-  write(line: string): void;
-  log: Logger;
-}
 
 const HOSTS_EVERY_MS = 60_000;
 
@@ -70,11 +61,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
           keeper.stop();
           return keeperLoop;
         });
-        // Health endpoint: Dayu's agent kills a keeper that does not answer here.
-        await listenAt(
-          createServer((_request, response) => response.end()),
-          `127.0.0.1:${env.PORT_KEEPER}`,
-        );
+        await serveHealthCheck(env);
         const over = new Promise<string>((resolve) => {
           keeperLoop.catch((error) => resolve(messageOf(error)));
           void ended.then(() => signal.aborted || resolve('the records of guests cannot be followed'));

@@ -38,10 +38,5 @@ export function descriptorOf({ name, id, cpu, memoryMiB }: Database) {
   };
 }
 
-const PORTS = { first: 15_000, count: 5_000 };
-
-/** Even ports; the next port is for reads. Starts at an offset derived from the id, so that clusters on one host rarely want the same port. */
-export function* candidatePorts(id: string): Generator<number> {
-  const start = 2 * Number.parseInt(id.slice(0, 6), 16);
-  for (let i = 0; i < PORTS.count; i += 2) yield PORTS.first + ((start + i) % PORTS.count);
-}
+/** Router ports for databases: even ones, because the next port is for reads. */
+export const ROUTER_PORTS = { first: 15_000, step: 2 };

@@ -1,19 +1,18 @@
 /** Entry point of a keeper, the process that runs one Postgres instance. Dayu starts it, and gives it a volume and ports. */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { listenAt } from '../../base/listen-at.ts';
-import type { Logger } from '../../base/log.ts';
 import { reachableHost } from '../../base/reachable-host.ts';
 import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
+import { serveHealthCheck } from '../../keepers/client.ts';
+import { type KeeperStart, keeperName } from '../../keepers/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { RdsError } from '../contract.ts';
 import type { LogEvent } from '../core/log-reader.ts';
 import { LONE_KEEPER_SILENT_MS_MAX } from '../core/service.ts';
-import { KEEPER_SERVICE, keeperName } from '../keeper-contract.ts';
+import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { readKey } from '../passwords.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
@@ -25,20 +24,10 @@ import { openHome, writePrivateFile } from './home.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
 
-export interface KeeperStart {
-  name: string;
-  id: string;
-  /** The environment variables set by Dayu. */
-  env: NodeJS.ProcessEnv;
-  programs: DatabasePrograms;
-  /** Logs a line of Postgres or Patroni. Must not block on the disk. */
-  write(line: string): void;
-  log: Logger;
-}
-
 const ZOOKEEPER_FILE = 'zookeeper.json';
 
-export async function startKeeper(config: RoleConfig, { name, id, env, programs, write, log }: KeeperStart): Promise<RunningRole> {
+export async function startKeeper(config: RoleConfig, start: KeeperStart & { programs: DatabasePrograms }): Promise<RunningRole> {
+  const { name, id, env, programs, write, log } = start;
   const node = config.node!.id;
   return await runRole(
     config,
@@ -91,14 +80,11 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
       return {
         implementations: [keeperCalls(keeper, context)],
         async begin() {
-          // Health endpoint: Dayu's agent kills a keeper that does not answer here.
-          const health = createServer((_request, response) => {
+          await serveHealthCheck(env, (response) => {
             // Postgres can't start without its socket directory; a restarted keeper creates a new one.
             if (!existsSync(home.sockets)) response.statusCode = 500;
             else if (keeper.database.nodes.length === 1) response.setHeader(KILL_AFTER_HEADER, LONE_KEEPER_SILENT_MS_MAX);
-            response.end();
           });
-          await listenAt(health, `127.0.0.1:${env.PORT_KEEPER}`);
           return { over: Promise.race([unfollowed, home.lost.then(() => 'the guard of Postgres was killed')]) };
         },
       };

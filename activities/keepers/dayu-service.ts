@@ -1,0 +1,20 @@
+/** Operations on the Dayu service that runs the keepers of a database or a guest. */
+import { unless } from '../../services/base/errors.ts';
+import type { Holder } from '../run-lock.ts';
+import type { KeeperServices } from './services.ts';
+
+export const findApplication = ({ dayuMaster }: KeeperServices, application: string) =>
+  dayuMaster.application({ application }).catch(unless('UnknownApplication'));
+
+/** Throws if a user's own service has this name. `refuse` makes the error, from a message that lacks its subject. */
+export async function assertNoOtherService(services: KeeperServices, application: string, refuse: (why: string) => Error): Promise<void> {
+  const found = await findApplication(services, application);
+  if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
+    throw refuse(`would be the service ${application}, which is another one; choose another name`);
+}
+
+/** Removes the keeper from a node in Dayu. If the node is down, it stops the keeper when it comes back. */
+export async function removeFromNode(services: KeeperServices, application: string, node: string, holder: Holder): Promise<void> {
+  if (await findApplication(services, application))
+    await services.dayuMaster.place({ ...holder, application, node, configuration: 0, why: holder.workflowId });
+}

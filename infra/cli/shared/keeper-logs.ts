@@ -1,0 +1,18 @@
+import type { Membership } from '../../connect/cluster.ts';
+import { listInstanceLogs } from '../../connect/dayu.ts';
+import { print } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
+import { sanitizeText } from '../../terminal/sanitize.ts';
+import { printLogs } from '../dayu/instance-logs.ts';
+import type { VerbOptions } from './verb.ts';
+
+export type LogOptions = VerbOptions & { follow?: boolean; lines: number; node?: string };
+
+/** Prints the logs of the keepers of a database or a guest. `getRecord` fails if the name is unknown. */
+export async function printKeeperLogs(member: Membership, application: string, options: LogOptions, getRecord: () => Promise<unknown>) {
+  const { follow = false, lines, node, json } = options;
+  // A failed creation leaves logs but no record. Only fail for an unknown name if there are no logs.
+  if ((await listInstanceLogs(member, application).catch(() => [])).length === 0) await getRecord();
+  const show = (line: string): void => print(json ? JSON.stringify(line) : sanitizeText(line));
+  await untilInterrupted((signal) => printLogs(member, { application, node }, { lines, follow, signal, print: show }));
+}

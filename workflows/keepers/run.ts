@@ -1,0 +1,90 @@
+import {
+  ApplicationFailure,
+  CancellationScope,
+  isCancellation,
+  setCurrentDetails,
+  setHandler,
+  upsertSearchAttributes,
+  workflowInfo,
+} from '@temporalio/workflow';
+import { codeBlock } from '../../services/base/code-block.ts';
+import type { ErrorClass } from '../../services/base/errors.ts';
+import { schemaProblems } from '../../services/base/problems.ts';
+import type { DocumentSchema, KeeperProgress } from '../../services/keepers/contract.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
+import { invalidDocument } from '../invalid-document.ts';
+import { progressQuery } from '../long-work.ts';
+import { rootFailureOf } from '../root-cause.ts';
+
+/** How the workflows of databases differ from those of guests. */
+export interface ResourceKind {
+  /** Heading in the Web UI. */
+  title: string;
+  /** The field of the progress that has the resource's name. */
+  field: string;
+  applicationOf(name: string): string;
+  /** Errors of this class fail the workflow, with their code as the failure's type. */
+  error: ErrorClass;
+  /** Whether the last phase is recorded before or after the lock is released. Histories replay only in their own order. */
+  endsBeforeUnlock: boolean;
+}
+
+export function parseDocument<Document>(type: `Invalid${string}`, schema: DocumentSchema<Document>, given: unknown): Document {
+  const parsed = schema.safeParse(given);
+  if (!parsed.success) throw invalidDocument(type, schemaProblems(parsed.error));
+  return parsed.data;
+}
+
+/** One run of a workflow that changes a database or a guest. Reports its steps in the query `progress` and in the Web UI. */
+export class KeeperRun {
+  readonly name: string;
+  readonly user: string;
+  readonly holder = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
+  readonly #kind: ResourceKind;
+  readonly #progress: KeeperProgress = { phase: 'running', steps: [], startedAtMs: Date.now() };
+
+  constructor(kind: ResourceKind, name: string, user: string) {
+    this.#kind = kind;
+    this.name = name;
+    this.user = user;
+    setHandler(progressQuery, () => ({ [kind.field]: name, ...this.#progress }), { description: 'The steps so far' });
+    upsertSearchAttributes([
+      { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },
+      { key: SEARCH_ATTRIBUTE_KEYS.application, value: kind.applicationOf(name) },
+    ]);
+  }
+
+  /** Adds a step to the progress. @returns activity options with the same summary */
+  readonly step = (summary: string): { summary: string } => {
+    this.#progress.steps.push(summary);
+    this.#show();
+    return { summary };
+  };
+
+  /** Runs `work`, which takes the lock first. However it ends, records the last phase and calls `unlock`. */
+  async main<Result>(work: () => Promise<Result>, unlock: (options: { summary: string }) => Promise<void>): Promise<Result> {
+    let phase: KeeperProgress['phase'] = 'done';
+    try {
+      return await work();
+    } catch (error) {
+      phase = isCancellation(error) ? 'cancelled' : 'failed';
+      if (!(error instanceof this.#kind.error)) throw rootFailureOf(error);
+      throw ApplicationFailure.create({ nonRetryable: true, type: error.code, message: error.reason });
+    } finally {
+      if (this.#kind.endsBeforeUnlock) this.#end(phase);
+      await CancellationScope.nonCancellable(() => unlock({ summary: `unlock ${this.name}` }));
+      if (!this.#kind.endsBeforeUnlock) this.#end(phase);
+    }
+  }
+
+  #end(phase: KeeperProgress['phase']): void {
+    Object.assign(this.#progress, { phase, finishedAtMs: Date.now() });
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    this.#show();
+  }
+
+  #show(): void {
+    const { phase, steps } = this.#progress;
+    setCurrentDetails([`${this.#kind.title} **${this.name}**: ${phase}`, '', ...codeBlock(steps.join('\n'))].join('\n'));
+  }
+}
