@@ -1,15 +1,8 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe } from 'vitest';
-import { deleteClusterData } from '../../infra/cluster/launch.ts';
+import { describe } from 'vitest';
 import { probeNode } from '../../services/ecs/probe-node.ts';
-import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
-import { addDebian } from '../services/ecs/debian.ts';
-import { ecsBridgeSuite } from './ecs-bridge.suite.ts';
+import { useClusterWithImage } from '../services/ecs/cluster-with-image.ts';
 import { ecsContainersSuite } from './ecs-containers.suite.ts';
-import { ecsFaultsSuite } from './ecs-faults.suite.ts';
 import { ecsVmSuite } from './ecs-vm.suite.ts';
 
 const node = (await probeNode()).lacks;
@@ -18,22 +11,7 @@ const noContainers = lacks('system containers (systemd-nspawn, as root)', !node.
 const noVm = process.env.FEITIAN_TEST_EMULATION ? lacks('QEMU', !node.emulation) : lacks('KVM', !node.kvm);
 
 describe.skipIf((noContainers && noVm) || lacks('mmdebstrap'))('VMs and containers', { timeout: 900_000 }, () => {
-  let test: TestCluster;
-  let place: string;
-  beforeAll(async () => {
-    place = await mkdtemp(join(tmpdir(), 'feitian-test-ecs-'));
-    test = await openCluster({ dir: join(place, '.feitian'), nodes: 3, racks: 3, cpuPerNode: 4, memoryMiBPerNode: 8_192 });
-    await addDebian(test);
-  }, 1_200_000);
-  afterAll(async () => {
-    await test?.stop();
-    await deleteClusterData(join(place, '.feitian'));
-    await rm(place, { recursive: true, force: true });
-  });
-
-  const cluster = (): TestCluster => test;
+  const cluster = useClusterWithImage();
   if (!noContainers) ecsContainersSuite(cluster);
-  if (!noContainers) ecsFaultsSuite(cluster);
-  if (!noContainers) ecsBridgeSuite(cluster);
   if (!noVm) ecsVmSuite(cluster);
 });

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ask } from '../services/router/ask.ts';
 
 /** For a client that does not stop: leaves the processors to what is tested. */
-export const pause = (): Promise<void> => delay(10);
+export const pause = (): Promise<void> => delay(25);
 /** A connection that the router has not accepted when it stops is reset. */
 const ROUTER_AWAY = ['ECONNREFUSED', 'ECONNRESET'];
 

@@ -13,12 +13,14 @@ export type Suite = keyof typeof COMMANDS;
 /** The files that `npm test` leaves out, with their rough duration in seconds. */
 export const SLOW_FILES: Readonly<Record<string, number>> = JSON.parse(readFileSync(new URL('slow-files.json', import.meta.url), 'utf8'));
 
-export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/');
+/** Too long for `test:all`. `npm run soak` runs them. */
+const isSoakTest = (file: string): boolean => file.startsWith('test/soak/');
+export const isClusterTest = (file: string): boolean => file.startsWith('test/cluster/') || isSoakTest(file);
 
-/** A filter is a part of a path. It selects slow files too, so that `npm test -- FILE` runs any file. */
+/** A filter is a part of a path. It selects slow files too, so that `npm test -- FILE` runs any file; a soak test needs `soak/` in it. */
 export function filesOf(suite: Suite, filters: readonly string[]): string[] {
   const all = filesBelow(ROOT, 'test').filter((file) => file.endsWith('.test.ts') && (suite !== 'clusters' || isClusterTest(file)));
-  if (filters.length === 0) return suite === 'quick' ? all.filter((file) => !(file in SLOW_FILES)) : all;
+  if (filters.length === 0) return all.filter((file) => !isSoakTest(file) && !(suite === 'quick' && file in SLOW_FILES));
   const parts = filters.map((filter) => (isAbsolute(filter) ? relative(ROOT, filter) : normalize(filter)).replace(/:\d+$/, ''));
-  return all.filter((file) => parts.some((part) => file.includes(part)));
+  return all.filter((file) => parts.some((part) => file.includes(part) && (!isSoakTest(file) || part.includes('soak/'))));
 }

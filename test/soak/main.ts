@@ -1,13 +1,17 @@
 import { argumentsOf } from '../helpers/arguments.ts';
+import { testFile } from './test-file.ts';
 
-/** `npm run soak -- <name> [--minutes N] [--seed S]`: runs on, with fresh seeds where there are any, for as long as it is told, once at least; ends with 1 at the first failure. */
+/** `npm run soak -- <name> [--minutes N] [--seed S]`: repeats with fresh seeds until the time is up, and at least once. Exits with 1 at the first failure. */
 const SOAKS: Record<
   string,
   () => Promise<{ run(options: { minutes: number; seed?: number; say: (line: string) => void }): void | Promise<void> }>
 > = {
   cgroups: () => import('./cgroups.ts'),
   connections: () => import('./connections.ts'),
+  'database-faults': testFile('database-faults'),
+  'database-moves': testFile('database-moves'),
   day: () => import('./day.ts'),
+  'ecs-faults': testFile('ecs-faults'),
   'kuafu-stall': () => import('./kuafu-stall.ts'),
   'like-postgres': () => import('./like-postgres.ts'),
   machines: () => import('./machines.ts'),

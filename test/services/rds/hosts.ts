@@ -2,13 +2,13 @@
  * A cluster of three machines, each a network namespace with a disk of its own. Nuwa, the masters, Pangu and the router run outside of them. So a machine can be
  * cut off, frozen or switched off alone, and its disk can hang. Needs root on Linux.
  */
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { openSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type DatabaseStatus, statusOf } from '../../../infra/cli/rds/status.ts';
 import { readClusterInfo } from '../../../infra/cluster/cluster-file.ts';
 import { freePort } from '../../../infra/cluster/ports.ts';
@@ -18,6 +18,7 @@ import { joinSockets } from '../../../services/base/join-sockets.ts';
 import { sendSignal } from '../../../services/base/process.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { Records } from '../../../services/rds/client.ts';
+import { eventually } from '../../helpers/eventually.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
 
@@ -43,13 +44,11 @@ export function whyNoMachines(): string | undefined {
   return attempt('losetup', '--find') && attempt('mkfs.ext4', '-V') ? undefined : 'there are no loop devices, or no mkfs.ext4';
 }
 
-export async function until<T>(what: string, check: () => Promise<T | undefined | false>, ms = 120_000): Promise<T> {
-  let last: unknown = 'no';
-  for (const untilMs = performance.now() + ms; performance.now() < untilMs; await delay(250)) {
-    const found = await check().catch((error) => void (last = error));
-    if (found) return found;
-  }
-  throw new Error(`waited ${ms / 1_000} s for ${what}: ${last}`);
+export function until<T>(what: string, check: () => Promise<T | undefined | false>, ms = 120_000): Promise<T> {
+  const found = async (): Promise<T> => (await check()) || Promise.reject(new Error('no'));
+  return eventually(found, ms, 250).catch((last) => {
+    throw new Error(`waited ${ms / 1_000} s for ${what}: ${last}`);
+  });
 }
 
 export type Part = 'tubo' | 'keeper' | 'patroni' | 'postgres';
