@@ -7,6 +7,7 @@
  */
 import * as ace from '../services/ace/contract.ts';
 import * as backup from '../services/backup/contract.ts';
+import * as tables from '../services/datasets/contract.ts';
 import * as dayu from '../services/dayu/contract.ts';
 import * as dayuNodesDocuments from '../services/dayu/core/nodes-documents.ts';
 import * as dayuRollout from '../services/dayu/core/rollout.ts';
@@ -16,6 +17,7 @@ import * as ecsWork from '../services/ecs/work-contract.ts';
 import * as fuxiBackfill from '../services/fuxi/backfill-contract.ts';
 import * as fuxi from '../services/fuxi/contract.ts';
 import * as fuxiDocument from '../services/fuxi/core/document.ts';
+import * as fuxiDocumentSchema from '../services/fuxi/core/document-schema.ts';
 import * as fuxiRunFields from '../services/fuxi/core/run-fields.ts';
 import * as fuxiSortOptions from '../services/fuxi/core/sort-options.ts';
 import * as fuxiGroups from '../services/fuxi/groups-contract.ts';
@@ -25,7 +27,6 @@ import * as panguWork from '../services/pangu/work-contract.ts';
 import * as rds from '../services/rds/contract.ts';
 import * as rdsWork from '../services/rds/work-contract.ts';
 import * as steps from '../services/roles/steps-contract.ts';
-import * as tables from '../services/datasets/contract.ts';
 
 for (const module of [
   ace,
@@ -39,6 +40,7 @@ for (const module of [
   fuxi,
   fuxiBackfill,
   fuxiDocument,
+  fuxiDocumentSchema,
   fuxiGroups,
   fuxiRunFields,
   fuxiSortOptions,

@@ -8,9 +8,18 @@ export function rootCauseOf(error: unknown): Error {
 }
 
 /** Unwraps an error to its root cause, as a non-retryable workflow failure. Cancellations are returned unchanged. */
-export function rootFailureOf(error: unknown): unknown {
+export function rootFailureOf(
+  error: unknown,
+  { defaultType = 'WorkFailed', prefix = '', cause = undefined as Error | undefined } = {},
+): unknown {
   const root = rootCauseOf(error);
   if (isCancellation(error) || !(root instanceof ApplicationFailure)) return error;
   const { message, type, details } = root;
-  return ApplicationFailure.create({ nonRetryable: true, type: type ?? 'WorkFailed', message, details: details ?? [] });
+  return ApplicationFailure.create({
+    nonRetryable: true,
+    type: type ?? defaultType,
+    message: prefix + message,
+    details: details ?? [],
+    cause,
+  });
 }

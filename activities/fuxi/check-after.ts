@@ -5,7 +5,7 @@ import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../services/datasets/files-contract.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
 import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';

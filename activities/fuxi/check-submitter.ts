@@ -2,7 +2,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { isShared, pathOnNode } from '../../services/datasets/core/shared-path.ts';
 import { jobChallenge } from '../../services/fuxi/client.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
 import { fileAccessesOf } from '../../services/fuxi/core/submission.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import { resourceOf } from '../../services/kuafu/resource-contract.ts';

@@ -7,7 +7,7 @@ import type { LeftOut } from '../../services/datasets/core/left-out.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import { type FileFinder, versionOf } from '../../services/datasets/files-contract.ts';
-import type { FileSource } from '../../services/fuxi/core/document.ts';
+import type { FileSource } from '../../services/fuxi/core/job.ts';
 import type { InputFile } from '../../services/fuxi/core/splits.ts';
 import { CHUNK_BYTES_DEFAULT, type PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';

@@ -4,7 +4,7 @@
  */
 import { hasCode } from '../../services/base/errors.ts';
 import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
 import { outdatedTasks } from '../../services/fuxi/core/outdated-tasks.ts';
 import type { Fingerprints, FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';

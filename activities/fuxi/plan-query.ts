@@ -3,7 +3,7 @@ import type { InputFormat, TableReading } from '../../services/datasets/contract
 import { DatasetError } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import { FuxiError, type TableOptions } from '../../services/fuxi/contract.ts';
-import { publishedOutput, type Task } from '../../services/fuxi/core/document.ts';
+import { publishedOutput, type Task } from '../../services/fuxi/core/job.ts';
 import { refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import type { FuxiServices } from './services.ts';

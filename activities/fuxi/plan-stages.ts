@@ -1,9 +1,9 @@
 import { heartbeat } from '@temporalio/activity';
 import { inParallel } from '../../services/base/in-parallel.ts';
-import type { Task } from '../../services/fuxi/core/document.ts';
 import { isObject } from '../../services/datasets/core/object-path.ts';
-import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
+import type { Task } from '../../services/fuxi/core/job.ts';
+import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { factsOf, type InputFile, type Range } from '../../services/fuxi/core/splits.ts';
 import { rangesOfPart, stageProblem, tablesOfStage } from '../../services/fuxi/core/stage-part.ts';
 import type { QueryPlan, QueryTablePlan } from '../../services/fuxi/query-contract.ts';

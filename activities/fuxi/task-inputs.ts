@@ -1,7 +1,7 @@
 /** All files that a task reads from storage, with fingerprints that let a retry check whether the task's result is still valid. */
 import { createHash } from 'node:crypto';
 import { hasCode } from '../../services/base/errors.ts';
-import type { Task } from '../../services/fuxi/core/document.ts';
+import type { Task } from '../../services/fuxi/core/job.ts';
 import type { Fingerprints } from '../../services/fuxi/core/planned-job.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { findInput, type InputServices, type PlannedFile } from './find-input.ts';

@@ -7,6 +7,9 @@ export interface Problem {
   message: string;
 }
 
+/** Records a problem and returns, so that one pass over a document finds all of them. */
+export type Refuse = (path: string, message: string) => void;
+
 export const describeProblem = ({ path, message }: Problem): string => `${path || 'document'}: ${message}`;
 
 /** Describes all problems in a single line. */

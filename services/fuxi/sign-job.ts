@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Challenge, Identity } from '../kuafu/guard-contract.ts';
-import { type Job, parseJob } from './core/document.ts';
+import { parseJob } from './core/document.ts';
+import type { Job } from './core/job.ts';
 import { submissionText } from './core/submission.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Problem } from '../base/problems.ts';
 import type { SplitsFile, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
-import type { Job } from './core/document.ts';
+import type { Job } from './core/job.ts';
 import type { QueryPlan, QueryTablePlan } from './query-contract.ts';
 
 /** Files of an input, as the plan of a job lists them. */

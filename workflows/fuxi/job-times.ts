@@ -11,7 +11,7 @@ import {
 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
-import type { Job } from '../../services/fuxi/core/document.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
 import { dueMsOf } from '../../services/fuxi/core/job-dates.ts';
 import { identityOf, type RunStart } from '../../services/fuxi/core/run-identity.ts';
 import type { JobRecord } from '../../services/shennong/jobs-contract.ts';

@@ -30,10 +30,11 @@ import type {
 } from '../../services/fuxi/contract.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
-import type { Task } from '../../services/fuxi/core/document.ts';
+import type { Task } from '../../services/fuxi/core/job.ts';
 import type { InstanceFacts } from '../../services/fuxi/core/planned-job.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
+import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { count } from './metrics.ts';
 import { runStep, type Turns } from './short-steps.ts';
@@ -66,10 +67,15 @@ export interface TaskRunResult {
 }
 
 /** The first detail of a TaskMaster's failure. */
-export interface FailedTask {
+interface FailedTask {
   task: string;
   progress: TaskProgress;
   decisions: Decision[];
+}
+
+export function failedTaskOf(error: unknown): FailedTask | undefined {
+  const root = rootCauseOf(error);
+  return root instanceof ApplicationFailure ? (root.details?.[0] as FailedTask | undefined) : undefined;
 }
 
 /** A Tubo without a heartbeat for this long counts as lost. The SDK sends heartbeats at least after 80% of this time. */

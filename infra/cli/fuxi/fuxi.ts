@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblem, issueProblems, type Problem } from '../../../services/base/problems.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/container-wants.ts';
-import type { Task } from '../../../services/fuxi/core/document.ts';
+import type { Task } from '../../../services/fuxi/core/job.ts';
 import {
   type Amounts,
   type Explanation,

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { describeProblem } from '../../../services/base/problems.ts';
-import { type Job, parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document.ts';
+import type { Job } from '../../../services/fuxi/core/job.ts';
 import { sqlProblems } from '../../../services/fuxi/sql/check-job.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { commandIdentity } from '../../connect/identity.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { INSTANCES_MAX, jobSchema } from '../../../services/fuxi/core/document.ts';
+import { INSTANCES_MAX, jobSchema } from '../../../services/fuxi/core/document-schema.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
 
 /**

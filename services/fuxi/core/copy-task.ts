@@ -1,9 +1,8 @@
 /** The operator `copy` copies whole files to a directory, keeping their paths relative to the source. */
-import type { CopyProgram } from '../contract.ts';
-import type { Job, Task } from './document.ts';
+import type { Refuse } from '../../base/problems.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
-
-type Refuse = (path: string, message: string) => void;
+import type { CopyProgram } from '../contract.ts';
+import type { Job, Task } from './job.ts';
 
 export function parseCopy(options: object | undefined, at: string, refuse: Refuse): CopyProgram {
   if (options) refuse(at, '"copy" has no options; leave them out');

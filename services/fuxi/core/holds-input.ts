@@ -1,4 +1,4 @@
-import type { Job } from './document.ts';
+import type { Job } from './job.ts';
 
 /** Whether the directory may contain input files of the job, in which case overwriting it could be a mistake. */
 export function holdsInput({ tasks }: Job, directory: string): boolean {

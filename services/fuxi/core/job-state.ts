@@ -11,8 +11,8 @@ import {
   type Winners,
 } from '../contract.ts';
 import { BusyTime } from './busy-time.ts';
-import { type Job, publishedOutput, type Task } from './document.ts';
 import { holdsInput } from './holds-input.ts';
+import { type Job, publishedOutput, type Task } from './job.ts';
 import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
 import { describeEarlier } from './run-fields.ts';

@@ -1,5 +1,5 @@
 /** Decides which finished tasks of a failed run a retry must not reuse, because a fresh run could give a different result. */
-import type { Job, Task } from './document.ts';
+import type { Job, Task } from './job.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
 
 /** Returns the reason for each outdated task, by name. `present` has the current input fingerprints of each finished task. */

@@ -3,7 +3,7 @@
  * write the file of one partition. The name can't collide, because task names in a document can't contain a dot.
  */
 import { outputsOf } from '../contract.ts';
-import type { OneDestination, Task } from './document.ts';
+import type { OneDestination, Task } from './job.ts';
 
 /** Returns the task, followed by the task that writes its partitions if it has any. */
 export function splitPartitions(task: Task): Task[] {

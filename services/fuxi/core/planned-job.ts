@@ -1,6 +1,6 @@
 import type { Splits } from '../../datasets/contract.ts';
 import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
-import type { Task } from './document.ts';
+import type { Task } from './job.ts';
 
 /** Input size and location of each instance of a task. All lists are empty if the task reads no files. */
 export interface InstanceFacts {

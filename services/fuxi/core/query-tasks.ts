@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import type { TableFormat } from '../../datasets/contract.ts';
 import type { QueryPlan, QueryStage } from '../query-contract.ts';
-import type { jobSchema } from './document.ts';
+import type { jobSchema } from './document-schema.ts';
 
 type Document = z.input<typeof jobSchema>;
 type Task = Document['tasks'][string];

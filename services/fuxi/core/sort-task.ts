@@ -2,13 +2,11 @@
  * A task with the operator `sort` becomes two. `<task>.parts` sorts each part of the input, and the task itself merges one key range per instance, so
  * its concatenated outputs are sorted. The name can't collide, because task names in a document can't contain a dot.
  */
-import { issueProblems } from '../../base/problems.ts';
+import { issueProblems, type Refuse } from '../../base/problems.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { SortProgram } from '../contract.ts';
-import type { Task } from './document.ts';
+import type { Task } from './job.ts';
 import { sortOptionsSchema, sortOrder } from './sort-options.ts';
-
-type Refuse = (path: string, message: string) => void;
 
 export function parseSort(options: unknown, at: string, refuse: Refuse): SortProgram {
   const parsed = sortOptionsSchema.safeParse(options ?? {});

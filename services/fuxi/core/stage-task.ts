@@ -3,12 +3,10 @@
  * and which rows it takes from other stages. So its pipes only define the order of the tasks, and the destination of the result.
  */
 import { z } from 'zod';
-import { issueProblems } from '../../base/problems.ts';
+import { issueProblems, type Refuse } from '../../base/problems.ts';
 import { outputsOf, type QueryProgram } from '../contract.ts';
 import { QUERIES_DIRECTORY } from '../query-contract.ts';
-import type { OneDestination, Task } from './document.ts';
-
-type Refuse = (path: string, message: string) => void;
+import type { OneDestination, Task } from './job.ts';
 
 /** Plans must be in the directory that only services can write. A user-supplied plan could name any files, and read them. */
 const PLAN_PATH = new RegExp(`^pangu://[^/]+${QUERIES_DIRECTORY}(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)+$`);

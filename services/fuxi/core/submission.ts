@@ -1,5 +1,5 @@
 import { outputsOf } from '../contract.ts';
-import type { Job, OneDestination } from './document.ts';
+import type { Job, OneDestination } from './job.ts';
 
 /**
  * The statement that a submitter signs if the cluster requires signed jobs: this job, under this workflow id, valid until this time.

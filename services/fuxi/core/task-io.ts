@@ -1,6 +1,6 @@
 /** Resolves the input and output locations of a task from the job's plan, within the private directory of its run. */
 import { type OneOutput, outputDirectory, outputsOf, rangesDirectory, type TaskInput, type TaskOutput, type Winners } from '../contract.ts';
-import { type Job, type OneDestination, outputTo, type Task } from './document.ts';
+import { type Job, type OneDestination, outputTo, type Task } from './job.ts';
 import type { PlannedJob } from './planned-job.ts';
 
 interface PlannedRun {

@@ -3,7 +3,7 @@
  * planned. The last stage keeps the name of the task, and writes its output.
  */
 import type { QueryPlan } from '../query-contract.ts';
-import type { Job, OneDestination, Task } from './document.ts';
+import type { Job, OneDestination, Task } from './job.ts';
 import { stagesRead } from './query-tasks.ts';
 
 /** Returns a copy of the plan in which each stage has the name of its task. */

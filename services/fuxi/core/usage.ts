@@ -1,5 +1,5 @@
 import type { JobProgress } from '../contract.ts';
-import { type Job, publishedOutput } from './document.ts';
+import { type Job, publishedOutput } from './job.ts';
 
 /**
  * Computes the resource usage of a run. CPU and memory count as reserved by each task, for as long as its attempts ran.

@@ -46,7 +46,7 @@ async function sortParts(
   output: AttemptOutput,
   counts: InputCounts,
 ): Promise<void> {
-  // core/document.ts refuses other formats.
+  // core/connect-pipes.ts refuses other formats.
   await cutRecords(pieces, format as RecordFormat, counts, ({ buffer, start, end }) => {
     if (prefix === undefined) {
       const keyLength = keys.make(buffer, start, end);

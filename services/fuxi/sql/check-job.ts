@@ -1,9 +1,9 @@
 import { hasCode } from '../../base/errors.ts';
 import type { Problem } from '../../base/problems.ts';
-import { outputsOf } from '../contract.ts';
-import type { Job, OneDestination, Task } from '../core/document.ts';
 import { queryProblem, syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
+import { outputsOf } from '../contract.ts';
+import type { Job, OneDestination, Task } from '../core/job.ts';
 
 /** Validates the SQL of a job before submission. On a host without DuckDB it finds nothing, and the first attempt reports the errors. */
 export async function sqlProblems(job: Job): Promise<Problem[]> {

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { checkSubmitter } from '../../../activities/fuxi/check-submitter.ts';
-import { type Job, parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document.ts';
+import type { Job } from '../../../services/fuxi/core/job.ts';
 import { fileAccessesOf } from '../../../services/fuxi/core/submission.ts';
 import { jobChallenge } from '../../../services/fuxi/sign-job.ts';
 import {

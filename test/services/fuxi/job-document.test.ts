@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { z } from 'zod';
-import { type jobSchema, parseJob } from '../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../services/fuxi/core/document.ts';
+import type { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
 import type { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
 import type { JobDocument, SortOptions } from '../../../services/fuxi/job-document.d.ts';
 

@@ -6,7 +6,7 @@ import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { typeMismatchMessage } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE, type JobProgress, type JobResult } from '../../../services/fuxi/contract.ts';
-import type { FilesInput } from '../../../services/fuxi/core/document.ts';
+import type { FilesInput } from '../../../services/fuxi/core/job.ts';
 import { noProgress } from '../../../services/fuxi/core/progress.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';

@@ -1,5 +1,6 @@
 import { attemptPath, type BatchResult, jobDirectory, outputDirectory } from '../../../../services/fuxi/contract.ts';
-import { type Job, parseJob } from '../../../../services/fuxi/core/document.ts';
+import { parseJob } from '../../../../services/fuxi/core/document.ts';
+import type { Job } from '../../../../services/fuxi/core/job.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
 import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
 import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';

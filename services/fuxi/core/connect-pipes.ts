@@ -1,0 +1,166 @@
+/** Turns the pipes of a job document into the inputs and outputs of its tasks, and refuses pipes that can't work. */
+
+import type { Refuse } from '../../base/problems.ts';
+import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../datasets/contract.ts';
+import { isObject } from '../../datasets/core/object-path.ts';
+import { isShared } from '../../datasets/core/shared-path.ts';
+import { outputsOf, type Program, type Shuffle } from '../contract.ts';
+import { INPUT, type Pipe, TABLE_NAMES, type UsableDocument } from './document-schema.ts';
+import { type FileSource, type FilesInput, type OneDestination, outputTo, publishedOutput, shuffleBetween, type Task } from './job.ts';
+import { tableProblem } from './table-problem.ts';
+
+export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: Refuse): void {
+  const names = Object.keys(document.tasks);
+  const known = (accessPoint: string, side: 'input' | 'output', path: string): Task | undefined => {
+    const [, name, port] = INPUT.exec(accessPoint)!;
+    const fits = (port === 'output') === (side === 'output');
+    if (!fits) refuse(path, `must be "<task>:${side}", not "${accessPoint}"`);
+    // If `tasks` itself is invalid, that is already reported.
+    else if (!Object.hasOwn(document.tasks, name!) && !names.includes(''))
+      refuse(path, `there is no task "${name}"; the tasks are ${names.join(', ')}`);
+    return fits && Object.hasOwn(tasks, name!) ? tasks[name!] : undefined;
+  };
+
+  for (const [i, pipe] of document.pipes.entries()) {
+    const at = `pipes[${i}]`;
+    if (!pipe) continue;
+    const { source, destination } = pipe;
+    if ('filePattern' in source && 'filePattern' in destination) {
+      refuse(at, 'connects files to files; put a task between them, such as one with "operator": "copy"');
+      continue;
+    }
+    const between = 'accessPoint' in source && 'accessPoint' in destination;
+    if (between && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
+    if (!between && pipe.shuffle) refuse(`${at}.shuffle`, 'only a pipe between two tasks can shuffle');
+
+    const from = 'accessPoint' in source ? known(source.accessPoint, 'output', `${at}.source.accessPoint`) : undefined;
+    const to = 'accessPoint' in destination ? known(destination.accessPoint, 'input', `${at}.destination.accessPoint`) : undefined;
+    if (to && 'accessPoint' in destination && !destination.accessPoint.endsWith(':input')) {
+      if ('filePattern' in source) addSideInput(to, destination.accessPoint, source, at, refuse);
+      else refuse(`${at}.destination.accessPoint`, `must be "${to.name}:input"; only files can go to a side input`);
+      continue;
+    }
+    if (from) {
+      if ('filePattern' in destination) addOutput(from, fileOutput(from, destination, `${at}.destination`, refuse), at, refuse);
+      else if (to) {
+        const by = pipe.shuffle && pipe.shuffle !== 'hash' ? { by: pipe.shuffle } : {};
+        addOutput(from, { kind: 'shuffle', to: to.name, ...by }, at, refuse);
+      }
+    }
+    if (to && 'filePattern' in source) addFiles(to, source, at, refuse);
+    if (to && from && 'accessPoint' in destination) {
+      if (to.input.kind === 'files')
+        refuse(`${at}.destination.accessPoint`, `${to.name}:input already reads files; it can't read a shuffle too`);
+      else {
+        const others = to.input.kind === 'shuffle' ? to.input.from : [];
+        const problem = whyNotTogether([...others.map((name) => shuffleBetween(tasks[name]!, to.name)), pipe.shuffle ?? 'hash']);
+        if (problem) refuse(`${at}.shuffle`, `${to.name}:input ${problem}`);
+        to.input = { kind: 'shuffle', from: [...new Set([...others, from.name])] };
+      }
+    }
+  }
+
+  for (const [i, pipe] of document.pipes.entries()) {
+    const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT.exec(pipe.destination.accessPoint)) || [];
+    const task = name !== undefined && Object.hasOwn(tasks, name) ? tasks[name]! : undefined;
+    if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && task.input.kind === 'none')
+      refuse(`pipes[${i}].destination.accessPoint`, `makes "${port}" a side input of ${name}, which also needs a pipe to "${name}:input"`);
+  }
+}
+
+function addOutput(task: Task, added: OneDestination, at: string, refuse: Refuse): void {
+  const outputs = outputsOf<OneDestination>(task.output);
+  if (added.kind === 'shuffle' && outputTo(task, added.to)) return refuse(at, `${task.name} already has a pipe to ${added.to}`);
+  if (added.kind === 'files' && publishedOutput(task))
+    return refuse(`${at}.destination.filePattern`, `the output of ${task.name} already goes to a directory, and it can go to only one`);
+  const all = added.kind === 'files' ? [added, ...outputs] : [...outputs, added];
+  task.output = all.length === 1 ? added : { kind: 'several', outputs: all };
+}
+
+/** Explains why these shuffles can't feed one input. Their records are merged by key, so they must be partitioned alike or broadcast. */
+function whyNotTogether(shuffles: Shuffle[]): string | undefined {
+  if (shuffles.length > 1 && shuffles.includes('one-to-one')) return 'reads "one-to-one", so it can have only one pipe';
+  if (shuffles.includes('hash') && shuffles.includes('range')) return 'can\'t read both "hash" and "range"';
+  return undefined;
+}
+
+type PipeSource = Extract<Pipe['source'], { filePattern: string }>;
+type PipeDestination = Extract<Pipe['destination'], { filePattern: string }>;
+
+function addFiles(task: Task, source: PipeSource, at: string, refuse: Refuse): void {
+  if (task.input.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
+  task.input = withFiles(task, 'input', task.input.kind === 'files' ? task.input : undefined, source, at, refuse);
+}
+
+function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: Refuse): void {
+  const name = accessPoint.slice(task.name.length + 1);
+  if ('operator' in task.program)
+    return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.operator}" has no side inputs`);
+  task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
+}
+
+function withFiles(task: Task, name: string, input: FilesInput | undefined, source: PipeSource, at: string, refuse: Refuse): FilesInput {
+  const format: InputFormat =
+    typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
+  if (isObject(source.filePattern) && isCopy(task.program))
+    refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
+  const unread = whyUnreadable(task.program, format);
+  if (unread) refuse(`${at}.source.format`, unread);
+  const { table } = source;
+  const mismatch = tableProblem(format, table, input ? input.table : 'none');
+  if (mismatch) refuse(`${at}.source.table`, mismatch);
+  const added: FileSource = { filePattern: source.filePattern, ...(source.splitBytes ? { splitBytes: source.splitBytes } : {}) };
+  if (input && JSON.stringify(input.format) !== JSON.stringify(format))
+    refuse(`${at}.source.format`, `${task.name}:${name} already has another format; all files of an input must have the same`);
+  return { kind: 'files', sources: [...(input?.sources ?? []), added], format, ...(table ? { table } : {}) };
+}
+
+function whyUnreadable(program: Program, { kind }: InputFormat): string | undefined {
+  if ('sql' in program) return kind === 'fixed' || kind === 'file' ? `SQL reads "lines", ${TABLE_NAMES.join(', ')}` : undefined;
+  if (isCopy(program)) return kind === 'lines' || kind === 'file' ? undefined : '"copy" copies files as they are; leave out "format"';
+  if ('operator' in program && kind === 'file') return '"sort" reads "lines" or { "fixedBytes": n }';
+  return isTable(kind) ? `only a task with "sql" reads "${kind}"; a command or module gets the text with "lines"` : undefined;
+}
+
+const isCopy = (program: Program): boolean => 'operator' in program && program.operator === 'copy';
+const isStage = (program: Program): boolean => 'operator' in program && program.operator === 'query';
+const isTable = (kind: string): kind is TableFormat => (TABLE_FORMATS as readonly string[]).includes(kind);
+
+function fileOutput(
+  { program }: Task,
+  { filePattern, overwrite, format, partitions }: PipeDestination,
+  at: string,
+  refuse: Refuse,
+): OneDestination {
+  const path = `${at}.filePattern`;
+  if (format && !('sql' in program) && !isStage(program))
+    refuse(`${at}.format`, `only a task with "sql" writes "${format}"; other programs write their own bytes`);
+  if (partitions && format) refuse(`${at}.partitions`, 'are files with a key and a value in each line; leave out "format"');
+  if (partitions && 'operator' in program)
+    refuse(`${at}.partitions`, `can't divide the output of "${program.operator}", which has no keys; leave it out`);
+  if (isShared(filePattern) && !isCopy(program))
+    refuse(
+      path,
+      'only the operator "copy" writes to file://, where output can\'t appear all at once; write to pangu://, and copy it with another job',
+    );
+  if (isObject(filePattern) && isCopy(program)) refuse(path, '"copy" does not write objects; any S3 client does');
+  const directory = filePattern.replace(/\/+$/, '');
+  const segments = directory.split('/').slice(3);
+  if (segments.length === 0) refuse(path, 'must name a directory below the root');
+  if (segments[0] === '.fuxi') refuse(path, '/.fuxi is reserved for private files of jobs');
+  if (/[*?[\]{}]/.test(directory)) refuse(path, 'must be one directory, without wildcards');
+  if (segments.some((segment) => segment === '.' || segment === '..' || segment === '')) refuse(path, 'has an empty segment, "." or ".."');
+  return { kind: 'files', directory, overwrite, ...(format ? { format } : {}), ...(partitions ? { partitions } : {}) };
+}
+
+export function refuseClashingOutputs(document: UsableDocument, refuse: Refuse): void {
+  const seen: { directory: string; at: string }[] = [];
+  for (const [i, pipe] of document.pipes.entries()) {
+    if (!pipe || !('filePattern' in pipe.destination)) continue;
+    const at = `pipes[${i}].destination.filePattern`;
+    const directory = `${pipe.destination.filePattern.replace(/\/+$/, '')}/`;
+    const other = seen.find((earlier) => directory.startsWith(earlier.directory) || earlier.directory.startsWith(directory));
+    if (other) refuse(at, `overlaps with the destination of ${other.at}`);
+    seen.push({ directory, at });
+  }
+}

@@ -1,0 +1,149 @@
+import { z } from 'zod';
+import { TABLE_FORMATS } from '../../datasets/contract.ts';
+import { SHUFFLES, tableOptionsSchema } from '../contract.ts';
+import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
+import { RUN_FIELDS, timeSchema } from './run-fields.ts';
+
+// Workflows may not compile code at run time. Zod's interpreter gives the same results.
+z.config({ jitless: true });
+
+export const INSTANCES_MAX = 100_000;
+
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$/;
+const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
+const ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):(input|output)$/;
+/** The access point of a task's input, such as `count:input`. Every name except `output` is an input. */
+export const INPUT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
+const INPUT_HINT = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
+const PANGU_PATH = /^pangu:\/\/[^/]+\/.*/;
+
+const panguPath = z.string().regex(PANGU_PATH, 'must be a path such as pangu://local/books/*.txt');
+export const FILES_PATH = /^(pangu:\/\/[^/]+\/|file:\/\/\/.|oss:\/\/[^/]+\/)/;
+const filesPath = z
+  .string()
+  .regex(FILES_PATH, 'must be a path such as pangu://local/books/*.txt, oss://bucket/books/*.txt or file:///data/*.txt');
+const directoryPath = z
+  .string()
+  .regex(FILES_PATH, 'must be a directory such as pangu://local/counts, oss://bucket/counts or file:///data/counts');
+
+const PROGRAMS = ['command', 'module', 'sql', 'operator'] as const;
+const PROGRAM_MISSING = 'a "command", a "module", "sql" or an "operator"';
+/** One object with optional fields. With a union, error messages could refer to an alternative that the user did not mean. */
+const runSchema = z
+  .strictObject(
+    {
+      command: z
+        .array(z.string())
+        .min(1, 'must name a program')
+        .superRefine(([program], context) => {
+          if (program === '') context.addIssue({ code: 'custom', path: [0], message: 'must not be empty' });
+        })
+        .optional(),
+      module: z
+        .string()
+        .regex(/^[^#]+#[A-Za-z_$][\w$]*$/, 'must be "<file>.ts#<export>"')
+        .optional(),
+      sql: z.string().regex(/\S/, 'must be a query').optional(),
+      operator: z.string().optional(),
+      options: z.record(z.string(), z.unknown()).optional(),
+    },
+    { error: (issue) => (issue.code === 'invalid_type' ? `must be an object with ${PROGRAM_MISSING}` : undefined) },
+  )
+  .refine((run) => PROGRAMS.filter((program) => run[program] !== undefined).length === 1, `must have exactly one of ${PROGRAM_MISSING}`);
+
+export const taskSchema = z.strictObject({
+  run: runSchema,
+  package: panguPath.optional(),
+  image: panguPath.optional(),
+  network: z.boolean().default(true),
+  instances: z.custom<number | 'auto'>(isInstances, `must be "auto" or a whole number from 1 to ${INSTANCES_MAX}`).default('auto'),
+  resources: z
+    .strictObject({
+      cpu: z.number().min(0.01, 'must be at least 0.01').default(1),
+      memoryMiB: z.number().min(16, 'must be at least 16').default(256),
+      virtual: z.record(z.string(), z.number().nonnegative()).default({}),
+    })
+    .prefault({}),
+  labels: z.record(z.string(), z.string()).optional(),
+  gang: z.boolean().default(false),
+  retry: z.strictObject({ maxAttempts: z.int().min(1).max(100).default(ATTEMPTS_DEFAULT) }).prefault({}),
+  backup: z
+    .strictObject({
+      enabled: z.boolean().default(true),
+      slowdown: z.number().min(1.1).default(2),
+      afterFraction: z.number().min(0).max(1).default(0.5),
+    })
+    .prefault({}),
+});
+
+const mustBeOneOf = (names: readonly string[]): string => `must be "${names.slice(0, -1).join('", "')}" or "${names.at(-1)}"`;
+export const TABLE_NAMES = TABLE_FORMATS.map((name) => `"${name}"`);
+const formatSchema = z.union([z.enum(['lines', 'file', ...TABLE_FORMATS]), z.strictObject({ fixedBytes: z.int().min(1) })], {
+  error: `must be "lines", "file", ${TABLE_NAMES.join(', ')} or { "fixedBytes": n }`,
+});
+const resultSchema = z.enum(TABLE_FORMATS, { error: mustBeOneOf(TABLE_FORMATS) });
+
+export const pipeSchema = z.strictObject({
+  source: z.union(
+    [
+      z.strictObject({
+        filePattern: filesPath,
+        format: formatSchema.default('lines'),
+        table: tableOptionsSchema.optional(),
+        splitBytes: z.int().min(1).optional(),
+      }),
+      z.strictObject({ accessPoint: z.string().regex(ACCESS_POINT, 'must be "<task>:output"') }),
+    ],
+    { error: 'must be { "filePattern", "format"? } or { "accessPoint": "<task>:output" }' },
+  ),
+  destination: z.union(
+    [
+      z.strictObject({
+        filePattern: directoryPath,
+        overwrite: z.boolean().default(false),
+        format: resultSchema.optional(),
+        partitions: z.int().min(1).max(INSTANCES_MAX).optional(),
+      }),
+      z.strictObject({ accessPoint: z.string().regex(INPUT, INPUT_HINT) }),
+    ],
+    { error: 'must be { "filePattern", "overwrite"?, "format"? } or { "accessPoint": "<task>:input" }' },
+  ),
+  shuffle: z.enum(SHUFFLES, { error: mustBeOneOf(SHUFFLES) }).optional(),
+});
+
+function isInstances(value: unknown): boolean {
+  return value === 'auto' || (Number.isInteger(value) && (value as number) >= 1 && (value as number) <= INSTANCES_MAX);
+}
+
+/** Written by `feitian job submit --sign`: see submission.ts. */
+const submitterSchema = z.strictObject({
+  token: z.string().max(16_384),
+  proof: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'must be a signature in base64url'),
+  expires: z.int().min(0),
+});
+
+export const jobSchema = z.strictObject({
+  name: z.string().regex(NAME, 'must be 1 to 100 letters, digits, "_", "." or "-"'),
+  user: z.string().min(1).max(100).default('default'),
+  quotaGroup: z
+    .string()
+    .min(1)
+    .max(100)
+    .refine((name) => name.split('/').every((part) => !['', '.', '..'].includes(part)), 'must be a name such as "research/search"')
+    .default('default'),
+  priority: z.int().min(0).max(9).default(5),
+  timeout: timeSchema.optional(),
+  ...RUN_FIELDS,
+  tasks: z.record(z.string().regex(TASK_NAME, 'a task name is 1 to 64 letters, digits, "_" or "-"'), taskSchema),
+  pipes: z.array(pipeSchema).default([]),
+  programs: panguPath.optional(),
+  retryOf: z
+    .string()
+    .regex(/^[\w-]{1,100}$/, 'must be the run id of a failed job')
+    .optional(),
+  submitter: submitterSchema.optional(),
+});
+export type Pipe = z.output<typeof pipeSchema>;
+export type TaskSpec = z.output<typeof taskSchema>;
+/** The usable parts of a document. An invalid pipe is undefined. */
+export type UsableDocument = Omit<z.output<typeof jobSchema>, 'pipes'> & { pipes: (Pipe | undefined)[] };

@@ -1,0 +1,61 @@
+/** The end of a job: its failure, its restart with corrected types, and the clean-up. */
+import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
+import { withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
+import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
+import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
+import { usageOf } from '../../services/fuxi/core/usage.ts';
+import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
+import { type JobRun, STEP } from './job-run.ts';
+import { recordOf, startReport } from './job-times.ts';
+import { count } from './metrics.ts';
+import { runStep } from './short-steps.ts';
+import { failedTaskOf } from './task-master-runner.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+/** Fails the job with the root cause, which tells a person what to do. The chain of causes is kept. */
+export function jobFailureOf(run: JobRun, error: unknown): unknown {
+  const reset = `this run was reset in Temporal to a point after its planning, but the private files of the previous run are deleted; reset it to event ${run.plannedAtEvent} instead. The failure was: `;
+  const cause = error instanceof ChildWorkflowFailure ? error : undefined;
+  return rootFailureOf(error, { defaultType: 'JobFailed', prefix: run.inheritsPlan ? reset : '', cause });
+}
+
+/** Returns the document with corrected column types, if sampling inferred wrong ones. Not for signed jobs: it would void the signature. */
+export function correctedDocument(run: JobRun, error: unknown): unknown {
+  if (isCancellation(error) || run.job.submitter) return undefined;
+  const task = failedTaskOf(error)?.task;
+  return task === undefined ? undefined : withTypesOf(run.document, task, rootCauseOf(error).message);
+}
+
+/** Records the outcome and deletes the job's private files. @param again the job is about to restart itself, so it does not count as failed */
+export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, again: boolean): Promise<void> {
+  const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
+  if (!again) count('jobs', 1, { outcome });
+  if (failure !== undefined) {
+    run.state.failed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
+    if (again) run.show();
+    else run.enter(outcome);
+    masters.giveBack();
+  }
+  const { runId } = workflowInfo();
+  const failed = outcome === 'failed' && !again;
+  const left = failed ? { failed, ...finishedTasks(run) } : {};
+  const copies = sharedCopies(run.job);
+  const progress = run.state.progress();
+  const usage = usageOf(run.job, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) => run.state.busy.msOf(task, Date.now()));
+  const record = recordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
+  const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left, ...(again ? {} : { record }) };
+  const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
+  const cleaned = await runStep(run.shortSteps, STEP, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
+    turns: run.turns,
+  });
+  await Promise.all(masters.givingBack);
+  if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
+}
+
+/** The finished tasks to keep for a retry. Empty if there are none. */
+function finishedTasks(run: JobRun): { finished?: FinishedTasks } {
+  const { digest, tasks: planned = {} } = run.planned ?? {};
+  const done = run.state.done();
+  if (digest === undefined || Object.keys(done).length === 0) return {};
+  return { finished: { runId: workflowInfo().runId, digest, planned, done, repairs: run.repairs } };
+}

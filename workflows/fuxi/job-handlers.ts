@@ -1,0 +1,62 @@
+import { setHandler } from '@temporalio/workflow';
+import type { JobRun } from './job-run.ts';
+import {
+  containersLostSignal,
+  DESCRIPTIONS,
+  giveBackSignal,
+  grantSignal,
+  partialSignal,
+  pauseUpdate,
+  planQuery,
+  progressQuery,
+  resumeUpdate,
+  resyncSignal,
+  retryInstanceUpdate,
+  setBackupUpdate,
+  setPriorityUpdate,
+  shuffleLostSignal,
+  taskProgressSignal,
+  whyQuery,
+} from './messages.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+/** Sets the handlers of a job's queries, signals and updates. */
+export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
+  setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
+  setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });
+  setHandler(whyQuery, () => run.state.decisions, { description: DESCRIPTIONS.why });
+  setHandler(taskProgressSignal, ({ task, shard, progress, decisions }) => {
+    run.state.report(task, shard, progress, decisions, Date.now());
+    run.show();
+  });
+  setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
+  setHandler(grantSignal, (grant) => masters.inJob.get(grant.task ?? '')?.granted(grant));
+  setHandler(containersLostSignal, (lost) => {
+    for (const task of masters.inJob.values()) task.containersLost(lost);
+  });
+  setHandler(giveBackSignal, (wanted) => {
+    for (const task of masters.inJob.values()) task.giveBack(wanted);
+  });
+  setHandler(partialSignal, (partial) => [...masters.inJob.values()].find((task) => task.runs(partial))?.partial(partial));
+  setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch));
+  setHandler(pauseUpdate, (task?: string) => masters.pause(true, task), {
+    validator: (task?: string) => run.state.assertCanPause(true, task),
+    description: DESCRIPTIONS.pause,
+  });
+  setHandler(resumeUpdate, (task?: string) => masters.pause(false, task), {
+    validator: (task?: string) => run.state.assertCanPause(false, task),
+    description: DESCRIPTIONS.resume,
+  });
+  setHandler(retryInstanceUpdate, (task, instance) => masters.control(() => ({ retry: instance }), task), {
+    validator: (task, instance) => run.state.assertCanRetry(task, instance),
+    description: DESCRIPTIONS.retryInstance,
+  });
+  setHandler(setBackupUpdate, (task, enabled) => masters.setBackup(task, enabled), {
+    validator: (task, enabled) => run.state.assertCanSetBackup(task, enabled),
+    description: DESCRIPTIONS.setBackup,
+  });
+  setHandler(setPriorityUpdate, (priority) => masters.setPriority(priority), {
+    validator: (priority) => run.state.assertPriority(priority),
+    description: DESCRIPTIONS.setPriority,
+  });
+}

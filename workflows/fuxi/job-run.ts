@@ -1,0 +1,60 @@
+import { setCurrentDetails, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import type { JobPhase } from '../../services/fuxi/contract.ts';
+import { jobDetails } from '../../services/fuxi/core/details.ts';
+import type { Job } from '../../services/fuxi/core/job.ts';
+import { JobState } from '../../services/fuxi/core/job-state.ts';
+import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
+import type { ShuffleLostSignal } from './messages.ts';
+import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
+import type { Turns } from './short-steps.ts';
+
+/** Activity options for planning, publishing and clean-up. */
+export const STEP = {
+  startToCloseTimeout: '10 minutes',
+  heartbeatTimeout: '30 seconds',
+  retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
+} as const;
+
+/** The state of one run of `fuxiJob`, which the parts of the workflow share. */
+export class JobRun {
+  readonly state: JobState;
+  /** The job, with its SQL tasks expanded into stages once it is planned. */
+  job: Job;
+  readonly document: unknown;
+  planned: PlannedJob | undefined;
+  /** Queue of the shuffle outputs that readers have reported as lost. */
+  readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
+  /** Number of times that lost outputs were reproduced, including by the run that this one retries. */
+  repairs = 0;
+  /** Start of the job's `timeout`, which excludes the wait for other jobs. */
+  begunAtMs = workflowInfo().startTime.getTime();
+  /** Set if this run was reset in Temporal to a point after its planning. The plan then refers to private files that the previous run has deleted. */
+  inheritsPlan = false;
+  /** The history event to which a user should reset the run so that it plans again. */
+  plannedAtEvent = 0;
+  /** After a reset, TaskMasters of the previous run may still be ending. A suffix avoids workflow ids that are in use. */
+  childSuffix = '';
+  /** Whether the TaskMasters run inside this workflow instead of as children. */
+  hasTasksInJob = false;
+  // The next four come from patch markers, and stay unset in runs that an older version started. See short-steps.ts.
+  shortSteps = false;
+  timersWait = false;
+  reportsLess = false;
+  turns: Turns | undefined;
+
+  constructor(job: Job, document: unknown) {
+    this.job = job;
+    this.document = document;
+    this.state = new JobState(job, Date.now());
+  }
+
+  show(): void {
+    setCurrentDetails(jobDetails(this.state.progress(), this.state.plan, workflowInfo().namespace));
+  }
+
+  enter(phase: JobPhase, { isListed = true } = {}): void {
+    this.state.phase = phase;
+    if (isListed) upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
+    this.show();
+  }
+}

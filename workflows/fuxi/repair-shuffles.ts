@@ -1,0 +1,57 @@
+import { condition } from '@temporalio/workflow';
+import { quantity } from '../../services/base/units.ts';
+import { RERUN_SHARD } from '../../services/fuxi/core/job-state.ts';
+import { replaceWinners } from '../../services/fuxi/core/winners.ts';
+import type { JobRun } from './job-run.ts';
+import type { TaskMasters } from './task-masters.ts';
+
+/**
+ * When shuffle outputs of a finished task are lost, only those instances run again. Their readers wait and then continue. Runs until it is cancelled
+ * or a repair fails. @param repairing receives the latest repair of each task
+ */
+export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
+  let failure: unknown;
+  for (;;) {
+    await condition(() => run.lostOutputs.length > 0 || failure !== undefined);
+    if (failure !== undefined) throw failure;
+    const { task, instances, generation } = run.lostOutputs.shift()!;
+    // Repairs of the same task run one after the other, so that each skips instances that the previous one has repaired. Different tasks are repaired in
+    // parallel.
+    const before = repairing.get(task) ?? Promise.resolve();
+    const repair = before
+      .then(() => repairTask(run, masters, task, instances, generation))
+      .catch((error) => {
+        failure ??= error;
+      });
+    repairing.set(task, repair);
+  }
+}
+
+async function repairTask(run: JobRun, masters: TaskMasters, name: string, instances: number[], generation: number): Promise<void> {
+  const task = run.job.tasks[name]!;
+  const missing = run.state.stillLost(name, instances, generation);
+  if (missing.length > 0) {
+    const repair = ++run.repairs;
+    run.state.note(
+      name,
+      'rerun',
+      `${quantity(missing.length, 'output')} of ${name} can no longer be read (instances ${missing.slice(0, 10).join(', ')}${missing.length > 10 ? ', …' : ''}); these instances run again`,
+      Date.now(),
+    );
+    // Start far above all earlier attempt numbers, so that no output path is used twice.
+    const firstAttempt = repair * 1_000 + 1;
+    const { winners } = await masters.runInstances(task, missing, {
+      shard: RERUN_SHARD + repair,
+      shards: 1,
+      firstAttempt,
+      suffix: `.again-${repair}`,
+    });
+    masters.giveBack();
+    run.state.repaired(name, missing, replaceWinners(run.state.winners(name), winners, missing));
+  }
+  for (const running of masters.running) {
+    const reader = run.job.tasks[running.task]!;
+    if (reader.input.kind !== 'shuffle' || !reader.input.from.includes(name)) continue;
+    await running.repaired({ input: masters.inputOf(reader), generation: run.state.generation(name) });
+  }
+}

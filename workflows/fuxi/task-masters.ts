@@ -1,0 +1,213 @@
+import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
+import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
+import type { Task } from '../../services/fuxi/core/job.ts';
+import { inputOf, outputOf } from '../../services/fuxi/core/task-io.ts';
+import { fuxiTask } from './fuxi-task.ts';
+import type { JobRun } from './job-run.ts';
+import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
+import { beginCountingTask } from './metrics.ts';
+import { runStep } from './short-steps.ts';
+import {
+  EXCHANGE,
+  failedTaskOf,
+  TaskMasterRunner,
+  type TaskMasterRunnerInput,
+  type TaskOwner,
+  type TaskRunResult,
+} from './task-master-runner.ts';
+
+/** Handle on a running TaskMaster. */
+interface Running {
+  task: string;
+  control(control: Control): Promise<void> | void;
+  repaired(repaired: InputsRepaired): Promise<void> | void;
+}
+
+/** Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. */
+export class TaskMasters {
+  readonly #run: JobRun;
+  readonly running = new Set<Running>();
+  /** Number of TaskMasters that have not ended, including those that are being started. */
+  count = 0;
+  /** TaskMasters that are part of this workflow, by name. */
+  readonly inJob = new Map<string, TaskMasterRunner>();
+  /** The exchanges that release containers. The job waits for them before it ends. */
+  readonly givingBack: Promise<void>[] = [];
+  /** In-job TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
+  readonly #ended: string[] = [];
+  #exchanges = 0;
+
+  constructor(run: JobRun) {
+    this.#run = run;
+  }
+
+  /** Runs some instances of a task in one TaskMaster. */
+  async runInstances(
+    task: Task,
+    indexes: number[],
+    { shard, shards, firstAttempt, suffix }: { shard: number; shards: number; firstAttempt: number; suffix: string },
+  ): Promise<TaskRunResult> {
+    const { workflowId, runId, startTime } = workflowInfo();
+    const { bytes, preferred, nodes, facts, sideInputs } = this.#run.planned!.tasks[task.name]!;
+    const input: TaskMasterRunnerInput = {
+      job: {
+        workflowId,
+        runId,
+        name: this.#run.job.name,
+        user: this.#run.job.user,
+        quotaGroup: this.#run.job.quotaGroup,
+        priority: this.#run.state.priority,
+        startedAtMs: startTime.getTime(),
+      },
+      task,
+      shard,
+      shards,
+      instances:
+        facts === undefined
+          ? { indexes, bytes: indexes.map((i) => bytes[i] ?? 0), preferred: indexes.map((i) => preferred[i] ?? []), nodes }
+          : { indexes, bytes, preferred, nodes, facts },
+      firstAttempt,
+      input: this.inputOf(task),
+      ...(sideInputs ? { sideInputs } : {}),
+      output: outputOf(this.#plannedRun, task),
+      paused: this.#run.state.isPaused(task.name),
+      ...(this.#run.shortSteps ? { shortSteps: true } : {}),
+      ...(this.#run.timersWait ? { timersWait: true } : {}),
+      ...(this.#run.turns ? { stepsTakeTurns: true } : {}),
+    };
+    this.count++;
+    try {
+      const name = `${task.name}${suffix}`;
+      const result = await (this.#run.hasTasksInJob ? this.#runInJob(name, input) : this.#runAsChild(name, input));
+      this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
+      return result;
+    } catch (error) {
+      // A failed TaskMaster puts its progress into the details of its failure.
+      const failed = failedTaskOf(error);
+      if (failed?.progress) this.#run.state.report(task.name, shard, { ...failed.progress, running: 0 }, failed.decisions, Date.now());
+      throw error;
+    } finally {
+      this.count--;
+      this.#run.show();
+    }
+  }
+
+  async #runInJob(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
+    const owner: TaskOwner = {
+      names: () => ({ task: name, siblings: [...this.inJob.keys()].filter((other) => other !== name), ended: [...this.#ended] }),
+      report: (master) => {
+        this.#run.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNewDecisions(), Date.now());
+        this.#run.show();
+        return Number.POSITIVE_INFINITY;
+      },
+      shuffleLost: async (lost) => void this.#run.lostOutputs.push(lost),
+      turns: this.#run.turns,
+    };
+    beginCountingTask();
+    const runner = new TaskMasterRunner(input, owner);
+    const running = {
+      task: input.task.name,
+      control: (control: Control) => runner.controlled(control),
+      repaired: (inputs: InputsRepaired) => runner.repaired(inputs),
+    };
+    this.inJob.set(name, runner);
+    this.running.add(running);
+    try {
+      return await runner.main();
+    } finally {
+      this.inJob.delete(name);
+      this.running.delete(running);
+      this.#ended.push(name);
+    }
+  }
+
+  async #runAsChild(name: string, input: TaskMasterRunnerInput): Promise<TaskRunResult> {
+    const { task, shard, shards = 1, firstAttempt, instances } = input;
+    const count = instances.indexes.length;
+    const part = shards > 1 ? `, part ${shard + 1} of ${shards}` : '';
+    const handle = await startChild(fuxiTask, {
+      workflowId: `${workflowInfo().workflowId}/${name}${this.#run.childSuffix}`,
+      taskQueue: FEITIAN_QUEUE,
+      args: [input],
+      parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
+      staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
+    });
+    const running = {
+      task: task.name,
+      control: (control: Control) => handle.signal(controlSignal, control),
+      repaired: (inputs: InputsRepaired) => handle.signal(inputsRepairedSignal, inputs),
+    };
+    this.running.add(running);
+    try {
+      return await handle.result();
+    } finally {
+      this.running.delete(running);
+    }
+  }
+
+  get #plannedRun() {
+    return { runId: workflowInfo().runId, job: this.#run.job, planned: this.#run.planned! };
+  }
+
+  inputOf(task: Task): TaskInput {
+    return inputOf(this.#plannedRun, task, (source) => this.#run.state.winners(source));
+  }
+
+  // ---- control by users ----
+
+  pause(paused: boolean, task?: string): Promise<void> {
+    this.#run.state.pause(paused, task);
+    return this.control((running) => ({ paused: this.#run.state.isPaused(running) }), task);
+  }
+
+  setPriority(priority: number): Promise<void> {
+    this.#run.state.priority = priority;
+    return this.control(() => ({ priority }));
+  }
+
+  setBackup(task: string, enabled: boolean): Promise<void> {
+    // Also applies to TaskMasters that start later.
+    this.#run.job.tasks[task]!.backup.enabled = enabled;
+    return this.control(() => ({ backup: enabled }), task);
+  }
+
+  /** Sends a control message to the running TaskMasters of the task `only`, or of all tasks. */
+  async control(controlOf: (task: string) => Control, only?: string): Promise<void> {
+    this.#run.show();
+    const targets = [...this.running].filter(({ task }) => only === undefined || task === only);
+    await Promise.allSettled(targets.map((running) => running.control(controlOf(running.task))));
+  }
+
+  // ---- FuxiMaster ----
+
+  /** Releases the containers of ended tasks. A task that starts immediately does this in its first exchange instead, and gets them. */
+  giveBack(): void {
+    if (this.#ended.length > 0)
+      this.givingBack.push(CancellationScope.nonCancellable(() => this.#sendEmptyExchange({ ended: [...this.#ended] })));
+  }
+
+  /** FuxiMaster has restarted, and waits for every TaskMaster's containers. A job without TaskMasters sends an empty exchange. */
+  async resync(epoch: string): Promise<void> {
+    for (const task of this.inJob.values()) task.resync(epoch);
+    if (this.inJob.size === 0) await this.#sendEmptyExchange({ epoch });
+  }
+
+  async #sendEmptyExchange(more: { epoch?: string; ended?: string[] }): Promise<void> {
+    const { workflowId, runId } = workflowInfo();
+    const { user, quotaGroup, priority } = this.#run.job;
+    const nothing = { grantSeen: 0, resources: { cpu: 1, memoryMiB: 1 }, want: 0, holding: [], avoid: [], prefer: {} };
+    const request = {
+      taskWorkflowId: workflowId,
+      taskRunId: runId,
+      sequence: ++this.#exchanges,
+      user,
+      quotaGroup,
+      priority,
+      ...nothing,
+      ...more,
+    };
+    await runStep(true, EXCHANGE, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
+      turns: this.#run.turns,
+    });
+  }
+}
