@@ -7,7 +7,7 @@
  */
 import * as ace from '../services/ace/contract.ts';
 import * as backup from '../services/backup/contract.ts';
-import * as tables from '../services/datasets/contract.ts';
+import * as datasets from '../services/datasets/contract.ts';
 import * as dayu from '../services/dayu/contract.ts';
 import * as dayuNodesDocuments from '../services/dayu/core/nodes-documents.ts';
 import * as dayuRollout from '../services/dayu/core/rollout.ts';
@@ -31,6 +31,7 @@ import * as steps from '../services/roles/steps-contract.ts';
 for (const module of [
   ace,
   backup,
+  datasets,
   dayu,
   dayuNodes,
   dayuNodesDocuments,
@@ -50,6 +51,5 @@ for (const module of [
   rds,
   rdsWork,
   steps,
-  tables,
 ])
   Object.freeze(module);

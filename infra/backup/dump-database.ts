@@ -7,6 +7,7 @@ import { connectForBackup, prepareTransaction } from '../../services/archive/con
 import { gzipped, storeFile, storeLines } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { DatabaseDump, Parts, TableDump } from '../../services/backup/core/manifest.ts';
+import { quoted, quotedName } from '../../services/base/sql-quote.ts';
 import { CHUNKS_TO_SAVE, type ChunkToSave } from '../../services/pangu/client.ts';
 import { ClusterError } from '../errors.ts';
 import { migratedTo, readMigrations, type Sql } from './migrations.ts';
@@ -39,7 +40,7 @@ export async function dumpDatabase(
   try {
     return await client.begin('isolation level repeatable read read only', async (sql) => {
       // Must be the first statement. The id comes from Postgres, and this statement accepts no parameters.
-      if (options.snapshot !== undefined) await sql.unsafe(`set transaction snapshot '${options.snapshot.replaceAll("'", "''")}'`);
+      if (options.snapshot !== undefined) await sql.unsafe(`set transaction snapshot ${quoted(options.snapshot)}`);
       await prepareTransaction(sql);
       const [begun] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;
       const migrated = await migratedTo(sql);
@@ -100,9 +101,8 @@ async function* readTable(sql: Sql, shape: TableShape, counter: RowCounter): Asy
   yield* countRows(messages, counter);
 }
 
-export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-export const nameOf = ({ schema, name }: { schema: string; name: string }): string => `${quoted(schema)}.${quoted(name)}`;
-export const columnList = ({ columns }: Pick<TableShape, 'columns'>): string => columns.map(({ name }) => quoted(name)).join(', ');
+export const nameOf = ({ schema, name }: { schema: string; name: string }): string => `${quotedName(schema)}.${quotedName(name)}`;
+export const columnList = ({ columns }: Pick<TableShape, 'columns'>): string => columns.map(({ name }) => quotedName(name)).join(', ');
 
 /** All tables of these schemas, with their writable columns. */
 async function tableShapes(sql: Sql, schemas: readonly string[]): Promise<TableShape[]> {

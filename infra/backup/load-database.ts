@@ -12,10 +12,11 @@ import { connectForBackup, prepareTransaction } from '../../services/archive/con
 import { BackupError, gunzipped, readStored } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { DatabaseDump, TableDump } from '../../services/backup/core/manifest.ts';
+import { quotedName } from '../../services/base/sql-quote.ts';
 import { quantity } from '../../services/base/units.ts';
 import { MIGRATION_LOCK } from '../database.ts';
 import { ClusterError } from '../errors.ts';
-import { columnList, countTable, type DumpProgress, nameOf, quoted } from './dump-database.ts';
+import { columnList, countTable, type DumpProgress, nameOf } from './dump-database.ts';
 import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter } from './table-text.ts';
 
@@ -104,7 +105,7 @@ async function assertEmpty(sql: Sql, schemas: readonly string[]): Promise<void> 
 
 /** A table that a user added to our schemas is restored with its columns and rows, but without indexes. */
 async function createIfUnknown(sql: Sql, table: TableDump): Promise<void> {
-  const columns = table.columns.map(({ name, type }) => `${quoted(name)} ${type}`);
+  const columns = table.columns.map(({ name, type }) => `${quotedName(name)} ${type}`);
   await sql.unsafe(`create table if not exists ${nameOf(table)} (${columns.join(', ')})`);
 }
 
@@ -123,9 +124,9 @@ async function withoutChecks(sql: Sql, schemas: readonly string[], work: () => P
     select t.tgrelid::regclass::text as table, t.tgname as name
     from pg_trigger t join pg_class c on c.oid = t.tgrelid join pg_namespace n on n.oid = c.relnamespace
     where not t.tgisinternal and t.tgenabled = 'O' and n.nspname in ${sql(schemas as string[])} order by 1, 2`;
-  for (const { table, name } of keys) await sql.unsafe(`alter table ${table} drop constraint ${quoted(name)}`);
-  for (const { table, name } of triggers) await sql.unsafe(`alter table ${table} disable trigger ${quoted(name)}`);
+  for (const { table, name } of keys) await sql.unsafe(`alter table ${table} drop constraint ${quotedName(name)}`);
+  for (const { table, name } of triggers) await sql.unsafe(`alter table ${table} disable trigger ${quotedName(name)}`);
   await work();
-  for (const { table, name } of triggers) await sql.unsafe(`alter table ${table} enable trigger ${quoted(name)}`);
-  for (const { table, name, definition } of keys) await sql.unsafe(`alter table ${table} add constraint ${quoted(name)} ${definition}`);
+  for (const { table, name } of triggers) await sql.unsafe(`alter table ${table} enable trigger ${quotedName(name)}`);
+  for (const { table, name, definition } of keys) await sql.unsafe(`alter table ${table} add constraint ${quotedName(name)} ${definition}`);
 }

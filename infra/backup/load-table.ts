@@ -3,8 +3,9 @@
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
 import type { TableDump } from '../../services/backup/core/manifest.ts';
+import { quotedName } from '../../services/base/sql-quote.ts';
 import { ClusterError } from '../errors.ts';
-import { nameOf, quoted } from './dump-database.ts';
+import { nameOf } from './dump-database.ts';
 import { loadTable } from './load-database.ts';
 
 /** A separate schema, which migrations and backups ignore. */
@@ -20,10 +21,10 @@ export async function loadTableBeside(url: string, store: BackupStore, table: Ta
   try {
     await client.begin(async (sql) => {
       await prepareTransaction(sql);
-      await sql.unsafe(`create schema if not exists ${quoted(RESTORED_SCHEMA)}`);
+      await sql.unsafe(`create schema if not exists ${quotedName(RESTORED_SCHEMA)}`);
       const [found] = await sql`select to_regclass(${target}) is not null as there`;
       if (found!.there) throw new ClusterError('BadConfig', `the table ${target} already exists: drop it, or choose another name`);
-      await sql.unsafe(`create table ${target} (${table.columns.map(({ name, type }) => `${quoted(name)} ${type}`).join(', ')})`);
+      await sql.unsafe(`create table ${target} (${table.columns.map(({ name, type }) => `${quotedName(name)} ${type}`).join(', ')})`);
       await loadTable(sql, store, table, target);
     });
     return target.replaceAll('"', '');

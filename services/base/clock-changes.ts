@@ -1,4 +1,5 @@
 /** Finds the clock changes of a time zone, such as daylight saving time transitions. Local times are encoded as if they were UTC timestamps. */
+import { DAY_MS, MINUTE_MS } from './units.ts';
 
 /** A range of local times that is skipped because the clocks go forward, or repeated because they go back. */
 export interface ClockChange {
@@ -10,9 +11,8 @@ export interface ClockChange {
   readonly offsetMs: number;
 }
 
-const MINUTE_MS = 60_000;
 /** No time zone changes its clocks twice within a week. */
-const STEP_MS = 7 * 24 * 60 * MINUTE_MS;
+const STEP_MS = 7 * DAY_MS;
 
 export function clockChanges(timeZone: string, { year, years }: { year: number; years: number }): ClockChange[] {
   const offsetAt = offsetOf(timeZone);

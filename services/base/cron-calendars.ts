@@ -5,26 +5,11 @@
  * it drops skipped local times, and runs once or twice at repeated ones, depending on the time zone. These calendars give a skipped or repeated hour
  * exactly one run, at the end of that hour.
  */
-import { type ClockChange, clockChanges } from './clock-changes.ts';
-import { type Cron, runsOn } from './cron.ts';
-import { endOf, isWholeHours, runsOfChange, timesWithin, unreliableTimes } from './cron-changes.ts';
 
-/** The names of months in Temporal's SDK. */
-const MONTHS = [
-  'JANUARY',
-  'FEBRUARY',
-  'MARCH',
-  'APRIL',
-  'MAY',
-  'JUNE',
-  'JULY',
-  'AUGUST',
-  'SEPTEMBER',
-  'OCTOBER',
-  'NOVEMBER',
-  'DECEMBER',
-] as const;
-const WEEKDAYS = ['SUNDAY', 'MONDAY', 'TUESDAY', 'WEDNESDAY', 'THURSDAY', 'FRIDAY', 'SATURDAY'] as const;
+import { type ClockChange, clockChanges } from './clock-changes.ts';
+import { type Cron, MONTHS, runsOn, WEEKDAYS } from './cron.ts';
+import { endOf, isWholeHours, runsOfChange, timesWithin, unreliableTimes } from './cron-changes.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';
 
 type Numbers = number[] | '*';
 
@@ -55,9 +40,6 @@ interface Interval {
 
 /** Number of years ahead for which clock changes are listed. */
 const YEARS = 30;
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
 
 /** `year` is the current year. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {

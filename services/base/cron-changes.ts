@@ -3,11 +3,11 @@
  * one run, even if it occurs twice. Skipped local times share one run, unless the schedule is hourly around the change, because an hour that does not
  * exist has no data. Local times are encoded as if they were UTC timestamps.
  */
+
 import type { ClockChange } from './clock-changes.ts';
 import { type Cron, runsOn } from './cron.ts';
+import { HOUR_MS, MINUTE_MS } from './units.ts';
 
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
 /** Delay that distinguishes an extra run from the regular run at the same minute. */
 const APART_MS = 1_000;
 

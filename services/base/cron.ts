@@ -25,8 +25,22 @@ interface Field {
   readonly names?: readonly string[];
 }
 
-const MONTHS = ['january', 'february', 'march', 'april', 'may', 'june', 'july', 'august', 'september', 'october', 'november', 'december'];
-const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
+/** Names of months and weekdays, spelled as in Temporal's SDK. */
+export const MONTHS = [
+  'JANUARY',
+  'FEBRUARY',
+  'MARCH',
+  'APRIL',
+  'MAY',
+  'JUNE',
+  'JULY',
+  'AUGUST',
+  'SEPTEMBER',
+  'OCTOBER',
+  'NOVEMBER',
+  'DECEMBER',
+] as const;
+export const WEEKDAYS = ['SUNDAY', 'MONDAY', 'TUESDAY', 'WEDNESDAY', 'THURSDAY', 'FRIDAY', 'SATURDAY'] as const;
 const MINUTE: Field = { what: 'minute', min: 0, max: 59 };
 const HOUR: Field = { what: 'hour', min: 0, max: 23 };
 const DAY: Field = { what: 'day of the month', min: 1, max: 31 };
@@ -109,7 +123,7 @@ function valuesOf(text: string, field: Field): number[] {
 }
 
 function numberOf(text: string, { what, min, max, names = [] }: Field): number {
-  const named = names.filter((name) => text.length > 1 && name.startsWith(text.toLowerCase()));
+  const named = names.filter((name) => text.length > 1 && name.toLowerCase().startsWith(text.toLowerCase()));
   if (named.length === 1) return names.indexOf(named[0]!) + min;
   if (!/^\d+$/.test(text)) throw new CronError(`the ${what} "${text}" cannot be read${text === '?' ? '; write * for any' : ''}`);
   const value = Number(text);

@@ -2,13 +2,11 @@
  * Date arithmetic for scheduled jobs: the dates of a schedule, the date of a run, and offsets in hours. A date is a local wall-clock time that names
  * a period. An hour repeated by a clock change is one period, and a skipped hour is not a period.
  */
+
 import { type ClockChange, clockChanges, offsetOf } from './clock-changes.ts';
 import { type Cron, CronError, isTimeZone, parseCron, runsOn } from './cron.ts';
 import { delayedTime, isHourlyAround, isWholeHours, runsAt, runsOfChange } from './cron-changes.ts';
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
+import { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';
 
 /** Parses a local time as if it were UTC. @returns NaN unless `date` is `yyyy-MM-dd` or `yyyy-MM-ddTHH:mm` */
 export function localMsOf(date: string): number {

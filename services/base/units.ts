@@ -21,7 +21,10 @@ export function formatCount(count: number): string {
 /** Formats a count with its noun, such as `1 file` or `1,234 files`. `many` is for irregular plurals. */
 export const quantity = (count: number, one: string, many = `${one}s`): string => `${formatCount(count)} ${count === 1 ? one : many}`;
 
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
+export const MINUTE_MS = 60_000;
+export const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+const UNIT_MS = { ms: 1, s: 1_000, m: MINUTE_MS, h: HOUR_MS, d: DAY_MS } as const;
 
 /** Parses `500ms`, `10s`, `2m`, `1h`, `30d` or `0`; returns `undefined` for anything else. */
 export function parseMs(text: string): number | undefined {

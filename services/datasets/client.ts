@@ -1,6 +1,7 @@
-/** What ODPS, OTS and the activities use to read files as tables. */
+/** The API for finding files and reading them as tables. Only Fuxi's runner bypasses it: it imports single files, so that it starts fast. */
 
-export { compressionOf, PACKING_BYTES, packingOf } from './core/compression.ts';
+export { quoted, quotedName } from '../base/sql-quote.ts';
+export { COMPRESSION_HEADER_BYTES, compressionOf, detectCompression } from './core/compression.ts';
 export { rowProblem } from './core/csv-row-problem.ts';
 export { CsvRows } from './core/csv-rows.ts';
 export { CSV_START_BYTES, csvStart } from './core/csv-start.ts';
@@ -10,16 +11,17 @@ export { inPartition } from './core/needed-parts.ts';
 export { pathColumns, pathValue } from './core/path-columns.ts';
 export { isShared, pathOnNode } from './core/shared-path.ts';
 export { type SuggestedTypes, withSuggestedTypes } from './core/type-mismatch.ts';
-export { type Database, duckDbMessage, openDatabase, quoted, quotedName, withFewCandidates, withoutSql } from './duckdb/database.ts';
+export { type Database, duckDbMessage, openDatabase, withFewCandidates, withoutSql } from './duckdb/database.ts';
 export { LocalFiles, type UsedFiles } from './duckdb/local-files.ts';
 export { chooseTypes, type QueryMismatch } from './duckdb/needed-types.ts';
 export { openPlanner, type Planner } from './duckdb/planner.ts';
-export { type Node, nodesIn, type QueryFacts, queryFacts } from './duckdb/query-facts.ts';
+export { type QueryFacts, queryFacts } from './duckdb/query-facts.ts';
 export { readsOf } from './duckdb/query-reads.ts';
 export { sortedAsNumbers } from './duckdb/sort-as-numbers.ts';
 export { openTable, type SourceTable } from './duckdb/source-tables.ts';
 export type { Partitions } from './duckdb/stubs.ts';
 export { createStub } from './duckdb/stubs.ts';
+export { deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
 export { decompress } from './files/decompress.ts';
 export { findFiles } from './files/find-files.ts';
 export { findObjects } from './files/find-objects.ts';

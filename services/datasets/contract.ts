@@ -1,3 +1,4 @@
+/** The types that users of datasets share: errors, input formats, columns, and how a table's files are read. Jobs store them in their plans. */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 

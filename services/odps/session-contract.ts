@@ -34,6 +34,8 @@ export interface SqlAnswer {
   changed?: number;
 }
 
+export async function* noRows(): AsyncGenerator<never> {}
+
 export interface PreparedSql {
   /** Types of the parameters `$1`, `$2` and so on. ANY if the type can't be inferred. */
   readonly parameters: readonly DuckDBType[];

@@ -1,4 +1,4 @@
-import { quotedName } from '../../../services/datasets/duckdb/database.ts';
+import { quotedName } from '../../../services/base/sql-quote.ts';
 import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
 

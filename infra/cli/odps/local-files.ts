@@ -4,7 +4,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { FeitianError } from '../../../services/base/errors.ts';
-import { quoted } from '../../../services/datasets/duckdb/database.ts';
+import { quoted } from '../../../services/base/sql-quote.ts';
 import { LENT_BYTES_MAX } from '../../../services/odps/contract.ts';
 import { matcherOf } from '../../../services/pangu/client.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';

@@ -8,20 +8,20 @@ export type Compression = 'gzip' | 'zstd' | 'bzip2';
 
 const BY_EXTENSION: Readonly<Record<string, Compression>> = { gz: 'gzip', zst: 'zstd', bz2: 'bzip2' };
 /** Extensions of compressed files. Some of these formats have no magic bytes, such as Hadoop's `.snappy`. */
-const PACKED_NAME = /\.(gz|zst|bz2|xz|zip|7z|rar|lz4|lzo|lzma|snappy|sz|br|z|tar|tgz)$/i;
+const COMPRESSED_NAME = /\.(gz|zst|bz2|xz|zip|7z|rar|lz4|lzo|lzma|snappy|sz|br|z|tar|tgz)$/i;
 
 export function compressionOf(path: string): Compression | undefined {
   return BY_EXTENSION[path.slice(path.lastIndexOf('.') + 1).toLowerCase()];
 }
 
 /** A detected compression or binary format. `other` is one that jobs can't read as text; `todo` is advice for the user. */
-export type Packing = { kind: Compression } | { kind: 'other'; what: string; todo: string };
+export type DetectedCompression = { kind: Compression } | { kind: 'other'; what: string; todo: string };
 
 const CONVERT = 'convert it to text or Parquet first';
 const UNPACK = 'unpack it first, or give a command the whole file with "format": "file"';
 
 /** Magic bytes of each format, in hexadecimal. No text begins with these. */
-const BINARY_MAGIC: readonly [RegExp, Packing][] = [
+const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^1f8b08/, { kind: 'gzip' }],
   // The second alternative is a skippable frame, which parallel compressors write first.
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
@@ -39,29 +39,29 @@ const BINARY_MAGIC: readonly [RegExp, Packing][] = [
   [/^53455106/, other('a SequenceFile of Hadoop', CONVERT)],
 ];
 /** Magic bytes that are printable, so they count only if the file also has control characters. */
-const PRINTABLE_MAGIC: readonly [RegExp, Packing][] = [
+const PRINTABLE_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^425a683[1-9](314159265359|177245385090)/, { kind: 'bzip2' }],
   [/^50415231/, other('a Parquet file', 'a query reads it with "format": "parquet"')],
   [/^4f5243/, other('an ORC file', CONVERT)],
 ];
 
 /** Number of leading bytes needed to detect every format. The tar header is the longest. */
-export const PACKING_BYTES = 512;
+export const COMPRESSION_HEADER_BYTES = 512;
 
-/** Detects the format from `start`, the first `PACKING_BYTES` of the file (or all of it). @returns undefined for text */
-export function packingOf(path: string, start: Uint8Array): Packing | undefined {
-  const bytes = Buffer.from(start.subarray(0, PACKING_BYTES));
+/** Detects the format from `start`, the first `COMPRESSION_HEADER_BYTES` of the file (or all of it). @returns undefined for text */
+export function detectCompression(path: string, start: Uint8Array): DetectedCompression | undefined {
+  const bytes = Buffer.from(start.subarray(0, COMPRESSION_HEADER_BYTES));
   const hex = bytes.toString('hex', 0, 16);
-  const [, packing] = BINARY_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
-  if (packing) return packing;
+  const [, compression] = BINARY_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
+  if (compression) return compression;
   if (isTar(bytes)) return other('a tar archive');
   if (!hasControls(bytes)) return undefined;
   const [, printable] = PRINTABLE_MAGIC.find(([begins]) => begins.test(hex)) ?? [];
   if (printable) return printable;
-  return PACKED_NAME.test(path) && textStart(bytes).kind === 'text' ? other('damaged, or packed in an unknown format') : undefined;
+  return COMPRESSED_NAME.test(path) && textStart(bytes).kind === 'text' ? other('damaged, or packed in an unknown format') : undefined;
 }
 
-function other(what: string, todo = UNPACK): Packing {
+function other(what: string, todo = UNPACK): DetectedCompression {
   return { kind: 'other', what, todo };
 }
 
@@ -72,7 +72,7 @@ const hasControls = (bytes: Uint8Array): boolean => bytes.some((byte) => byte ==
 function isTar(bytes: Buffer): boolean {
   const [offset, length] = [148, 8];
   const written = /^ *([0-7]+)[\0 ]/.exec(bytes.toString('latin1', offset, offset + length))?.[1];
-  if (bytes.length < PACKING_BYTES || written === undefined) return false;
+  if (bytes.length < COMPRESSION_HEADER_BYTES || written === undefined) return false;
   const sum = bytes.reduce((all, byte) => all + byte, 0) - bytes.subarray(offset, offset + length).reduce((all, byte) => all + byte, 0);
   return Number.parseInt(written, 8) === sum + length * 32;
 }

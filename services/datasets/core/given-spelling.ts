@@ -5,11 +5,11 @@ import { exampleIn, looksLikeDate } from './other-spellings.ts';
 
 const DATES = /^(date|timestamp)/i;
 const FRACTIONS = /^(decimal|numeric|double|float|real)/i;
-const WHOLE = /^(u?(tiny|small|big|huge)?int)/i;
+export const INTEGER_TYPE = /^u?(tiny|small|big|huge)?int/i;
 /** `strptime` specifiers for a time of day. */
 const CLOCK = /%-?[HIMSTXc]/;
 
-const isNumberType = (type: string): boolean => FRACTIONS.test(type) || WHOLE.test(type);
+const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_TYPE.test(type);
 
 /** Applies the user's format to a column if its given type calls for it, or if its first non-standard value matches the format. */
 export function inGivenSpelling(column: TableColumn, options: TableOptions): TableColumn {

@@ -1,4 +1,5 @@
 /** Accumulates the shape of JSON values, and infers a DuckDB type that holds all of them. */
+import { quotedName } from '../../base/sql-quote.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { DOUBLE, kindsOf } from './value-kinds.ts';
 
@@ -142,6 +143,6 @@ export class JsonShape {
     const names = new Set([...this.fields.keys()].map((key) => key.toLowerCase()));
     // DuckDB's structs can't have empty keys, or keys that differ only in case.
     if (names.size < this.fields.size || names.has('')) return 'JSON';
-    return `STRUCT(${[...this.fields].map(([key, shape]) => `"${key.replaceAll('"', '""')}" ${shape.type(loose)}`).join(', ')})`;
+    return `STRUCT(${[...this.fields].map(([key, shape]) => `${quotedName(key)} ${shape.type(loose)}`).join(', ')})`;
   }
 }

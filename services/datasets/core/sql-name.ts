@@ -1,3 +1,5 @@
+import { quotedName } from '../../base/sql-quote.ts';
+
 /** DuckDB's keywords of the categories `reserved` and `type_function`. */
 const KEYWORDS = new Set(
   `all analyse analyze and anti any array as asc asof asymmetric at authorization binary both by case cast check collate collation column
@@ -10,4 +12,4 @@ const KEYWORDS = new Set(
 
 /** A column name for use in hints, quoted only if SQL requires it. */
 export const sqlName = (name: string): string =>
-  /^[a-z_][a-z0-9_]*$/i.test(name) && !KEYWORDS.has(name.toLowerCase()) ? name : `"${name.replaceAll('"', '""')}"`;
+  /^[a-z_][a-z0-9_]*$/i.test(name) && !KEYWORDS.has(name.toLowerCase()) ? name : quotedName(name);

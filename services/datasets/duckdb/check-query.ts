@@ -3,22 +3,12 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
 import { quantity } from '../../base/units.ts';
-import { duckDbMessage, quoted } from './database.ts';
-
-/** The result of DuckDB's `json_serialize_sql`. */
-interface Parsed {
-  error: boolean;
-  error_type?: string;
-  error_message?: string;
-  /** Byte offset of the error. */
-  position?: string;
-  statements?: unknown[];
-}
+import { duckDbMessage } from './database.ts';
+import { parseSql } from './syntax-tree.ts';
 
 /** Checks only the syntax, so no table must exist. @returns undefined if the text is exactly one query */
 export async function syntaxProblem(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
-  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const parsed = JSON.parse(String(answer.getRows()[0]![0])) as Parsed;
+  const parsed = await parseSql(connection, sql);
   if (parsed.error_type === 'parser') {
     const before = Buffer.from(sql).subarray(0, Number(parsed.position ?? 0));
     return `${parsed.error_message} in line ${String(before).split('\n').length}`;

@@ -1,6 +1,8 @@
 /** Opens an in-memory DuckDB, for one attempt or for the query service. It is imported lazily: loading takes 60 ms and much memory. */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import { DatasetError } from '../contract.ts';
 
 /** DuckDB's share of the memory of a container. The rest is for the process itself, and for records that a shuffle sorts. */
@@ -75,11 +77,6 @@ async function loadDuckDb(): Promise<typeof import('@duckdb/node-api')> {
     );
   }
 }
-
-/** Quotes a SQL string literal. */
-export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
-
-export const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
 /** DuckDB's message, without advice on options that a job can't set, and without long lists. */
 export function duckDbMessage(error: unknown): string {

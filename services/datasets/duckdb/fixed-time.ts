@@ -2,7 +2,7 @@
  * Pins `now()` and similar functions to one timestamp for both planning and execution. The plan has the time folded into a constant. With a different
  * time, execution could need rows that were not fetched, such as the next day's.
  */
-import { quoted } from './database.ts';
+import { quoted } from '../../base/sql-quote.ts';
 
 /** All DuckDB functions that return the query's current time, by return type. */
 const FUNCTIONS = {

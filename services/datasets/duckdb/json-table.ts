@@ -1,8 +1,8 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn, TableReading } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
 import { typeMismatchMessage } from '../core/type-mismatch.ts';
-import { quoted, quotedName } from './database.ts';
 import type { StoredFiles } from './store-input.ts';
 import { emptyColumn, listOf, normalizeMixedNumber, pathColumnValue, refuseFiles } from './stored-files.ts';
 
@@ -41,7 +41,7 @@ export async function fillFromJson(
   const select = columns.map((column) => {
     const { name: title, key = title, type } = column;
     if (column.isOfPath) return `${pathColumnValue(column, files)} as ${quotedName(title)}`;
-    const at = `'/${key.replaceAll('~', '~0').replaceAll('/', '~1').replaceAll("'", "''")}'`;
+    const at = quoted(`/${key.replaceAll('~', '~0').replaceAll('/', '~1')}`);
     const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
     const value = keyed ? (isText ? `(json->>${at})` : `cast(json->${at} as ${type})`) : quotedName(title);
     return `${isChecked(column) ? strictCast(value, column, name) : normalizeMixedNumber(value, column)} as ${quotedName(title)}`;

@@ -3,10 +3,11 @@
  * its values. If the query does arithmetic on it, it becomes numeric. The choice depends only on the query and the plan, so all instances agree.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { textNote } from '../core/other-spellings.ts';
 import { queryProblem } from './check-query.ts';
-import { duckDbMessage, quoted, quotedName } from './database.ts';
+import { duckDbMessage } from './database.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
 import { regionalUses } from './regional-uses.ts';
 

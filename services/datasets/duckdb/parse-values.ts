@@ -1,10 +1,10 @@
+import { quoted } from '../../base/sql-quote.ts';
 import type { NumberSpelling, Spelling, TableColumn } from '../contract.ts';
+import { INTEGER_TYPE } from '../core/given-spelling.ts';
 import { numberPattern } from '../core/number-spellings.ts';
-import { quoted } from './database.ts';
 
 /** A double represents every number of this many digits exactly. */
 const DOUBLE_DIGITS = 15;
-const INTEGER_TYPE = /^u?(tiny|small|big|huge)?int/i;
 
 /** @param text SQL for the raw text. @returns SQL that parses it as a date or number, and fails for any other format */
 export function parseFormatted(text: string, column: TableColumn, spelling: Spelling): string {

@@ -2,8 +2,9 @@
  * Static analysis of a query: which columns it references, and whether it works row by row. Only a row-by-row query can be split across instances and
  * its results concatenated. When in doubt, a query counts as not row by row.
  */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted } from './database.ts';
+import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
 
 export interface QueryFacts {
   /** Referenced column names, in lowercase. */
@@ -13,12 +14,8 @@ export interface QueryFacts {
   isStar: boolean;
 }
 
-/** A node of DuckDB's syntax tree or plan. */
-export type Node = Readonly<Record<string, unknown>>;
-
 export async function queryFacts(connection: DuckDBConnection, sql: string): Promise<QueryFacts> {
-  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] };
+  const { statements } = await parseSql(connection, sql);
   // DuckDB can't serialise a pivot.
   if (statements?.length !== 1) return { columns: new Set(), isRowByRow: false, isStar: true };
   const { node } = statements[0]!;
@@ -112,10 +109,3 @@ const readsInput = (part: unknown, named: CteDependences): boolean =>
     const name = String(table).toLowerCase();
     return type === 'BASE_TABLE' && (named.get(name) ?? (name === 'input' ? 'each' : 'none')) !== 'none';
   });
-
-/** All nodes of a subtree, including its root. */
-export function nodesIn(value: unknown): Node[] {
-  if (typeof value !== 'object' || value === null) return [];
-  const below = Object.values(value).flatMap(nodesIn);
-  return Array.isArray(value) ? below : [value as Node, ...below];
-}

@@ -5,14 +5,14 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { parseRounded } from '../core/duckdb-json.ts';
 import type { TableReads } from '../core/needed-parts.ts';
 import type { Filter } from '../core/value-range.ts';
-import { quoted, quotedName } from './database.ts';
 import { fixedTime } from './fixed-time.ts';
 import type { Planner } from './planner.ts';
-import type { Node } from './query-facts.ts';
 import { createStub, type PlannedTable, type Stub } from './stubs.ts';
+import type { Node } from './syntax-tree.ts';
 
 const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
 

@@ -3,8 +3,7 @@
  * column becomes numeric. It stays text if the query only selects it or applies string functions. A query that needs both is refused.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quoted } from './database.ts';
-import { type Node, nodesIn } from './query-facts.ts';
+import { type Node, nodesIn, parseSql } from './syntax-tree.ts';
 
 export type Use = 'text' | 'numbers' | 'both';
 
@@ -18,8 +17,7 @@ const PLAIN_NUMBER = /^-?\d+(\.(\d{1,2}|\d{4,}))?$/;
 export async function regionalUses(connection: DuckDBConnection, texts: readonly string[]): Promise<(name: string) => Use> {
   const queries: Node[] = [];
   for (const text of texts) {
-    const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(text)})::varchar`);
-    const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: { node: Node }[] };
+    const { statements } = await parseSql(connection, text);
     // DuckDB can't serialise a pivot.
     queries.push(statements?.[0]?.node ?? { type: 'PIVOT' });
   }

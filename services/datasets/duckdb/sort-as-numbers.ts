@@ -2,23 +2,22 @@
  * A column of inconsistently formatted numbers, such as 1.1 and 1.10, is text, but 9 must still sort before 10.5. So `order by`, `min` and `max` on
  * such a column are rewritten to compare numerically.
  */
+
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { editExactly } from '../core/duckdb-json.ts';
-import { quoted } from './database.ts';
 import { type Fields, hasNumbersInText, type NamedTable, numbersInText } from './numbers-in-text.ts';
+import { deserializeSql, serializeSql } from './syntax-tree.ts';
 
 type Columns = ReturnType<typeof numbersInText>;
 
 /** @returns the rewritten query */
 export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, tables: readonly NamedTable[]): Promise<string> {
   if (!tables.some(({ columns }) => columns.some(hasNumbersInText)) || !/\b(order|max|min)\b/i.test(sql)) return sql;
-  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const written = String(answer.getRows()[0]![0]);
+  const written = await serializeSql(connection, sql);
   const changed = editExactly(written, (description) => withCasts(description, numbersInText(description, tables)));
   if (changed === editExactly(written, (description) => description)) return sql;
   try {
-    const text = await connection.runAndReadAll(`select json_deserialize_sql(${quoted(changed)}::json)`);
-    const query = String(text.getRows()[0]![0]);
+    const query = await deserializeSql(connection, changed);
     (await connection.prepare(query)).destroySync();
     return query;
   } catch {

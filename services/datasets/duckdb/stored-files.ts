@@ -1,9 +1,10 @@
 /** SQL fragments for reading files on the local disk with DuckDB. */
 
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
 import { pathValue } from '../core/path-columns.ts';
-import { duckDbMessage, quoted, quotedName, withoutSql } from './database.ts';
+import { duckDbMessage, withoutSql } from './database.ts';
 import type { StoredFile } from './store-input.ts';
 
 /** SQL for an all-null column, in place of one that the files lack. */

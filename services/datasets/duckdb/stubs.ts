@@ -5,8 +5,8 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
-import { quoted, quotedName } from './database.ts';
 
 export interface Partitions {
   /** The partition columns. */

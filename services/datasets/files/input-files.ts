@@ -8,7 +8,7 @@ import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import type { InputFormat, Splits } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
-import { type Compression, PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
+import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { formatFacts } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { isObject } from '../core/object-path.ts';
@@ -21,7 +21,7 @@ import type { ObjectFile, ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import type { SharedFile } from './shared-file.ts';
 import { SharedFiles } from './shared-files.ts';
-import { refusePacked, textPieces } from './text-pieces.ts';
+import { refuseCompressed, textPieces } from './text-pieces.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
 const BLOCK_BYTES = 2 << 20;
@@ -53,11 +53,11 @@ interface OpenRange {
   /** How much to request when only the end of the last line is missing. */
   beyondBytes: number;
   /** The detected compression, for a file that is read as text. */
-  packing: Promise<TextPacking | undefined>;
+  compression: Promise<TextCompression | undefined>;
 }
 
 /** A table in UTF-16 is treated like a compressed one: it is read from its beginning, and converted. */
-type TextPacking = Packing | { kind: 'utf-16' };
+type TextCompression = DetectedCompression | { kind: 'utf-16' };
 
 /** Clients for the storage that every node reaches through the cluster: Pangu and OSS. */
 export interface Storage {
@@ -77,7 +77,7 @@ export class FileInput {
   /** Files with fixed-length records whose size was already checked. */
   readonly #checked = new Set<string>();
   /** Detected compression of files in which an instance's range does not start at offset 0. */
-  readonly #packings = new Map<string, Promise<TextPacking | undefined>>();
+  readonly #compressions = new Map<string, Promise<TextCompression | undefined>>();
 
   constructor({ pangu, objects }: Storage, sharedDirectories: readonly string[], format: InputFormat) {
     this.#pangu = pangu;
@@ -141,11 +141,11 @@ export class FileInput {
         reads: [],
         position: trimmer.position,
         beyondBytes: BEYOND_BYTES,
-        packing: Promise.resolve(undefined),
+        compression: Promise.resolve(undefined),
       };
       if (!trimmer.done) requestNextBlock(range);
-      if (formatFacts(this.#format).text) range.packing = this.#packingOf(range, offset);
-      range.packing.catch(() => {});
+      if (formatFacts(this.#format).text) range.compression = this.#detectCompression(range, offset);
+      range.compression.catch(() => {});
       return range;
     } catch (error) {
       throw inputFailure(error, path);
@@ -168,39 +168,40 @@ export class FileInput {
   }
 
   /** Detects compression from the file's first bytes. A range at offset 0 has already requested them; others need an extra read. */
-  #packingOf({ path, file, reads }: OpenRange, offset: number): Promise<TextPacking | undefined> {
-    const detect = async (reading: Promise<Uint8Array>): Promise<TextPacking | undefined> => {
+  #detectCompression({ path, file, reads }: OpenRange, offset: number): Promise<TextCompression | undefined> {
+    const detect = async (reading: Promise<Uint8Array>): Promise<TextCompression | undefined> => {
       const start = await reading;
-      return packingOf(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
+      return detectCompression(path, start) ?? (this.#isTable && textStart(start).kind === 'utf-16' ? { kind: 'utf-16' } : undefined);
     };
     if (offset === 0) return detect(reads[0]?.bytes ?? Promise.resolve(NO_BYTES));
-    const packing = this.#packings.get(path) ?? detect(file.read(0, PACKING_BYTES));
-    this.#packings.set(path, packing);
-    return packing;
+    const compression = this.#compressions.get(path) ?? detect(file.read(0, COMPRESSION_HEADER_BYTES));
+    this.#compressions.set(path, compression);
+    return compression;
   }
 
   async *#readText(range: OpenRange, offset: number): AsyncGenerator<Piece> {
     const { path } = range;
-    const packing = await range.packing.catch((error) => {
+    const compression = await range.compression.catch((error) => {
       throw inputFailure(error, path);
     });
-    if (packing?.kind === 'other') refusePacked(path, packing);
-    if (offset === 0) yield* textPieces(packing ? this.#unpack(range, packing.kind) : this.#read(range), this.#format.kind === 'lines');
+    if (compression?.kind === 'other') refuseCompressed(path, compression);
+    if (offset === 0)
+      yield* textPieces(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');
     // A compressed file can only be read from its beginning, so the instance with offset 0 reads all of it.
-    else if (!packing) yield* this.#read(range);
+    else if (!compression) yield* this.#read(range);
   }
 
   get #isTable(): boolean {
     return this.#format.kind === 'csv' || this.#format.kind === 'json';
   }
 
-  async *#unpack(range: OpenRange, packing: Compression | 'utf-16'): AsyncGenerator<Piece> {
+  async *#decompress(range: OpenRange, compression: Compression | 'utf-16'): AsyncGenerator<Piece> {
     const { decompress } = await import('./decompress.ts');
     const { path } = range;
     let first = true;
     try {
-      const unpacked = packing === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), packing);
-      for await (const bytes of this.#isTable ? fromUtf16(unpacked) : unpacked) {
+      const decompressed = compression === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), compression);
+      for await (const bytes of this.#isTable ? fromUtf16(decompressed) : decompressed) {
         if (bytes.length === 0) continue;
         const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // see services/datasets/core/memory.ts
         yield { block, start: 0, end: block.length, path, first };
@@ -208,7 +209,7 @@ export class FileInput {
       }
     } catch (error) {
       if (error instanceof FeitianError) throw inputFailure(error, path);
-      const why = `it begins as a file that is ${packing === 'utf-16' ? 'in UTF-16' : `packed with ${packing}`}, but then: ${messageOf(error)}`;
+      const why = `it begins as a file that is ${compression === 'utf-16' ? 'in UTF-16' : `packed with ${compression}`}, but then: ${messageOf(error)}`;
       throw new DatasetError('InputCorrupt', `${path} is damaged: ${why}`, { cause: error });
     }
   }

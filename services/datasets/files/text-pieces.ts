@@ -1,5 +1,5 @@
 import { DatasetError } from '../contract.ts';
-import { PACKING_BYTES, type Packing, packingOf } from '../core/compression.ts';
+import { COMPRESSION_HEADER_BYTES, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { textStart } from '../core/text-start.ts';
 import type { Piece } from './input-files.ts';
 
@@ -18,7 +18,7 @@ export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean):
       continue;
     }
     beginning = beginning ? joined(beginning, piece) : piece;
-    if (beginning.end - beginning.start < PACKING_BYTES) continue;
+    if (beginning.end - beginning.start < COMPRESSION_HEADER_BYTES) continue;
     begun = true;
     yield withoutMark(beginning, lines);
   }
@@ -28,14 +28,14 @@ export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean):
 }
 
 /** Throws InputCorrupt for a compressed or binary file that should be text. */
-export function refusePacked(path: string, packing: Packing, within = ''): never {
-  const { what, todo } = packing.kind === 'other' ? packing : { what: `packed with ${packing.kind}`, todo: 'unpack it first' };
+export function refuseCompressed(path: string, compression: DetectedCompression, within = ''): never {
+  const { what, todo } = compression.kind === 'other' ? compression : { what: `packed with ${compression.kind}`, todo: 'unpack it first' };
   throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
 }
 
 function withoutMark(piece: Piece, lines: boolean): Piece {
-  const packing = packingOf('', piece.block.subarray(piece.start, piece.end));
-  if (packing) refusePacked(piece.path, packing, 'is packed, and what is in it ');
+  const compression = detectCompression('', piece.block.subarray(piece.start, piece.end));
+  if (compression) refuseCompressed(piece.path, compression, 'is packed, and what is in it ');
   const text = textStart(piece.block, piece.start);
   if (text.kind === 'utf-16')
     throw new DatasetError('InputCorrupt', `${piece.path} is UTF-16 text, but jobs need UTF-8; convert it with: iconv -f UTF-16 -t UTF-8`);

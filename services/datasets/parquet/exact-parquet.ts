@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quotedName } from '../duckdb/database.ts';
+import { quotedName } from '../../base/sql-quote.ts';
 
 const HUGEINT_OR_QUOTED_NAME = /"(?:[^"]|"")*"|\bU?HUGEINT\b/g;
 

@@ -1,6 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
-import { quoted, quotedName } from '../duckdb/database.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
 import { emptyColumn, groupFiles, listOf, normalizeMixedNumber, refuseFiles } from '../duckdb/stored-files.ts';

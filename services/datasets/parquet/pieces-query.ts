@@ -1,6 +1,6 @@
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
-import { quoted, quotedName } from '../duckdb/database.ts';
 import type { StoredFile } from '../duckdb/store-input.ts';
 import { byFile, emptyColumn, groupFiles, listOf, normalizeMixedNumber, pathColumnValue } from '../duckdb/stored-files.ts';
 import type { ParquetPiece } from './parquet-pieces.ts';

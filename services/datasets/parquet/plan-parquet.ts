@@ -3,11 +3,12 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import type { TableColumn, TableReading } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
 import { PARQUET_MAGIC, TAIL_BYTES } from '../core/parquet.ts';
 import { renamedNotes } from '../core/unique-names.ts';
-import { duckDbMessage, quoted, withoutSql } from '../duckdb/database.ts';
+import { duckDbMessage, withoutSql } from '../duckdb/database.ts';
 import type { TableFile } from '../schema/samples.ts';
 
 const END_BYTES = 64 << 10;

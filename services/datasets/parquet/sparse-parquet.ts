@@ -1,12 +1,12 @@
 /** A table over Parquet files that fetches only the needed columns and row groups. The footers suffice to plan the query and choose them. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
+import { quotedName } from '../../base/sql-quote.ts';
 import type { SplitsFile, TableColumn } from '../contract.ts';
 import { DatasetError } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
 import { hasNeededRows, inFiles, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';
-import { quotedName } from '../duckdb/database.ts';
 import type { UsedFiles } from '../duckdb/local-files.ts';
 import { refuseFiles } from '../duckdb/stored-files.ts';
 import { fetchPiece, footerOf, type ParquetFile, type ParquetPiece, splitIntoPieces } from './parquet-pieces.ts';

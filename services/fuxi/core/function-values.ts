@@ -2,6 +2,7 @@
  * Converts the values that SQL and user-defined functions exchange as JSON. Values that JSON or JavaScript would alter are sent as strings: 64-bit
  * integers, decimals, dates and `NaN`. Results come from untrusted programs, so each is validated.
  */
+import { DAY_MS } from '../../base/units.ts';
 
 /** The type of a value as a user's program sees it. */
 export type ValueKind = 'text' | 'boolean' | 'integer' | 'bigint' | 'double' | 'decimal' | 'date' | 'timestamp';
@@ -21,7 +22,6 @@ const KINDS: readonly (readonly [RegExp, ValueKind])[] = [
 export const valueKind = (type: string): ValueKind | undefined => KINDS.find(([pattern]) => pattern.test(type))?.[1];
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
-const DAY_MS = 86_400_000;
 
 /** Rejects strings with a lone surrogate, which DuckDB would silently replace. */
 export const readText = (value: unknown): string | undefined =>

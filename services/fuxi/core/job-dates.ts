@@ -4,12 +4,9 @@
  */
 import { offsetOf } from '../../base/clock-changes.ts';
 import { dateOf, localMsOf, timetableOf } from '../../base/timetable.ts';
-import { parseMs } from '../../base/units.ts';
+import { DAY_MS, MINUTE_MS, parseMs } from '../../base/units.ts';
 
 export { dateOf, localMsOf };
-
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 /** Only a document with one of these fields has a date and placeholders. In any other, `{date}` is plain text. */
 const FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];

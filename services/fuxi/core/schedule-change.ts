@@ -2,10 +2,10 @@
  * Finds the runs that a schedule change skips or repeats. The old schedule applies until the change and the new one afterwards, so the current day,
  * week, month or year can get fewer or more runs than either schedule has.
  */
+
 import type { Cron } from '../../base/cron.ts';
 import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
-
-const DAY_MS = 86_400_000;
+import { DAY_MS } from '../../base/units.ts';
 
 export interface ScheduleChange {
   /** Past dates of the new schedule that the old schedule had not run yet. */

@@ -56,7 +56,7 @@ export async function readSources<S extends Source, T>(
     }
   };
   try {
-    await inParallel(sources, readOne, (index) => !answered.has(index));
+    await inParallelUnlessStuck(sources, readOne, (index) => !answered.has(index));
   } catch (error) {
     failed = true;
     throw error;
@@ -66,7 +66,7 @@ export async function readSources<S extends Source, T>(
 }
 
 /** Works on several items at a time. An item that is `stuck` after a while no longer counts towards the limit, and continues in the background. */
-async function inParallel<T>(
+async function inParallelUnlessStuck<T>(
   items: readonly T[],
   work: (item: T, index: number) => Promise<void>,
   stuck: (index: number) => boolean,

@@ -1,15 +1,16 @@
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api';
-import { FuxiError, type OneOutput } from '../contract.ts';
+import { quoted } from '../../base/sql-quote.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
+import { duckDbMessage, withoutSql } from '../../datasets/duckdb/database.ts';
+import { outOfMemory } from '../../datasets/duckdb/stored-files.ts';
+import { exactRows } from '../../datasets/parquet/exact-parquet.ts';
+import { FuxiError, type OneOutput } from '../contract.ts';
 import { readPairs } from '../core/quoted-pairs.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
 import { partsOf } from '../runner/output-several.ts';
-import { duckDbMessage, quoted, withoutSql } from '../../datasets/duckdb/database.ts';
-import { exactRows } from '../../datasets/parquet/exact-parquet.ts';
-import { outOfMemory } from '../../datasets/duckdb/stored-files.ts';
 
 const LINES = "format csv, header false, delimiter '\t'";
 /** COPY options for plain tab-separated lines, without quoting. */

@@ -2,7 +2,7 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { quotedName } from '../../datasets/duckdb/database.ts';
+import { quotedName } from '../../base/sql-quote.ts';
 import type { StoredFile } from '../../datasets/duckdb/store-input.ts';
 import { emptyColumn, listOf } from '../../datasets/duckdb/stored-files.ts';
 import { recycleBytes } from '../../pangu/client.ts';

@@ -4,8 +4,8 @@
  */
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { allocate } from '../../datasets/core/memory.ts';
-import { quoted, quotedName } from '../../datasets/duckdb/database.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { encodeTail, type Run } from '../core/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';

@@ -2,6 +2,7 @@
  * DuckDB sees each table of a query as a temporary view with an unqualified name. So the query is rewritten wherever it references a table with a
  * schema or a past version, or a column with a schema, as in `sales.orders.id`.
  */
+import { quotedName } from '../../base/sql-quote.ts';
 import type { Edit } from './edited-sql.ts';
 import type { Token } from './sql-tokens.ts';
 import { catalogueName, partsOf } from './table-name.ts';
@@ -20,8 +21,6 @@ export interface TableReference {
 
 /** After these keywords, a table can't take an alias. */
 const WITHOUT_ALIAS = ['table', 'describe', 'desc', 'show', 'summarize'];
-
-const quotedName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
 export const replace = (first: Token, last: Token, name: string): Edit => ({ start: first.start, end: last.end, text: quotedName(name) });
 

@@ -2,6 +2,7 @@
  * Converts the values of `insert … values` and `update … set`. DuckDB would first unify the types in each column, which corrupts 9007199254740993
  * next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
  */
+import { quoted } from '../../base/sql-quote.ts';
 import type { Part } from './change.ts';
 import { ComposedSql } from './composed-sql.ts';
 import type { TableColumn } from './table-columns.ts';
@@ -64,8 +65,8 @@ const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_
 /** Casts a nested value to its column's type, and fails if the cast is lossy. The lambda evaluates the value only once. */
 function checkedCast(value: Part, { name, type }: TableColumn): Pieces {
   const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
-  const reason = ` does not fit into the column ${name}, which is ${type}`.replaceAll("'", "''");
-  return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || '${reason}'), cast(v as ${type})))[1]`];
+  const reason = quoted(` does not fit into the column ${name}, which is ${type}`);
+  return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || ${reason}), cast(v as ${type})))[1]`];
 }
 
 /** Maps each parameter that is a whole value to its target column, by parameter index. */

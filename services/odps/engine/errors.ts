@@ -1,17 +1,16 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { FeitianError, hasCode } from '../../base/errors.ts';
-import { duckDbMessage, parseRounded, type QueryMismatch, quoted, withFewCandidates, withoutSql } from '../../datasets/client.ts';
+import {
+  duckDbMessage,
+  type ParsedSql,
+  parseRounded,
+  type QueryMismatch,
+  quoted,
+  withFewCandidates,
+  withoutSql,
+} from '../../datasets/client.ts';
 import { type SqlCode, SqlError } from '../contract.ts';
 import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
-
-/** An error as DuckDB's `json_serialize_sql` and `json_serialize_plan` report it. */
-export interface DuckDbError {
-  error: boolean;
-  error_type?: string;
-  error_message?: string;
-  /** Byte offset of the error. */
-  position?: string;
-}
 
 /** Converts a byte offset to a 1-based character position, as Postgres reports it. */
 export const characterPosition = (sql: string, bytesBefore: number): number =>
@@ -20,7 +19,7 @@ export const characterPosition = (sql: string, bytesBefore: number): number =>
 const TABLES_HINT = `"show tables" lists the tables. A file has its path in quotes, such as 'pangu://local/sales.csv'.`;
 
 /** Converts DuckDB's error. Its first line becomes the message, and the rest the hint. */
-export function convertDuckDbError(sql: string, { error_message: text = '', position }: DuckDbError): SqlError {
+export function convertDuckDbError(sql: string, { error_message: text = '', position }: ParsedSql): SqlError {
   const [first = '', ...more] = withFewCandidates(text).split('\n');
   const [, file] = /^Cannot access file "(.*)"/.exec(first) ?? [];
   const isTable = file !== undefined || /^Table with name .* does not exist/.test(first);
@@ -36,7 +35,7 @@ export function convertDuckDbError(sql: string, { error_message: text = '', posi
 /** Converts a binder error (unknown table, column or function), with its position. @param problem the original message, without position */
 export async function binderError(connection: DuckDBConnection, sql: string, problem: string): Promise<SqlError> {
   const answer = await connection.runAndReadAll(`select json_serialize_plan(${quoted(sql)})::varchar`);
-  const found = parseRounded(String(answer.getRows()[0]![0])) as DuckDbError;
+  const found = parseRounded(String(answer.getRows()[0]![0])) as ParsedSql;
   return convertDuckDbError(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 

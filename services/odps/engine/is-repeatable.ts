@@ -1,5 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { nodesIn, quoted } from '../../datasets/client.ts';
+import { nodesIn, parseSql } from '../../datasets/client.ts';
 
 interface Functions {
   /** Deterministic functions. */
@@ -29,8 +29,7 @@ async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
 export async function isRepeatable(connection: DuckDBConnection, queries: readonly string[]): Promise<boolean> {
   const { deterministic, volatile } = await functions(connection);
   for (const sql of queries) {
-    const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-    const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: object[] };
+    const { statements } = await parseSql(connection, sql);
     // DuckDB can't serialise a pivot.
     if (!statements) return false;
     const isDeterministic = nodesIn(statements).every(({ function_name: called, column_names: names, sample }) => {

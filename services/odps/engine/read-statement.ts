@@ -3,13 +3,13 @@
  * functions read files, so only an allowlist of table functions is accepted, and files can be read only by path.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, quoted } from '../../datasets/client.ts';
+import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { EditedSql } from '../core/edited-sql.ts';
 import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
-import { characterPosition, convertDuckDbError, type DuckDbError } from './errors.ts';
+import { characterPosition, convertDuckDbError } from './errors.ts';
 import { isReader, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
 
 export interface Statement extends Omit<NamedTables, 'edits'> {
@@ -50,8 +50,7 @@ export async function readStatement(connection: DuckDBConnection, sql: string, o
 }
 
 async function parse(connection: DuckDBConnection, sql: string): Promise<Node> {
-  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const parsed = JSON.parse(String(answer.getRows()[0]![0])) as DuckDbError & { statements?: { node: Node }[] };
+  const parsed = await parseSql(connection, sql);
   if (parsed.error_type === 'parser') throw convertDuckDbError(sql, parsed);
   if (parsed.error) throw new SqlError('InvalidSql', refusalOf(sqlTokens(sql)));
   if (parsed.statements?.length !== 1)

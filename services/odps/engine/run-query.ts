@@ -1,6 +1,7 @@
-import type { DuckDBConnection, DuckDBResult, DuckDBValue } from '@duckdb/node-api';
+import type { DuckDBResult, DuckDBValue } from '@duckdb/node-api';
 import { quotedName } from '../../datasets/client.ts';
 import { rewriteHintsForSql } from '../core/rewrite-hints.ts';
+import { interruptOn } from '../interrupt-on.ts';
 import type { ResultColumn, SqlAnswer } from '../session-contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { takeTurn } from './turns.ts';
@@ -51,22 +52,6 @@ export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
   return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), notes: notesOf(query) };
 }
-
-/** An interrupt between two DuckDB calls is lost, so it is repeated until the work ends. */
-function interruptOn(signal: AbortSignal, connection: DuckDBConnection): () => void {
-  let repeating: NodeJS.Timeout | undefined;
-  const interrupt = (): void => {
-    connection.interrupt();
-    repeating = setInterval(() => connection.interrupt(), INTERRUPT_MS);
-  };
-  signal.addEventListener('abort', interrupt, { once: true });
-  return () => {
-    signal.removeEventListener('abort', interrupt);
-    clearInterval(repeating);
-  };
-}
-
-const INTERRUPT_MS = 20;
 
 async function* batchesOf(result: DuckDBResult, signal: AbortSignal): AsyncGenerator<DuckDBValue[][]> {
   for (;;) {

@@ -7,7 +7,16 @@ import type { Change } from '../core/change.ts';
 import { readChange } from '../core/read-change.ts';
 import { type Explanation, readExplain } from '../core/read-explain.ts';
 import { readListing } from '../core/read-listing.ts';
-import type { IsolationLevel, PreparedSql, PrepareOptions, SqlAnswer, SqlSession, SqlTransaction, SqlUser } from '../session-contract.ts';
+import {
+  type IsolationLevel,
+  noRows,
+  type PreparedSql,
+  type PrepareOptions,
+  type SqlAnswer,
+  type SqlSession,
+  type SqlTransaction,
+  type SqlUser,
+} from '../session-contract.ts';
 import type { OnStageProgress, QueryRequest } from '../stages/run-stages.ts';
 import { SessionStore } from '../store/session-store.ts';
 import type { TableStore } from '../store/table-store.ts';
@@ -276,8 +285,6 @@ const isCurrent = async ({ quotaGroup, stored, functions }: OpenQuery, user: Sql
   quotaGroup === (user.quotaGroup?.() ?? quotaGroup) &&
   (await store.areCurrent(stored)) &&
   isDeepStrictEqual(await store.functions.read(functions.map(({ name }) => name)), functions);
-
-async function* noRows(): AsyncGenerator<never> {}
 
 const toClientError = (error: unknown, signal: AbortSignal): unknown =>
   signal.aborted ? new SqlError('Cancelled', 'the query was cancelled', { cause: error }) : sqlErrorOf(error);

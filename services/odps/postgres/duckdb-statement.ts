@@ -7,9 +7,8 @@ import {
   StatementType,
 } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
-import type { PreparedSql, SqlAnswer } from '../session-contract.ts';
-
-const INTERRUPT_MS = 10;
+import { interruptOn } from '../interrupt-on.ts';
+import { noRows, type PreparedSql, type SqlAnswer } from '../session-contract.ts';
 
 const COMMANDS: Partial<Record<StatementType, string>> = {
   [StatementType.SELECT]: 'SELECT',
@@ -32,6 +31,7 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
     parameters,
     columns,
     async run(values, signal) {
+      signal.throwIfAborted();
       const ended = interruptOn(signal, connection);
       try {
         for (const [i, value] of values.entries()) statement.bindValue(i + 1, value, parameters[i] === ANY ? undefined : parameters[i]);
@@ -63,23 +63,6 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
     close: () => statement.destroySync(),
   };
 }
-
-/** DuckDB loses an interrupt if the query has not started in its thread yet, so it is repeated until `ended` is called. */
-function interruptOn(signal: AbortSignal, connection: DuckDBConnection): () => void {
-  let repeating: NodeJS.Timeout | undefined;
-  const interrupt = (): void => {
-    connection.interrupt();
-    repeating = setInterval(() => connection.interrupt(), INTERRUPT_MS);
-  };
-  signal.throwIfAborted();
-  signal.addEventListener('abort', interrupt, { once: true });
-  return () => {
-    signal.removeEventListener('abort', interrupt);
-    clearInterval(repeating);
-  };
-}
-
-async function* noRows(): AsyncGenerator<DuckDBValue[][]> {}
 
 function knownType(read: () => DuckDBType): DuckDBType {
   try {

@@ -3,7 +3,7 @@
  * on it, and would give different answers in stages.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type Node, nodesIn, quoted } from '../../datasets/client.ts';
+import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';
 
 /** Aggregates that depend on row order, including those that break ties by it. */
 const ORDERED =
@@ -11,8 +11,7 @@ const ORDERED =
 
 /** @returns the reason if the result can depend on row order */
 export async function dependsOnOrder(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
-  const answer = await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`);
-  const { statements } = JSON.parse(String(answer.getRows()[0]![0])) as { statements?: unknown };
+  const { statements } = await parseSql(connection, sql);
   if (!statements) return 'the columns of a pivot depend on all rows';
   const [what] = nodesIn(statements).flatMap((node) => unordered(node) ?? []);
   return what && `${what} without "order by" takes rows in the order of the files`;

@@ -1,5 +1,5 @@
 import type { DuckDBConnection, DuckDBType, DuckDBValue } from '@duckdb/node-api';
-import { quoted } from '../../datasets/client.ts';
+import { deserializeSql, parseSql, quoted, serializeSql } from '../../datasets/client.ts';
 import { typesOfValues } from '../engine/types-of-values.ts';
 
 /** Matches a parameter in DuckDB's serialised syntax tree. Quotes in strings are escaped there, so no user's string can match. */
@@ -18,12 +18,10 @@ export async function withValues(
   const constants = await Promise.all(
     values.map((value, i) => constantOf(connection, value, types[i]!.typeId === DuckDBTypeId.ANY ? undefined : types[i])),
   );
-  const [described] = await firstRow(connection, `select json_serialize_sql(${quoted(sql)})::varchar`);
-  const filled = described!
+  const filled = (await serializeSql(connection, sql))
     .replace(PARAMETER, (_, number: string) => constants[Number(number) - 1]!)
     .replace(PARAMETER_LIST, '"named_param_map":[]');
-  const [text] = await firstRow(connection, `select json_deserialize_sql(${quoted(filled)}::json)`);
-  return text!;
+  return deserializeSql(connection, filled);
 }
 
 /** Serialises a value as a node of DuckDB's syntax tree. @param type undefined to use the value's own type */
@@ -36,10 +34,6 @@ async function constantOf(connection: DuckDBConnection, value: DuckDBValue, type
   );
   const [text, exactly] = result.getRows()[0]!;
   const literal = `select cast(${text === null ? 'null' : quoted(String(text))} as ${exactly})`;
-  const [described] = await firstRow(connection, `select json_serialize_sql(${quoted(literal)})::varchar`);
-  const { statements } = JSON.parse(described!) as { statements: { node: { select_list: unknown[] } }[] };
-  return JSON.stringify(statements[0]!.node.select_list[0]);
+  const { statements } = await parseSql(connection, literal);
+  return JSON.stringify((statements![0]!.node.select_list as unknown[])[0]);
 }
-
-const firstRow = async (connection: DuckDBConnection, sql: string): Promise<string[]> =>
-  (await connection.runAndReadAll(sql)).getRows()[0]!.map(String);

@@ -1,7 +1,9 @@
 /** A user-defined function in the catalogue. */
+
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
 import type { SqlFunction } from '../../fuxi/query-contract.ts';
+import { texts } from './text-list.ts';
 
 export interface StoredFunction extends SqlFunction {
   owner: string;
@@ -25,12 +27,7 @@ export const FUNCTION = sql`name, owner, parameters, returns, language, is_stric
 export const createFunctionStore = (db: Database): FunctionStore => ({
   list: () => rows(db, sql`select ${FUNCTION} from odps.functions order by name`),
   read: async (names) =>
-    names.length === 0
-      ? []
-      : rows(
-          db,
-          sql`select ${FUNCTION} from odps.functions where name in (select jsonb_array_elements_text(${JSON.stringify(names)}::jsonb)) order by name`,
-        ),
+    names.length === 0 ? [] : rows(db, sql`select ${FUNCTION} from odps.functions where name in (${texts(names)}) order by name`),
   create: (created, replaces) => createFunction(db, created, replaces),
   drop: async (name) => (await rows(db, sql`delete from odps.functions where name = ${name} returning name`)).length > 0,
 });

@@ -2,6 +2,7 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable } from './stored-table.ts';
+import { texts } from './text-list.ts';
 
 /** Aggregates a table's files as JSON, in the order in which they were added. */
 export const FILES = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
@@ -14,7 +15,7 @@ export async function readTables(db: Queryable, names: readonly string[]): Promi
   const found = await rows<StoredTable>(
     db,
     sql`select ${TABLE}, (select ${FILES} from odps.table_files where "table" = t.name) as files
-      from odps.tables t where name in (select jsonb_array_elements_text(${JSON.stringify(names)}::jsonb)) order by name`,
+      from odps.tables t where name in (${texts(names)}) order by name`,
   );
   return found.map((table) => ({ ...table, columns: withIds(table.columns) }));
 }

@@ -1,12 +1,14 @@
 /** Garbage collection: deletes expired table versions with their files, and files that were never published. */
+
 import { sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { inBatches } from '../../base/in-batches.ts';
+import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
+import { texts } from './text-list.ts';
 
-const HOUR_MS = 3_600_000;
 /** A version is readable for a day, and a query that starts at the end gets another hour to fetch its files. */
 const PAST_MS = 25 * HOUR_MS;
 /** Longer than any query takes between storing a file and publishing it. */
@@ -22,7 +24,7 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
   for await (const paths of inBatches(old, FILES_AT_ONCE)) {
     const unused = await rows<{ path: string }>(
       db,
-      sql`select path from jsonb_array_elements_text(${JSON.stringify(paths)}::jsonb) as found(path)
+      sql`select path from (${texts(paths)}) as found(path)
         where not exists (select from odps.table_files f where f.path = found.path) and not exists (select from odps.past_files f where f.path = found.path)`,
     );
     await unlinkAll(pangu, unused);
@@ -40,9 +42,7 @@ async function removePastStates(db: Database, pangu: Files, until: string): Prom
     const past = await rows<{ path: string }>(db, sql`select path from odps.past_files where removed_at < ${until} limit ${FILES_AT_ONCE}`);
     if (past.length === 0) return;
     await unlinkAll(pangu, past);
-    await db.execute(
-      sql`delete from odps.past_files where path in (select jsonb_array_elements_text(${JSON.stringify(past.map(({ path }) => path))}::jsonb))`,
-    );
+    await db.execute(sql`delete from odps.past_files where path in (${texts(past.map(({ path }) => path))})`);
   }
 }
 

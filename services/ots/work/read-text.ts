@@ -62,11 +62,12 @@ export async function* readText(name: string, stored: Blocks): Blocks {
 
 async function decompressed(name: string, stored: Blocks): Promise<Blocks> {
   // Imported lazily, because most frontends never import a table.
-  const { decompress, PACKING_BYTES, packingOf } = await import('../../datasets/client.ts');
-  const { start, all } = await peek(stored, PACKING_BYTES);
-  const packing = packingOf(name, start);
-  if (packing?.kind === 'other') throw new UnreadableFile(`it is ${packing.what}. An import reads text, also packed with gzip or zstd`);
-  return packing ? decompress(sliced(all, COMPRESSED_SLICE_BYTES[packing.kind]), packing.kind) : all;
+  const { decompress, COMPRESSION_HEADER_BYTES, detectCompression } = await import('../../datasets/client.ts');
+  const { start, all } = await peek(stored, COMPRESSION_HEADER_BYTES);
+  const compression = detectCompression(name, start);
+  if (compression?.kind === 'other')
+    throw new UnreadableFile(`it is ${compression.what}. An import reads text, also packed with gzip or zstd`);
+  return compression ? decompress(sliced(all, COMPRESSED_SLICE_BYTES[compression.kind]), compression.kind) : all;
 }
 
 async function* decoded(blocks: Blocks, encoding: string): Blocks {

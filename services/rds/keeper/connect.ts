@@ -69,5 +69,3 @@ export async function inEachDatabase<T>(socket: Socket, use: (sql: Sql, name: st
   for (const name of await databaseNames(socket)) results.push(await withSql(socket, (sql) => use(sql, name), name));
   return results;
 }
-
-export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;

@@ -4,6 +4,7 @@ import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive
 import type { BackupStore } from '../../backup/contract.ts';
 import { hasCode } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
+import { quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
 import { replacesSource } from '../core/new-database.ts';
@@ -11,7 +12,7 @@ import type { Settings } from '../core/postgres-settings.ts';
 import { isCarried, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
 import type { BuildRecord } from '../keeper-contract.ts';
 import { runTool } from './child.ts';
-import { inDatabaseAt, quoteName, type Socket, withSql } from './connect.ts';
+import { inDatabaseAt, type Socket, withSql } from './connect.ts';
 import { discard } from './home.ts';
 import { inventoryOf } from './inventory.ts';
 import { writeNotes } from './notes.ts';
@@ -94,7 +95,7 @@ export async function makeData(
   } else {
     await initialize(made, version);
     await withPrivatePostgres(made, settings, async (socket) => {
-      const own = quoteName(name);
+      const own = quotedName(name);
       for (const text of [`create role ${own}`, `create database ${own} owner ${own}`]) await withSql(socket, (sql) => sql.unsafe(text));
       await applyRoles(socket, database, key);
     });

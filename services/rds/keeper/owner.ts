@@ -2,8 +2,10 @@
  * The owner of a restored database logs in with the copy's name. Usually the role is just renamed. But if the database depends on the role's name,
  * through the schema `"$user"` or `current_user`, the role is kept, and the copy's user acts as that role, like every user who may write.
  */
+
+import { quotedName } from '../../base/sql-quote.ts';
 import { type Database, RdsError } from '../contract.ts';
-import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
 import { applyUsers } from './users.ts';
 
 /** The role that `applyUsers` has marked as the owner. */
@@ -25,7 +27,7 @@ export async function applyRoles(socket: Socket, database: Database, key: string
 /** Gives a restored copy the name and the users of `database`. `from`: the name of the original. @returns notes for the user */
 export async function renameCopy(socket: Socket, database: Database, from: string, key: string): Promise<string[]> {
   const { name } = database;
-  const [old, own] = [quoteName(from), quoteName(name)];
+  const [old, own] = [quotedName(from), quotedName(name)];
   const owner = (await withSql(socket, ownerRole)) ?? from;
   const keepsOwner = name !== from && owner === from && (await inEachDatabase(socket, (sql) => dependsOnName(sql, owner))).includes(true);
   if (name !== from)

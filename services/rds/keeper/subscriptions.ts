@@ -3,8 +3,9 @@
  * in a data directory that could be rolled back, as during an upgrade.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { quotedName } from '../../base/sql-quote.ts';
 import { RdsError } from '../contract.ts';
-import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
 import { deleteStoredValue, readStoredValue, writeStoredValue } from './stored-values.ts';
 
 interface Subscription {
@@ -20,10 +21,10 @@ export const subscriptionsOf = (sql: Sql): Promise<readonly Subscription[]> =>
   sql<Subscription[]>`select datname as database, subname as name, subenabled as "isEnabled", subslotname is not null as "hasSlot"
     from pg_subscription join pg_database d on d.oid = subdbid order by 1, 2`;
 
-const keyOf = ({ database, name }: Subscription): string => `${quoteName(database)}.${quoteName(name)}`;
+const keyOf = ({ database, name }: Subscription): string => `${quotedName(database)}.${quotedName(name)}`;
 const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readStoredValue(sql, 'paused subscriptions')) ?? '[]');
 const alter = (socket: Socket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
-  withSql(socket, (sql) => sql.unsafe(`alter subscription ${quoteName(name)} ${action}`), database);
+  withSql(socket, (sql) => sql.unsafe(`alter subscription ${quotedName(name)} ${action}`), database);
 
 /** Disables the enabled subscriptions, records them for `resumeSubscriptions`, and waits for their workers to exit. @returns their names */
 export function pauseSubscriptions(socket: Socket): Promise<string[]> {

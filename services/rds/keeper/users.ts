@@ -1,15 +1,17 @@
 /** Reconciles Postgres's roles with the record's users. Roles that were created by SQL are left alone. */
+
+import { quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf, verifierOf } from '../passwords.ts';
-import { inEachDatabase, quoteName, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
 import { grantToReaders, READERS, readersOf } from './readers.ts';
 
 /** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
 const MARK = 'feitian rds user: ';
 
 export async function applyUsers(socket: Socket, database: Database, key: string): Promise<void> {
-  const owner = quoteName(database.name);
+  const owner = quotedName(database.name);
   const wanted = new Map<string, string>([
     [ADMIN, 'admin'],
     [REPLICATOR, 'standby'],
@@ -24,7 +26,7 @@ export async function applyUsers(socket: Socket, database: Database, key: string
       if (found && !found.mark?.startsWith(MARK) && access !== 'admin' && access !== 'owner')
         throw new Error(`a role ${name} was made by SQL; choose another name, or drop that role`);
       const verifier = verifierOf(passwordOf(key, database, name));
-      const [user, mark] = [quoteName(name), `${MARK}${access} of ${database.name}`];
+      const [user, mark] = [quotedName(name), `${MARK}${access} of ${database.name}`];
       const statements = [
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
@@ -48,7 +50,7 @@ export async function applyUsers(socket: Socket, database: Database, key: string
 async function convertReaders(sql: Sql, readers: readonly string[], owner: string): Promise<void> {
   const members = await sql`select pg_get_userbyid(member) as name from pg_auth_members where roleid = 'pg_read_all_data'::regrole`;
   for (const name of readers.filter((reader) => members.some((member) => member.name === reader))) {
-    await sql.unsafe(rightsOf('read', quoteName(name), owner).join('; '));
+    await sql.unsafe(rightsOf('read', quotedName(name), owner).join('; '));
     await endSessions(sql, name);
   }
 }
@@ -74,7 +76,7 @@ const endSessions = (sql: Sql, name: string): Promise<unknown> =>
 
 /** The user's objects are reassigned to the owner. */
 async function removeUser(socket: Socket, name: string, owner: string): Promise<void> {
-  const user = quoteName(name);
+  const user = quotedName(name);
   await withSql(socket, async (sql) => {
     await sql.unsafe(`alter role ${user} nologin`);
     await endSessions(sql, name);

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
-import { packingOf } from '../../../../services/datasets/core/compression.ts';
+import { detectCompression } from '../../../../services/datasets/core/compression.ts';
 
 const encoded = (text: string): Buffer => Buffer.from(text, 'base64');
 
@@ -33,8 +33,8 @@ test.each<[string, Buffer]>([
   ['a Parquet file', Buffer.from('PAR1\x15\x04\x15\x10', 'latin1')],
 ])('a file is recognised by its first bytes, whatever its name is: %s', (expected, file) => {
   for (const name of ['/in/part-00000', '/in/data.gz', '/in/data.csv']) {
-    const packing = packingOf(name, file);
-    expect(packing?.kind === 'other' ? packing.what : packing?.kind).toBe(expected);
+    const compression = detectCompression(name, file);
+    expect(compression?.kind === 'other' ? compression.what : compression?.kind).toBe(expected);
   }
 });
 
@@ -50,13 +50,13 @@ test.each([
   ['in UTF-16, which is refused by its own name', Buffer.from('\ufeffone\n', 'utf16le')],
   ['without a byte', ''],
 ])('a text %s stays text', (_, text) => {
-  for (const name of ['/in/text', '/in/text.gz', '/in/text.Z']) expect(packingOf(name, Buffer.from(text))).toBeUndefined();
+  for (const name of ['/in/text', '/in/text.gz', '/in/text.Z']) expect(detectCompression(name, Buffer.from(text))).toBeUndefined();
 });
 
 test('a file that is called packed is no text if it has the bytes of none', () => {
   const ofHadoop = Buffer.from('0000000800000009081c6f6e650a74776f0a', 'hex');
   for (const file of [ofHadoop, Buffer.alloc(4_096)]) {
-    expect(packingOf('/in/part-0.snappy', file)).toMatchObject({ what: 'damaged, or packed in an unknown format' });
-    expect(packingOf('/in/part-0', file)).toBeUndefined();
+    expect(detectCompression('/in/part-0.snappy', file)).toMatchObject({ what: 'damaged, or packed in an unknown format' });
+    expect(detectCompression('/in/part-0', file)).toBeUndefined();
   }
 });

@@ -1,0 +1,32 @@
+import type { DuckDBConnection } from '@duckdb/node-api';
+import { quoted } from '../../base/sql-quote.ts';
+
+/** A node of DuckDB's syntax tree or plan. */
+export type Node = Readonly<Record<string, unknown>>;
+
+/** All nodes of a subtree, including its root. */
+export function nodesIn(value: unknown): Node[] {
+  if (typeof value !== 'object' || value === null) return [];
+  const below = Object.values(value).flatMap(nodesIn);
+  return Array.isArray(value) ? below : [value as Node, ...below];
+}
+
+/** The result of DuckDB's parser: an error, or the statements. DuckDB can serialise only queries, and no pivot with data-dependent columns. */
+export interface ParsedSql {
+  error: boolean;
+  error_type?: string;
+  error_message?: string;
+  /** Byte offset of the error. */
+  position?: string;
+  statements?: { node: Node }[];
+}
+
+/** Returns the syntax tree as JSON text, for edits that must keep large integers exact. */
+export const serializeSql = async (connection: DuckDBConnection, sql: string): Promise<string> =>
+  String((await connection.runAndReadAll(`select json_serialize_sql(${quoted(sql)})::varchar`)).getRows()[0]![0]);
+
+export const deserializeSql = async (connection: DuckDBConnection, json: string): Promise<string> =>
+  String((await connection.runAndReadAll(`select json_deserialize_sql(${quoted(json)}::json)`)).getRows()[0]![0]);
+
+export const parseSql = async (connection: DuckDBConnection, sql: string): Promise<ParsedSql> =>
+  JSON.parse(await serializeSql(connection, sql));
