@@ -1,4 +1,4 @@
-/** The API for finding files and reading them as tables. Only Fuxi's runner bypasses it: it imports single files, so that it starts fast. */
+/** The API for finding files and reading them as tables. Fuxi's runner imports single files instead, so that it starts fast. */
 
 export { quoted, quotedName } from '../base/sql-quote.ts';
 export { COMPRESSION_HEADER_BYTES, compressionOf, detectCompression } from './core/compression.ts';
