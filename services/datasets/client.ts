@@ -36,4 +36,5 @@ export { endOf } from './parquet/parquet-pieces.ts';
 export { parquetQuery } from './parquet/parquet-table.ts';
 export { planParquet } from './parquet/plan-parquet.ts';
 export { type NeededParts, type SparseTable, sparseTable } from './parquet/sparse-parquet.ts';
+export { planTable } from './schema/plan-table.ts';
 export type { TableFile } from './schema/samples.ts';

@@ -1,8 +1,7 @@
 /** Infers the schema and dialect of the files under a path. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { endOf, pathColumns, planParquet, type UsedFiles } from '../../datasets/client.ts';
+import { endOf, pathColumns, planParquet, planTable, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
-import { planTable } from '../../datasets/schema/plan-table.ts';
 import { SqlError } from '../contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import { findColumn } from '../core/table-columns.ts';
