@@ -1,21 +1,17 @@
-import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { VERSION } from '../version.ts';
 
 /** Global options, which may also come before the command: `feitian --dir x status`, `feitian fs --json ls`. */
 const GLOBAL_OPTIONS = ['dir', 'json'] as const;
 
 /** The `feitian` command with the groups of commands that `register` adds. */
 export function createProgram(register: readonly ((program: Command) => void)[]): Command {
-  const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(version());
+  const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(VERSION);
   for (const each of register) each(program);
   takeOptionsBeforeVerbs(program);
   return program.hook('preAction', (_, action) => {
     for (const name of GLOBAL_OPTIONS) inheritOption(name, action);
   });
-}
-
-function version(): string {
-  return JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')).version;
 }
 
 function takeOptionsBeforeVerbs(group: Command): void {
