@@ -20,13 +20,14 @@ export async function clusterIn(dir: string): Promise<ClusterInfo> {
   }
 }
 
+/** A command's connection to the cluster: a Nuwa session and an RPC client. */
 export interface Membership {
   cluster: ClusterInfo;
   nuwa: NuwaClient;
   kuafu: KuafuClient;
 }
 
-/** Joins the cluster, runs `use`, and leaves again. */
+/** Connects to the cluster, runs `use`, and disconnects. */
 export async function inCluster<T>(dir: string, use: (member: Membership) => Promise<T>): Promise<T> {
   const cluster = await clusterIn(dir);
   const { joinCluster } = await import('../../services/nuwa/client.ts');

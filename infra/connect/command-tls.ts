@@ -8,17 +8,17 @@ export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterI
   return cluster?.tls;
 }
 
-let used: string | undefined;
+let activeCertificate: string | undefined;
 
 /** Switches this process to TLS. The certificate is reloaded when another process renews its files, so a command can run for days. */
 export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise<void> {
   const files = commandCertificate(cluster);
-  if (!files || used === files.certificateFile) return;
+  if (!files || activeCertificate === files.certificateFile) return;
   const [{ openCertificateKeeper }, { useHostTls }] = await Promise.all([
     import('../../services/zhongkui/client.ts'),
     import('../../services/kuafu/client.ts'),
   ]);
   // Never closed, because it does not keep the process alive.
   useHostTls(await openCertificateKeeper({ files }));
-  used = files.certificateFile;
+  activeCertificate = files.certificateFile;
 }

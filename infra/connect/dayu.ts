@@ -39,7 +39,7 @@ export async function instancesOf(member: Membership, application?: string): Pro
   return { instances: found.filter((each) => application === undefined || each.application === application), silent };
 }
 
-/** Nodes of the cluster whose agent is not registered. Empty for a key that may not list them. */
+/** Nodes of the cluster whose agent is not registered. Empty if the caller lacks the right to list nodes. */
 export async function downNodes({ nuwa }: Membership): Promise<string[]> {
   const namesIn = async (path: string): Promise<string[]> =>
     (await childrenOf(nuwa, path)).map((child) => child.path.slice(path.length + 1));
@@ -59,6 +59,7 @@ export async function listInstanceLogs(member: Membership, application: string):
   return found;
 }
 
+/** Calls the agents of all nodes in parallel. `silent` lists the nodes that did not answer, with the reason. */
 export async function askAgents<T>(
   member: Membership,
   ask: (agent: ServiceClient<typeof dayuAgentService>, node: string) => Promise<T[]>,

@@ -1,4 +1,4 @@
-/** Collects the state of a Nuwa group. Each server reports on itself; its view of the others is used only for those that do not answer. */
+/** Collects the state of a Nuwa group. Each server reports its own status; the leader's view is used only for servers that do not answer. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';

@@ -4,18 +4,15 @@ import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
 import { answerOn } from '../terminal/answer.ts';
+import { withWaitNotice } from '../terminal/wait-notice.ts';
 import { clusterIn } from './cluster.ts';
-
-/** After this delay, tell the user what the command waits for. */
-const WAIT_NOTICE_MS = 2_000;
 
 /** Connects to the Temporal server of the cluster and runs `use`. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
   const cluster = await clusterIn(dir);
   const config = await temporalConfig(dir, cluster);
   const { connectClient } = await import('../temporal/connect.ts');
-  const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting for Temporal at ${config.address} …\n`), WAIT_NOTICE_MS);
-  const client = await connectClient(config).finally(() => clearTimeout(noticeTimer));
+  const client = await withWaitNotice(`for Temporal at ${config.address}`, connectClient(config));
   try {
     return await use(client, cluster);
   } finally {

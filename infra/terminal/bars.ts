@@ -1,7 +1,7 @@
 import cliProgress from 'cli-progress';
 import { formatBytes, formatCount, formatMs } from './units.ts';
 
-/** Progress bars for a terminal. They go to standard error, so that results can be piped, and are off when standard error is not a terminal. */
+/** A progress bar for a transfer. Bars go to standard error, so that results can be piped, and are off when standard error is not a terminal. */
 export interface BytesBar {
   add(bytes: number): void;
   stop(): void;

@@ -1,4 +1,4 @@
-/** The exit code of a shell after Ctrl-C. */
+/** The conventional exit code after SIGINT (Ctrl-C). */
 export const EXIT_INTERRUPTED = 130;
 
 /** Runs `use`, and aborts its signal on Ctrl-C, SIGTERM or SIGHUP. The exit code then says that the command was interrupted. */

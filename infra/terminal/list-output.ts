@@ -1,4 +1,4 @@
-import { writeOut } from '../cli/pangu/copy/stdio.ts';
+import { writeOut } from './stdio.ts';
 
 /** Writes a JSON list entry by entry, so that a long list is never held in memory. */
 export class JsonList {

@@ -20,6 +20,7 @@ export interface Bar {
   label?: string;
   /** Completed fraction, from 0 to 1. */
   share: number;
+  /** Text after the bar. */
   figures: string;
 }
 

@@ -10,10 +10,10 @@ export interface Column extends ColumnStyle {
 /** A right-aligned column, for numbers. */
 export const right = (title: string) => ({ title, align: 'right' }) as const;
 
-/** A column can be given by its title alone. */
+/** Expands a bare title to a column with the default style. */
 export const columnOf = (column: Column | string): Column => (typeof column === 'string' ? { title: column } : column);
 
-/** Formats a table with a line of titles. */
+/** Formats a table with a header row. */
 export function renderTable(columns: readonly (Column | string)[], rows: readonly (readonly string[])[]): string {
   const styles = columns.map(columnOf);
   const shown = rows.map((row) => row.map((cell, i) => (styles[i]?.coloured ? cell : sanitizeLine(cell))));

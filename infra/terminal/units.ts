@@ -11,7 +11,7 @@ export function parseBytes(text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
-/** Such as `850 ms`, `12.3 s`, `2 min 05 s`, `1 h 02 min`. */
+/** Formats a duration, such as `850 ms`, `12.3 s`, `2 min 05 s`, `1 h 02 min`. */
 export function formatMs(ms: number): string {
   if (ms < 999.5) return `${Math.round(ms)} ms`;
   if (ms < 59_950) return `${(ms / 1000).toFixed(1)} s`;
@@ -21,6 +21,9 @@ export function formatMs(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${String(minutes % 60).padStart(2, '0')} min`;
 }
 
-/** A line about the rate limit, if there is one. */
+/** Describes a rate limit in one line, or in none if there is no limit. */
 export const rateLines = (bytesPerSecond: number | null | undefined): string[] =>
   typeof bytesPerSecond === 'number' ? [`at up to ${formatBytes(bytesPerSecond)} per second`] : [];
+
+/** Formats a quota or other limit, where `null` means unlimited. */
+export const formatLimit = (max: number | null, format: (value: number) => string): string => (max === null ? 'any' : format(max));

@@ -1,16 +1,15 @@
 import type { Command } from 'commander';
 import { assertStore, findSets, openStore, storeAddress } from '../../../services/backup/client.ts';
 import { BACKUP_ID, BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../../services/backup/contract.ts';
-import type { RestoreStep } from '../../backup/restore-cluster.ts';
 import type { Verified } from '../../backup/verify-backup.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { type Started, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
 import { answer } from '../../terminal/answer.ts';
 import { formatBytes, formatMs, formatTime, quantity } from '../../terminal/units.ts';
-import { stepLine } from '../cluster/up.ts';
 import { positiveDuration, positiveNumber, positiveSize } from '../shared/arguments.ts';
 import { BACKUP_WORK } from '../shared/long-work.ts';
 import { requiresOption } from '../shared/requires-option.ts';
+import { printRestoreStep } from '../shared/step-line.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { scheduleBackups, unscheduleBackups } from './backup-schedule.ts';
@@ -78,13 +77,9 @@ async function list(location: string) {
   return { backups: (await findSets(store)).map(({ set, manifest }) => manifest ?? { set, unfinished: true as const }) };
 }
 
-/** Written to standard error, so that the result on standard output can be piped. */
-const printStep = ({ name, ms, detail }: RestoreStep): void =>
-  void process.stderr.write(`${stepLine({ kind: 'step', step: name, ms, detail })}\n`);
-
 async function verify(location: string, { backup: set }: BackupOptions): Promise<Verified> {
   const { verifyBackup } = await import('../../backup/verify-backup.ts');
-  return await verifyBackup({ from: storeAddress(location), set, onStep: printStep });
+  return await verifyBackup({ from: storeAddress(location), set, onStep: printRestoreStep });
 }
 
 function describeVerified({ set, tables, rows, nodes, chunks, bytes, differences }: Verified): string {

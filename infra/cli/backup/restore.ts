@@ -11,8 +11,8 @@ import { clusterIn } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
-import { stepLine } from '../cluster/up.ts';
 import { requiresOption } from '../shared/requires-option.ts';
+import { printRestoreStep } from '../shared/step-line.ts';
 import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
 import { describeExpiry, describePaused } from './paused-view.ts';
 
@@ -79,7 +79,7 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
     moment: restoreTime,
     databaseUrl: process.env.FEITIAN_DATABASE_URL || undefined,
     onChunks: (done, all) => process.stderr.write(`  files: ${formatCount(done)} of ${quantity(all, 'chunk')}\n`),
-    onStep: ({ name, ms, detail }) => process.stderr.write(`${stepLine({ kind: 'step', step: name, ms, detail })}\n`),
+    onStep: printRestoreStep,
   });
   const { set, cluster, endedAt, parts } = manifest;
   const asOf = restoreTime === undefined ? parts.postgres.takenAt : flags.to;

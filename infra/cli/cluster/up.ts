@@ -1,19 +1,21 @@
 import { dirname, resolve } from 'node:path';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { readRestored } from '../../backup/restored-file.ts';
 import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
-import { type ClusterInfo, type StartOptions, type Step, startCluster } from '../../cluster/launch.ts';
+import { type ClusterInfo, type StartOptions, startCluster } from '../../cluster/launch.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { findCluster } from '../../connect/find-cluster.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
 import { localClusterUnit, type Unit } from '../../systemd/units.ts';
 import { print, printJson, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
-import { formatMs } from '../../terminal/units.ts';
+import { formatMs, quantity } from '../../terminal/units.ts';
 import { describeStillPaused } from '../backup/paused-view.ts';
 import { describeMissingServices } from '../dayu/missing-services.ts';
+import { cores, positiveNumber } from '../shared/arguments.ts';
+import { stepLine } from '../shared/step-line.ts';
 import { clusterCreatingVerb, DIRECTORY_DEFAULT, type Verb, type VerbOptions } from '../shared/verb.ts';
 import { shownAddresses } from './shown-addresses.ts';
 import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from './systemd.ts';
@@ -61,9 +63,9 @@ export function register(program: Command): void {
     .option(
       '--nodes <count>',
       'number of simulated hosts, set at the first start; later, feitian dayu expand and shrink change it (default: 4)',
-      wholeNumber,
+      positiveNumber,
     )
-    .option('--racks <count>', 'number of racks (default: 2)', wholeNumber)
+    .option('--racks <count>', 'number of racks (default: 2)', positiveNumber)
     .option(
       '--disks <count or directories>',
       'disks per node: a count, or directories separated by commas, one per disk (default: the existing disks, or one)',
@@ -72,23 +74,23 @@ export function register(program: Command): void {
     .option(
       '--cpu-per-node <count>',
       'CPUs that each node offers for containers (default: the CPUs of this host, divided by the nodes)',
-      positive,
+      cores,
     )
     .option(
       '--memory-per-node <MiB>',
       'MiB of memory that each node offers for containers (default: half the memory of this host, divided by the nodes)',
-      wholeNumber,
+      positiveNumber,
     )
-    .option('--postgres-port <port>', 'port of Postgres (default: a free one)', wholeNumber)
-    .option('--temporal-port <port>', 'port of Temporal (default: a free one)', wholeNumber)
-    .option('--ui-port <port>', "port of Temporal's Web UI (default: a free one)", wholeNumber)
+    .option('--postgres-port <port>', 'port of Postgres (default: a free one)', positiveNumber)
+    .option('--temporal-port <port>', 'port of Temporal (default: a free one)', positiveNumber)
+    .option('--ui-port <port>', "port of Temporal's Web UI (default: a free one)", positiveNumber)
     .addOption(
       new Option('--nuwa-servers <count>', 'number of Nuwa servers; cannot be changed later (default: 3)').choices(['1', '3', '5']),
     )
-    .option('--nuwa-port <port>', 'port of the first Nuwa server (default: a free one)', wholeNumber)
-    .option('--zookeeper-port <port>', 'port for ZooKeeper clients (default: a free one)', wholeNumber)
-    .option('--prometheus-port <port>', 'port of Prometheus (default: a free one)', wholeNumber)
-    .option('--grafana-port <port>', 'port of Grafana (default: a free one)', wholeNumber)
+    .option('--nuwa-port <port>', 'port of the first Nuwa server (default: a free one)', positiveNumber)
+    .option('--zookeeper-port <port>', 'port for ZooKeeper clients (default: a free one)', positiveNumber)
+    .option('--prometheus-port <port>', 'port of Prometheus (default: a free one)', positiveNumber)
+    .option('--grafana-port <port>', 'port of Grafana (default: a free one)', positiveNumber)
     .option('--no-monitoring', 'do not start Prometheus, Alertmanager and Grafana (default: start those that are on PATH)')
     .option('--tls', 'use TLS between the processes; cannot be changed later')
     .option(
@@ -118,7 +120,7 @@ export function register(program: Command): void {
     .answer((flags: Flags) => (flags.systemd ? printOrInstall(unitFor(command, flags), flags) : up(flags)));
   withSystemdOptions(command);
   for (const { name, endpoint } of SHOWN_ENDPOINTS)
-    command.option(`--${name}-port <port>`, `port of ${endpoint.name}, for ${endpoint.clients} (default: a free one)`, wholeNumber);
+    command.option(`--${name}-port <port>`, `port of ${endpoint.name}, for ${endpoint.clients} (default: a free one)`, positiveNumber);
 }
 
 /** Builds a systemd unit that starts the cluster with the options given on this command line. */
@@ -229,16 +231,11 @@ async function warnMissingServices(dir: string): Promise<void> {
   for (const line of lines) console.error(`feitian: ${line}`);
 }
 
-export function stepLine({ step, ms, detail, leftOut }: Step): string {
-  if (leftOut) return `  ${pc.yellow('–')} ${step.padEnd(18)} ${''.padStart(7)}  ${pc.dim(detail ?? '')}`;
-  return `  ${pc.green('✓')} ${step.padEnd(18)} ${formatMs(ms).padStart(7)}${detail ? `  ${pc.dim(detail)}` : ''}`;
-}
-
 function addresses(info: ClusterInfo, dir: string): string {
   const { name, temporal, nuwa, nodes, grafana, prometheus, alertmanager } = info;
   const racks = new Set(nodes.map(({ rack }) => rack)).size;
   return [
-    `  cluster   ${name}: ${count(nodes.length, 'node')} in ${count(racks, 'rack')}, in ${dir}`,
+    `  cluster   ${name}: ${quantity(nodes.length, 'node')} in ${quantity(racks, 'rack')}, in ${dir}`,
     ...(temporal.ui ? [`  Web UI    ${pc.cyan(temporal.ui)}`] : []),
     `  Temporal  ${temporal.address}, namespace ${temporal.namespace}`,
     ...(nuwa.zookeeper.length > 0 ? [`  ZooKeeper ${nuwa.zookeeper.join(',')}`] : []),
@@ -249,22 +246,8 @@ function addresses(info: ClusterInfo, dir: string): string {
   ].join('\n');
 }
 
-const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
-
-function wholeNumber(text: string): number {
-  const number = Number(text);
-  if (!Number.isInteger(number) || number < 1) throw new InvalidArgumentError('Must be a whole number above 0.');
-  return number;
-}
-
 /** Resolves paths here, because the launcher may run in another directory. */
 function countOrDirectories(text: string): number | string[] {
-  if (/^\d+$/.test(text)) return wholeNumber(text);
+  if (/^\d+$/.test(text)) return positiveNumber(text);
   return text.split(',').map((part) => resolve(part.trim()));
-}
-
-function positive(text: string): number {
-  const number = Number(text);
-  if (!(number > 0)) throw new InvalidArgumentError('Must be a number above 0.');
-  return number;
 }

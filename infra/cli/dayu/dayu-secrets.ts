@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -80,11 +81,8 @@ async function readSecret(question: string): Promise<string> {
 }
 
 function decode(bytes: Buffer): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    throw new UsageError('the value on standard input is not UTF-8; encode it, for example with base64');
-  }
+  if (!isUtf8(bytes)) throw new UsageError('the value on standard input is not UTF-8; encode it, for example with base64');
+  return bytes.toString();
 }
 
 const withoutTrailingNewline = (text: string): string => text.replace(/\r?\n$/, '');

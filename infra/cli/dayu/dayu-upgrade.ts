@@ -10,7 +10,7 @@ import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { VERSION } from '../../version.ts';
 import { areWorkflowsCompiled } from '../../workflow-bundle.ts';
-import { stepLine } from '../cluster/up.ts';
+import { stepLine } from '../shared/step-line.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
 

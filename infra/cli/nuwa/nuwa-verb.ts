@@ -14,6 +14,7 @@ import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { answerOn } from '../../terminal/answer.ts';
 import { readInput } from '../../terminal/read-input.ts';
+import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
 export interface NuwaOptions extends VerbOptions {
@@ -65,8 +66,6 @@ export const schemeOf = (cluster: Pick<ClusterInfo, 'tls'> | undefined): 'tcp' |
 
 /** A group with a leader answers at once. An election takes seconds. */
 const CONNECT_MS_MAX = 10_000;
-/** After this delay, tell the user what the command waits for. */
-const WAIT_NOTICE_MS = 2_000;
 
 /** Connects to the group, runs `use`, and ends the session. */
 export async function withNuwa<T>(
@@ -76,7 +75,6 @@ export async function withNuwa<T>(
 ): Promise<T> {
   const { cluster, addresses, identity } = await groupOf(options);
   const { connectNuwa } = await import('../../../services/nuwa/client.ts');
-  const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting for Nuwa at ${addresses.join(', ')} …\n`), WAIT_NOTICE_MS);
   const connecting = connectNuwa({
     addresses,
     cluster,
@@ -87,7 +85,7 @@ export async function withNuwa<T>(
     ...(session.ttlMs === undefined ? {} : { ttlMs: session.ttlMs }),
   });
   try {
-    const nuwa = await connecting.finally(() => clearTimeout(noticeTimer));
+    const nuwa = await withWaitNotice(`for Nuwa at ${addresses.join(', ')}`, connecting);
     try {
       return await use(nuwa);
     } finally {

@@ -3,8 +3,8 @@
 import type { QueryColumn, QueryValue } from '../../../services/odps/contract.ts';
 import { csvCell } from '../../terminal/csv.ts';
 import { JsonList } from '../../terminal/list-output.ts';
+import { writeOut } from '../../terminal/stdio.ts';
 import { right } from '../../terminal/table.ts';
-import { writeOut } from '../pangu/copy/stdio.ts';
 import { FittingTable } from './fitting-table.ts';
 
 export type SqlFormat = 'table' | 'csv' | 'json';

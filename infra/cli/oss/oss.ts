@@ -1,11 +1,12 @@
 import type { Command } from 'commander';
+import { type Oss, onOss, withOss } from '../../connect/oss.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { size, wholeNumber } from '../shared/arguments.ts';
-import { bucketTable, type Oss, onOss, withOss } from '../../connect/oss.ts';
-import { runOssWork } from './oss-work.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { bucketTable } from './bucket-view.ts';
 import { registerImport } from './oss-import.ts';
+import { runOssWork } from './oss-work.ts';
 
 /** `feitian oss …`: buckets and their quotas. Objects are used with S3 clients. */
 export function register(program: Command): void {

@@ -4,7 +4,7 @@ import { withOss } from '../../connect/oss.ts';
 import { withOts } from '../../connect/ots.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
-import { formatCount } from '../../terminal/units.ts';
+import { formatCount, formatLimit } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 type PerSecond = number | 'any';
@@ -69,9 +69,8 @@ function perSecond(text: string): PerSecond {
 }
 
 function tableOfLimits(limits: readonly Limit[]): string {
-  const shown = (max: number | null): string => (max === null ? 'any' : formatCount(max));
   return renderTable(
     ['for', 'name', right('reads a second'), right('writes a second')],
-    limits.map(({ kind, name, reads, writes }) => [kind, name, shown(reads), shown(writes)]),
+    limits.map(({ kind, name, reads, writes }) => [kind, name, formatLimit(reads, formatCount), formatLimit(writes, formatCount)]),
   );
 }

@@ -7,10 +7,10 @@ import { describeError, SilentFailure, UsageError } from '../../terminal/action.
 import { GrowingTable } from '../../terminal/growing-table.ts';
 import { JsonList } from '../../terminal/list-output.ts';
 import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
+import { writeOut } from '../../terminal/stdio.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { writeOut } from './copy/stdio.ts';
 
 interface AdoptOptions extends VerbOptions {
   into?: string;

@@ -3,9 +3,9 @@ import { PanguError } from '../../../services/pangu/contract.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { writeOut } from '../../terminal/stdio.ts';
 import { formatCount } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { writeOut } from './copy/stdio.ts';
 import { shownValue } from './file-view.ts';
 import { expand, walkEntries } from './pangu-paths.ts';
 

@@ -6,6 +6,7 @@ import { withPangu } from '../../connect/cluster.ts';
 import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
+import { STDIO_NAME } from '../../terminal/stdio.ts';
 import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
 import { copies } from '../shared/arguments.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
@@ -13,7 +14,6 @@ import type { CopyOptions, CopyResult } from './copy/copy-all.ts';
 import { get } from './copy/get.ts';
 import { CopyJournal } from './copy/journal.ts';
 import { put } from './copy/put.ts';
-import { STDIO_NAME } from './copy/stdio.ts';
 import { copyWithin } from './copy/within.ts';
 
 /** Print at most this many failed files; --json lists all. */

@@ -6,12 +6,11 @@ import { onCluster } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { OPEN } from '../../temporal/running-workflows.ts';
+import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
 /** Limits how long a stopped worker delays the command. */
 const QUERY_TIMEOUT_MS = 3_000;
-/** Cancelling a drain waits for the copies in progress. After this delay, tell the user what the command waits for. */
-const WAIT_NOTICE_MS = 2_000;
 
 const UNDRAIN_HELP = `
 A drained node takes no new data, even after a restart, because it may be about to be switched off. Use this command for a node
@@ -63,12 +62,9 @@ async function cancelDrains(client: Client, nodes: readonly string[]): Promise<s
   }
   for (const handle of toCancel) {
     await handle.cancel();
-    const noticeTimer = setTimeout(() => process.stderr.write(`feitian: waiting until ${handle.workflowId} has ended …\n`), WAIT_NOTICE_MS);
-    // The result does not matter, only that it has ended.
-    await handle
-      .result()
-      .catch(() => {})
-      .finally(() => clearTimeout(noticeTimer));
+    // A cancelled drain first finishes the copies in progress. Its result does not matter.
+    const ended = handle.result().catch(() => {});
+    await withWaitNotice(`until ${handle.workflowId} has ended`, ended);
   }
   return toCancel.map(({ workflowId }) => workflowId);
 }

@@ -4,12 +4,12 @@ import { basename, dirname, join, posix, resolve } from 'node:path';
 import type { FileStat, PanguClient } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
+import { STDIO_NAME, toStandardOutput } from '../../../terminal/stdio.ts';
 import { childrenOf, expand, panguStat } from '../pangu-paths.ts';
 import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
 import { contentFingerprint, localChecksum, localFingerprint, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
-import { STDIO_NAME, toStandardOutput } from './stdio.ts';
 
 /** Record progress in the journal at this interval, which limits what an interrupted copy has to fetch again. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024;

@@ -9,12 +9,12 @@ import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { createBytesBar } from '../../../terminal/bars.ts';
 import { sanitizeLine } from '../../../terminal/sanitize.ts';
+import { counting, STDIO_NAME } from '../../../terminal/stdio.ts';
 import { childPath, closedFile, panguStat } from '../pangu-paths.ts';
 import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
 import { contentFingerprint, localFingerprint, PIECE_BYTES, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
-import { counting, STDIO_NAME } from './stdio.ts';
 
 const TRIES = 5;
 

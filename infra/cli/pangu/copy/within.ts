@@ -2,11 +2,11 @@ import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type FileStat, type PanguClient, PanguError, type WriteOptions } from '../../../../services/pangu/contract.ts';
 import { isWithin, parsePath } from '../../../../services/pangu/core/path.ts';
+import { counting } from '../../../terminal/stdio.ts';
 import { childPath, childrenOf, closedFile, expand, panguStat } from '../pangu-paths.ts';
 import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
 import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
-import { counting } from './stdio.ts';
 
 /** Copies within Pangu; the data passes through this host. A copy has the same chunk size and number of replicas as its source. */
 export async function copyWithin(

@@ -26,6 +26,7 @@ export function writeOut(piece: Uint8Array | string): Promise<boolean> {
 
 const ignore = (): void => {};
 
+/** A pass-through stream that reports the length of each chunk. */
 export function counting(onBytes: (length: number) => void): Transform {
   return new Transform({
     transform(chunk: Uint8Array, _encoding, done) {
