@@ -1,37 +1,61 @@
 import type { Command } from 'commander';
 
-export const GROUPS: Record<string, () => Promise<{ register(program: Command): void }>> = {
-  up: () => import('./cluster/up.ts'),
-  down: () => import('./cluster/down.ts'),
-  status: () => import('./cluster/status.ts'),
-  health: () => import('./shennong/health.ts'),
-  top: () => import('./shennong/top.ts'),
-  logs: () => import('./cluster/logs.ts'),
-  usage: () => import('./shennong/usage.ts'),
-  fs: () => import('./pangu/fs.ts'),
-  job: () => import('./fuxi/job.ts'),
-  fuxi: () => import('./fuxi/fuxi.ts'),
-  nuwa: () => import('./nuwa/nuwa.ts'),
-  rpc: () => import('./kuafu/rpc.ts'),
-  key: () => import('./zhongkui/key.ts'),
-  backup: () => import('./backup/backup.ts'),
-  restore: () => import('./backup/restore.ts'),
-  restored: () => import('./backup/restored.ts'),
-  events: () => import('./shennong/events.ts'),
-  oss: () => import('./oss/oss.ts'),
-  ots: () => import('./ots/ots.ts'),
-  sql: () => import('./odps/sql.ts'),
-  dayu: () => import('./dayu/dayu.ts'),
-  app: () => import('./ace/app.ts'),
-  rds: () => import('./rds/rds.ts'),
-  ecs: () => import('./ecs/ecs.ts'),
-  archive: () => import('./backup/archive.ts'),
-  dashboards: () => import('./shennong/dashboards.ts'),
-  migrate: () => import('./cluster/migrate.ts'),
-  demo: () => import('./cluster/demo.ts'),
-  run: () => import('./cluster/run.ts'),
-  'cluster-file': () => import('./cluster/cluster-file.ts'),
-  completion: () => import('./completion/completion.ts'),
-  launch: () => import('./cluster/launch.ts'),
-  'compile-workflows': () => import('./cluster/compile-workflows.ts'),
+interface TopLevelCommand {
+  /** One line for `feitian --help`. Hidden commands have none. */
+  summary?: string;
+  load(): Promise<{ register(program: Command): void }>;
+}
+
+/** The top-level commands by heading, in the order of `feitian --help` and the manual. */
+const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
+  Jobs: {
+    job: { summary: 'submit, watch and schedule jobs', load: () => import('./fuxi/job.ts') },
+    fuxi: { summary: 'quota groups, and why jobs wait', load: () => import('./fuxi/fuxi.ts') },
+    usage: { summary: 'resources that jobs have used', load: () => import('./shennong/usage.ts') },
+    demo: { summary: 'run a word count on a temporary cluster', load: () => import('./cluster/demo.ts') },
+  },
+  Data: {
+    fs: { summary: 'files in the distributed file system', load: () => import('./pangu/fs.ts') },
+    sql: { summary: 'query files, objects and tables with SQL', load: () => import('./odps/sql.ts') },
+    oss: { summary: 'object storage (S3 protocol)', load: () => import('./oss/oss.ts') },
+    ots: { summary: 'key-value tables (DynamoDB protocol)', load: () => import('./ots/ots.ts') },
+    backup: { summary: 'back up the cluster while it runs', load: () => import('./backup/backup.ts') },
+    archive: { summary: 'archive the database log for point-in-time recovery', load: () => import('./backup/archive.ts') },
+    restore: { summary: 'restore a cluster, file, table or database', load: () => import('./backup/restore.ts') },
+    restored: { summary: 'list or resume what a restore has paused', load: () => import('./backup/restored.ts') },
+  },
+  Services: {
+    app: { summary: 'deploy a directory as a web app', load: () => import('./ace/app.ts') },
+    dayu: { summary: 'deploy services, and add, remove or upgrade nodes', load: () => import('./dayu/dayu.ts') },
+    rds: { summary: 'managed Postgres databases', load: () => import('./rds/rds.ts') },
+    ecs: { summary: 'virtual machines and system containers', load: () => import('./ecs/ecs.ts') },
+    nuwa: { summary: 'coordination: values, watches and locks', load: () => import('./nuwa/nuwa.ts') },
+    rpc: { summary: 'list and call the RPC methods of a server', load: () => import('./kuafu/rpc.ts') },
+  },
+  Cluster: {
+    up: { summary: 'start a local cluster', load: () => import('./cluster/up.ts') },
+    down: { summary: 'stop the local cluster', load: () => import('./cluster/down.ts') },
+    status: { summary: 'show processes and addresses', load: () => import('./cluster/status.ts') },
+    health: { summary: 'check the cluster, and say what to fix first', load: () => import('./shennong/health.ts') },
+    top: { summary: 'show the live resource usage', load: () => import('./shennong/top.ts') },
+    logs: { summary: 'print the logs of a local cluster', load: () => import('./cluster/logs.ts') },
+    events: { summary: 'list alerts and failed jobs; set up notifications', load: () => import('./shennong/events.ts') },
+    work: { summary: 'watch, pause or cancel long-running work', load: () => import('./cluster/work.ts') },
+    key: { summary: 'manage keys and access rights', load: () => import('./zhongkui/key.ts') },
+    dashboards: { summary: 'export Grafana dashboards and alert rules', load: () => import('./shennong/dashboards.ts') },
+    run: { summary: 'run roles of a multi-host cluster in the foreground', load: () => import('./cluster/run.ts') },
+    'cluster-file': { summary: 'write the cluster.json of a multi-host cluster', load: () => import('./cluster/cluster-file.ts') },
+    migrate: { summary: 'create or update the tables in Postgres', load: () => import('./cluster/migrate.ts') },
+  },
+  Help: {
+    completion: { summary: 'print a tab completion script for your shell', load: () => import('./completion/completion.ts') },
+  },
+  Hidden: {
+    launch: { load: () => import('./cluster/launch.ts') },
+    'compile-workflows': { load: () => import('./cluster/compile-workflows.ts') },
+  },
 };
+
+export const COMMANDS = new Map(
+  Object.entries(GROUPS).flatMap(([heading, commands]) => Object.entries(commands).map(([name, each]) => [name, { heading, ...each }])),
+);

@@ -1,8 +1,8 @@
-/** Entry point of the `feitian` command. Each command group registers itself from its own file, which is loaded only when needed. */
+/** Entry point of the `feitian` command. Each top-level command registers itself from its own file, which is loaded only when needed. */
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { type Command, CommanderError } from 'commander';
-import { GROUPS } from './groups.ts';
+import { COMMANDS } from './groups.ts';
 import { createProgram, verbOf } from './program.ts';
 
 /** Exit codes: 0 success, 1 failure (set by the commands, see `action`), 2 wrong usage. */
@@ -14,7 +14,7 @@ async function main(argv: readonly string[]): Promise<void> {
     process.exitCode = EXIT_USAGE;
     return;
   }
-  const program = createProgram((await Promise.all(groupsOf(argv).map((load) => load()))).map(({ register }) => register));
+  const program = createProgram((await Promise.all(commandsFor(argv).map(({ load }) => load()))).map(({ register }) => register));
   throwInsteadOfExit(program);
   try {
     await program.parseAsync([...argv], { from: 'user' });
@@ -24,11 +24,11 @@ async function main(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** Loads only the group that is used, because loading all takes time. Help and shell completion need all groups. */
-function groupsOf(argv: readonly string[]): (typeof GROUPS)[string][] {
+/** Selects only the command that is used, because loading all takes time. Help and shell completion need all of them. */
+function commandsFor(argv: readonly string[]) {
   if (argv[0] === '--version' || argv[0] === '-V') return [];
-  const verb = verbOf(argv);
-  return verb !== undefined && verb !== 'completion' && Object.hasOwn(GROUPS, verb) ? [GROUPS[verb]!] : Object.values(GROUPS);
+  const verb = verbOf(argv) ?? '';
+  return verb !== 'completion' && COMMANDS.has(verb) ? [COMMANDS.get(verb)!] : [...COMMANDS.values()];
 }
 
 /** Node replaces invalid UTF-8 in arguments by U+FFFD, which would silently change a name. /proc, where it exists, has the original bytes. */

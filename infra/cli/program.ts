@@ -1,17 +1,29 @@
 import { Command, Option } from 'commander';
 import { VERSION } from '../version.ts';
+import { COMMANDS } from './groups.ts';
 
 /** Global options, which may also come before the command: `feitian --dir x status`, `feitian fs --json ls`. */
 const GLOBAL_OPTIONS = ['dir', 'json'] as const;
 
-/** The `feitian` command with the groups of commands that `register` adds. */
+/** The `feitian` command with the commands that `register` adds. */
 export function createProgram(register: readonly ((program: Command) => void)[]): Command {
   const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(VERSION);
   for (const each of register) each(program);
+  groupHelp(program);
   takeOptionsBeforeVerbs(program);
   return program.hook('preAction', (_, action) => {
     for (const name of GLOBAL_OPTIONS) inheritOption(name, action);
   });
+}
+
+/** Lists the commands under their headings, each with its name and summary only. */
+function groupHelp(program: Command): void {
+  for (const command of program.commands) {
+    const { heading, summary } = COMMANDS.get(command.name()) ?? {};
+    if (summary) command.helpGroup(`${heading}:`).summary(summary);
+  }
+  program.configureHelp({ subcommandTerm: (command) => command.name() });
+  program.commandsGroup('Help:').helpCommand('help [command]', 'show the options and examples of a command');
 }
 
 function takeOptionsBeforeVerbs(group: Command): void {

@@ -10,12 +10,16 @@ export type PagesByGroup = Readonly<Record<string, string>>;
 
 /** Generates a Markdown reference of all commands of a program, purely from commander's help. */
 export function describeCommands(program: Command, pagesOf: PagesByGroup): string {
-  const commands = commandsOf(program).toSorted((a, b) => a.name().localeCompare(b.name()));
-  const overview = commands.map((each) => [linkTo(each), each.description(), pagesOf[each.name()] ?? '']);
+  const commands = commandsOf(program);
+  const overview = [...new Set(commands.map((each) => each.helpGroup()))].map((heading) => {
+    const members = commands.filter((each) => each.helpGroup() === heading);
+    const rows = members.map((each) => [linkTo(each), each.summary() || each.description(), pagesOf[each.name()] ?? '']);
+    return table([heading.replace(':', '') || 'command', '', 'explained in'], rows);
+  });
   const shared = sharedOptions(program);
   const sharedRows = [...shared].map(([option, users]) => [...option.split('\n'), users.map((each) => `\`${each}\``).join(', ')]);
   return [
-    table(['command', '', 'explained in'], overview),
+    ...overview,
     '## Options of many commands',
     table(['option', '', 'commands'], sharedRows),
     ...commands.flatMap((each) => chapter(each, shared)),
@@ -24,14 +28,11 @@ export function describeCommands(program: Command, pagesOf: PagesByGroup): strin
 
 function chapter(command: Command, shared: SharedOptions): string[] {
   const below = commandsBelow(command);
-  if (below.length === 0) return [`## ${pathOf(command)}`, `\`${usage(command)}\``, ...details(command, shared)];
+  const [title, about] = [`## ${pathOf(command)}`, asText(command.description())];
+  if (below.length === 0) return [title, `\`${usage(command)}\`: ${about}`, ...details(command, shared)];
   const sections = below.filter((each) => hasDetails(each, shared));
   const rows = below.map((each) => [sections.includes(each) ? linkTo(each, usage(each)) : `\`${usage(each)}\``, each.description()]);
-  return [
-    `## ${pathOf(command)}`,
-    table(['command', ''], rows),
-    ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)]),
-  ];
+  return [title, about, table(['command', ''], rows), ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)])];
 }
 
 /** The options, examples and notes of a command, which do not fit into its table row. */

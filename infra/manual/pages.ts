@@ -38,6 +38,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   rpc: '[Kuafu](design/kuafu.md)',
   run: '[Operations](operations.md#many-machines), [settings](configuration.md#settings-of-a-role)',
   up: '[Operations](operations.md#a-local-cluster)',
+  work: '[Storage](storage.md)',
 };
 
 export interface Page {

@@ -1,17 +1,13 @@
 import type { Command } from 'commander';
-import { GROUPS } from '../cli/groups.ts';
+import { COMMANDS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
 import { ALL_SETTINGS } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
-/** The `feitian` command with all its groups. */
+/** The `feitian` command with all its subcommands. */
 export async function loadProgram(): Promise<Command> {
-  const modules = await Promise.all(
-    Object.keys(GROUPS)
-      .toSorted()
-      .map((verb) => GROUPS[verb]!()),
-  );
+  const modules = await Promise.all([...COMMANDS.values()].map(({ load }) => load()));
   // The default of --user is the name of whoever runs the command.
   const { USER } = process.env;
   process.env.USER = '$USER';

@@ -69,3 +69,10 @@ test('--version is that of the package', async () => {
   const { version } = JSON.parse(await readFile(new URL('../../package.json', import.meta.url), 'utf8'));
   expect(await feitian(['--version'])).toMatchObject({ code: 0, stdout: `${version}\n` });
 });
+
+test('--help lists every command under a heading, on one line', async () => {
+  const { stdout } = await feitian(['--help']);
+  expect(stdout.match(/^\w+:$/gm)).toEqual(['Options:', 'Jobs:', 'Data:', 'Services:', 'Cluster:', 'Help:']);
+  expect(stdout).toMatch(/^Cluster:\n {2}up +start a local cluster$/m);
+  expect(stdout).not.toMatch(/^ {3}/m);
+});

@@ -6,9 +6,10 @@ import { ApplicationFailure, Context } from '@temporalio/activity';
 import { DefaultLogger, Runtime } from '@temporalio/worker';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { register as registerBackup } from '../../infra/cli/backup/backup.ts';
+import { register as registerWork } from '../../infra/cli/cluster/work.ts';
 import { register as registerDayu } from '../../infra/cli/dayu/dayu.ts';
-import { register as registerFs } from '../../infra/cli/pangu/fs.ts';
 import { runOssWork } from '../../infra/cli/oss/oss-work.ts';
+import { register as registerFs } from '../../infra/cli/pangu/fs.ts';
 import { SAVE_STEPS } from '../../services/backup/contract.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { openStage, type Stage } from '../helpers/fuxi-workflows.ts';
@@ -41,7 +42,8 @@ afterAll(async () => {
   await rm(dir, { recursive: true });
 });
 
-const feitian = (...args: string[]): Promise<Ran> => runVerbs([registerFs, registerDayu, registerBackup], [...args, '--dir', dir]);
+const feitian = (...args: string[]): Promise<Ran> =>
+  runVerbs([registerFs, registerWork, registerDayu, registerBackup], [...args, '--dir', dir]);
 const withWork = (onStep: WorkPlay['onStep'], act: () => Promise<void>, activities: object = {}): Promise<unknown> =>
   playWork(stage, { onStep, activities }, act);
 
@@ -84,7 +86,7 @@ test('work that fails is told of with exit code 1, also when it is refused right
   );
 });
 
-test('running work is paused, slowed down and cancelled', async () => {
+test('running work is paused, slowed down and cancelled through the aliases in `fs`', async () => {
   await withWork(
     () => delay(100, {}),
     async () => {
@@ -92,6 +94,7 @@ test('running work is paused, slowed down and cancelled', async () => {
         id: 'long',
         runId: expect.any(String),
       });
+      expect(await feitian('fs', 'resume', 'nothing')).toMatchObject({ code: 1, stderr: expect.stringContaining('no long work') });
       expect((await feitian('fs', 'pause', 'long')).stdout).toMatch(/^balance paused/);
       const slower = JSON.parse((await feitian('fs', 'rate', 'long', '20MiB', '--json')).stdout);
       expect(slower).toMatchObject({ id: 'long', progress: { bytesPerSecond: 20 * 1024 * 1024 } });
@@ -117,7 +120,7 @@ test.each([
   ['dayuShrink', { nodes: ['node-1'] }, ...BYTES],
   ['clusterBackup', { to: '/backups' }, ...BYTES],
   ['ossEmpty', { bucket: 'photos' }, '200', 'at up to 200 objects per second'],
-])('%s is paused, slowed down, continued and cancelled by its id', async (type, document, rate, shownRate) => {
+])('%s is listed, and paused, slowed down, continued and cancelled by its id', async (type, document, rate, shownRate) => {
   const id = `steered-${type}`;
   await withWork(
     async (_count, _of, signal) => {
@@ -126,11 +129,14 @@ test.each([
     },
     async () => {
       await stage.environment.client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, workflowId: id, args: [document] });
-      expect(await feitian('fs', 'pause', id)).toMatchObject({ code: 0, stdout: expect.stringContaining('paused') });
-      expect(await feitian('fs', 'rate', id, rate)).toMatchObject({ code: 0, stdout: expect.stringContaining(shownRate) });
-      expect(await feitian('fs', 'resume', id)).toMatchObject({ code: 0, stdout: expect.not.stringContaining('paused') });
-      expect(await feitian('fs', 'cancel', id)).toMatchObject({ code: 0, stdout: `${id} is being cancelled\n` });
-      expect(await feitian('fs', 'watch', id)).toMatchObject({ code: 1, stdout: expect.stringContaining('cancelled') });
+      const listed = async (): Promise<unknown> => JSON.parse((await feitian('work', 'list', '--json')).stdout);
+      await expect.poll(listed).toContainEqual({ id, type, startedAtMs: expect.any(Number) });
+      expect((await feitian('work', 'list')).stdout).toMatch(new RegExp(`^${id} +${type} `, 'm'));
+      expect(await feitian('work', 'pause', id)).toMatchObject({ code: 0, stdout: expect.stringContaining('paused') });
+      expect(await feitian('work', 'rate', id, rate)).toMatchObject({ code: 0, stdout: expect.stringContaining(shownRate) });
+      expect(await feitian('work', 'resume', id)).toMatchObject({ code: 0, stdout: expect.not.stringContaining('paused') });
+      expect(await feitian('work', 'cancel', id)).toMatchObject({ code: 0, stdout: `${id} is being cancelled\n` });
+      expect(await feitian('work', 'watch', id)).toMatchObject({ code: 1, stdout: expect.stringContaining('cancelled') });
     },
     {
       checkExpand: async () => ({ nodesAfter: 5 }),
@@ -160,7 +166,7 @@ test('work that has ended or does not exist cannot be paused, and the message sa
       await feitian('fs', 'balance', '--id', 'ended', '--wait');
       expect(await feitian('fs', 'pause', 'ended')).toMatchObject({
         code: 1,
-        stderr: 'feitian: ended has already ended (completed); see its result with: feitian fs watch ended\n',
+        stderr: 'feitian: ended has already ended (completed); see its result with: feitian work watch ended\n',
       });
       await feitian('fs', 'balance', '--id', 'running');
       const refusal = async (): Promise<string> => (await feitian('fs', 'pause', 'unknown')).stderr;

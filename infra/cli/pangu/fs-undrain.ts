@@ -50,7 +50,7 @@ async function cancelDrains(client: Client, nodes: readonly string[]): Promise<s
   for await (const { workflowId: id, runId, type } of client.workflow.list({ query })) {
     const handle = client.workflow.getHandle(id, runId);
     const drainedNodes = await nodesOf(handle);
-    const cancel = `feitian fs cancel ${id}`;
+    const cancel = `feitian work cancel ${id}`;
     if (!drainedNodes) throw new Error(`${id} is running but does not answer which nodes it drains; try again, or end it with: ${cancel}`);
     const [node] = drainedNodes.filter((each) => nodes.includes(each));
     if (node === undefined) continue;

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
+import { registerWorkControl } from '../cluster/work.ts';
 import { registerAdopt } from './fs-adopt.ts';
 import { registerAttributes } from './fs-attributes.ts';
-import { registerControlVerbs } from './fs-control.ts';
 import { registerCopy } from './fs-copy.ts';
 import { registerFsck } from './fs-fsck.ts';
 import { registerNames } from './fs-names.ts';
@@ -23,6 +23,6 @@ export function register(program: Command): void {
   registerFsck(fs);
   registerAdopt(fs);
   registerWork(fs);
-  registerControlVerbs(fs);
   registerUndrain(fs);
+  registerWorkControl(fs.commandsGroup('Aliases of "feitian work":'));
 }

@@ -4,46 +4,59 @@ import { NODES_WORKFLOWS, type NodesProgress } from '../../../services/dayu/node
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';
-import { hasEnded, OPEN } from '../../temporal/running-workflows.ts';
+import { hasEnded, OPEN, quoted } from '../../temporal/running-workflows.ts';
+import { renderTable } from '../../terminal/table.ts';
+import { formatTime } from '../../terminal/units.ts';
 import { positiveSize } from '../shared/arguments.ts';
 import { LONG_WORK, type LongWorkKind } from '../shared/long-work.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
-const WORK = 'a balance, drain, repair, expand, shrink, backup or work on a bucket or table';
+/** `feitian work …`: controls the long-running maintenance workflows of all services. */
+export function register(program: Command): void {
+  const work = program
+    .command('work')
+    .description('long-running work: a balance, drain, repair, expand, shrink or backup, or work on a bucket or table');
+  verb(work, 'list', 'list the work that is running or paused', 'feitian work list').run(
+    onTemporal,
+    ({ client }) => listWork(client),
+    workTable,
+  );
+  registerWorkControl(work);
+}
 
-/** `feitian fs watch`, `pause`, `resume`, `rate` and `cancel`: control any long-running maintenance workflow. */
-export function registerControlVerbs(fs: Command): void {
-  verb(fs, 'watch <id>', `show the progress of ${WORK} until it has ended`, 'feitian fs watch pangu-repair').run(
+/** The verbs that take a workflow id. `feitian fs` has them too. */
+export function registerWorkControl(parent: Command): void {
+  verb(parent, 'watch <id>', 'show the progress of long-running work until it has ended', 'feitian work watch pangu-repair').run(
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
       const { handle, kind } = await findWork(client, id);
       await kind.untilEnd(handle, { id }, { ...options, watch: true }, { client, cluster });
     },
   );
-  verb(fs, 'pause <id>', `pause ${WORK}`, 'feitian fs pause pangu-repair').run(
+  verb(parent, 'pause <id>', 'pause long-running work', 'feitian work pause pangu-repair').run(
     onTemporal,
     ({ client }, id: string) => update(client, id, 'pause'),
     describeUpdated,
   );
-  verb(fs, 'resume <id>', `continue ${WORK} after a pause`, 'feitian fs resume pangu-repair').run(
+  verb(parent, 'resume <id>', 'continue paused work', 'feitian work resume pangu-repair').run(
     onTemporal,
     ({ client }, id: string) => update(client, id, 'resume'),
     describeUpdated,
   );
   verb(
-    fs,
+    parent,
     'rate',
-    `limit the bytes per second of ${WORK}, which counts objects instead; \`default\` is the rate of automatic healing, or no limit for a backup or bucket`,
-    'feitian fs rate pangu-repair 20MiB',
+    'limit the bytes per second of long-running work (objects for a bucket, items for a table); `default` is the rate of automatic healing, or no limit for a backup or bucket',
+    'feitian work rate pangu-repair 20MiB',
   )
     .argument('<id>')
     .argument('<rate>', '', (rate) => (rate === 'default' ? null : positiveSize(rate)))
     .run(onTemporal, ({ client }, id: string, rate: number | null) => update(client, id, 'setRate', [rate]), describeUpdated);
   verb(
-    fs,
+    parent,
     'cancel <id>',
-    `end ${WORK}; what was done stays done, and draining nodes take new data again`,
-    'feitian fs cancel drain-node-4-1a2b3c',
+    'cancel long-running work; what was done stays done, and draining nodes take new data again',
+    'feitian work cancel drain-node-4-1a2b3c',
   ).run(
     onTemporal,
     async ({ client }, id: string) => {
@@ -71,17 +84,32 @@ async function findWork(client: Client, id: string): Promise<FoundWork> {
     if (error.name !== 'WorkflowNotFoundError') throw error;
   });
   const kind = LONG_WORK.get(found?.type ?? '');
-  if (!found || !kind) throw new Error(`there is no long work ${id}; ${await describeRunningWork(client)}`);
+  if (!found || !kind) throw new Error(`there is no long work ${id}; ${describeRunning(await listWork(client))}`);
   const { type, status } = found;
   return { handle, type, kind, ...(hasEnded(status.name) ? { ended: status.name.toLowerCase() } : {}) };
 }
 
-async function describeRunningWork(client: Client): Promise<string> {
-  const types = [...LONG_WORK.keys()].map((type) => `'${type}'`).join(', ');
-  const ids: string[] = [];
-  for await (const { workflowId } of client.workflow.list({ query: `${OPEN} AND WorkflowType IN (${types})` })) ids.push(workflowId);
-  return ids.length > 0 ? `these run now: ${ids.join(', ')}` : 'none runs now';
+interface ListedWork {
+  id: string;
+  type: string;
+  startedAtMs: number;
 }
+
+async function listWork(client: Client): Promise<ListedWork[]> {
+  const query = `${OPEN} AND WorkflowType IN (${[...LONG_WORK.keys()].map(quoted).join(', ')})`;
+  const all: ListedWork[] = [];
+  for await (const { workflowId: id, type, startTime } of client.workflow.list({ query }))
+    all.push({ id, type, startedAtMs: startTime.getTime() });
+  return all;
+}
+
+function workTable(all: ListedWork[]): string {
+  const rows = all.map(({ id, type, startedAtMs }) => [id, type, formatTime(startedAtMs)]);
+  return rows.length > 0 ? renderTable(['id', 'type', 'started'], rows) : 'no work is running';
+}
+
+const describeRunning = (all: ListedWork[]): string =>
+  all.length > 0 ? `these run now: ${all.map(({ id }) => id).join(', ')}` : 'none runs now';
 
 async function findRunning(client: Client, id: string): Promise<FoundWork> {
   const found = await findWork(client, id);
@@ -90,7 +118,7 @@ async function findRunning(client: Client, id: string): Promise<FoundWork> {
   const next =
     type === PANGU_WORKFLOWS.drain && ended === 'completed'
       ? 'to use the drained nodes again, run: feitian fs undrain <node…>'
-      : `see its result with: feitian fs watch ${id}`;
+      : `see its result with: feitian work watch ${id}`;
   throw new Error(`${id} has already ended (${ended}); ${next}`);
 }
 
