@@ -197,6 +197,22 @@ export function endpointSettings({ flag, name, clients, tls }: Endpoint) {
   };
 }
 
+/**
+ * Preferred names of settings, by their original variable. Launchers and systemd units pass on the original names, which older versions understand
+ * too, so that a rollback keeps these settings.
+ */
+export const ALIASES: Readonly<Record<string, { flag: string; variable?: string }>> = {
+  FEITIAN_FENCE: { flag: '--sandbox', variable: 'FEITIAN_SANDBOX' },
+  FEITIAN_MACHINE: { flag: '--host' },
+};
+
+/** All spellings of a setting, the preferred one first. Commander stores the value under the last flag. */
+export function spellingsOf({ flag, variable }: Setting): { flags: string; variables: string[] } {
+  const alias = ALIASES[variable];
+  const variables = [alias?.variable ?? [], variable].flat().map((each) => (flag.includes('<') ? each : `${each}=on`));
+  return { flags: alias ? `${alias.flag}, ${flag}` : flag, variables };
+}
+
 /** All flags and variables of `feitian run`. */
 export const ALL_SETTINGS: readonly Setting[] = [
   ...Object.values(COMMON_SETTINGS),

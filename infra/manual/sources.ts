@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { COMMANDS } from '../cli/groups.ts';
 import { createProgram } from '../cli/program.ts';
 import { ROLES } from '../roles/all.ts';
-import { ALL_SETTINGS } from '../settings.ts';
+import { ALL_SETTINGS, spellingsOf } from '../settings.ts';
 import type { RoleFacts, Setting } from './settings.ts';
 
 /** The `feitian` command with all its subcommands. */
@@ -25,17 +25,17 @@ const HOST_DEPENDENT_DEFAULTS: Readonly<Record<string, string>> = {
   FEITIAN_MEMORY_MIB: 'half of the memory',
 };
 
-export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map(({ flag, variable, about, schema, repeats }) => ({
-  flag: flag.split(' ')[0]!,
-  variable: flag.includes('<') ? variable : `${variable}=on`,
-  default:
-    HOST_DEPENDENT_DEFAULTS[variable] ??
-    [schema.safeParse(undefined).data]
-      .flat()
-      .filter((value) => typeof value === 'string')
-      .join(','),
-  description: repeats ? `${about}; repeat for each, or separate them by commas in the variable` : about,
-}));
+export const SETTINGS: readonly Setting[] = ALL_SETTINGS.map((setting) => {
+  const { variable, about, schema, repeats } = setting;
+  const { flags, variables } = spellingsOf(setting);
+  const defaults = [schema.safeParse(undefined).data].flat().filter((value) => typeof value === 'string');
+  return {
+    flag: flags.split(' <')[0]!,
+    variable: variables.join(', '),
+    default: HOST_DEPENDENT_DEFAULTS[variable] ?? defaults.join(','),
+    description: repeats ? `${about}; repeat for each, or separate them by commas in the variable` : about,
+  };
+});
 
 const REQUIRED_BY_NEED = { nuwa: '--nuwa', node: '--node', database: '--database', temporal: 'TEMPORAL_ADDRESS' } as const;
 

@@ -55,7 +55,7 @@ const DISABLE_CONTROLLERS = [
   `test ! -e "$file" || echo ${CONTROLLERS.map((name) => `-${name}`).join(' ')} >"$file"`,
 ].join('; ');
 
-const DELEGATE = ['# With --fence, Tubo makes control groups below that of this unit.', 'Delegate=yes'];
+const DELEGATE = ['# With --sandbox, Tubo makes control groups below that of this unit.', 'Delegate=yes'];
 
 const TUBO_DIRECTIVES = [
   '# Services go on through a restart or a crash of Tubo. At a stop or a power-off, Tubo ends them in good order.',

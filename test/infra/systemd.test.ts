@@ -67,3 +67,18 @@ test('no unit is made of settings with which the process would not start', async
   expect(early.stderr).toMatch(/no user no-such-user.*\/no\/key does not exist/s);
   expect(await feitian(['up', '--install'])).toMatchObject({ code: 2, stderr: expect.stringContaining('--install needs --systemd') });
 });
+
+test.each([
+  [['--sandbox', '--host=box'], {}],
+  [['--fence', '--machine', 'box'], {}],
+  [[], { FEITIAN_SANDBOX: 'on', FEITIAN_MACHINE: 'box' }],
+  [[], { FEITIAN_FENCE: 'on', FEITIAN_MACHINE: 'box' }],
+])('%j %j: a unit has the original names of settings, which older versions read too', async (flags, variables) => {
+  const tubo = ['run', 'tubo', '--node', 'm1', '--data', root, '--insecure', '--systemd'];
+  const { stdout } = await feitian([...tubo, ...flags], { ...SETTINGS, ...variables });
+  expect(stdout.split('\n')).toEqual(expect.arrayContaining(['FEITIAN_FENCE="on"', 'FEITIAN_MACHINE="box"']));
+});
+
+test.each(['--sandbox', '--fence'])('up %s: so has the unit of a local cluster', async (flag) => {
+  expect((await feitian(['up', flag, '--dir', root, '--systemd'])).stdout).toContain(' up --fence --dir ');
+});

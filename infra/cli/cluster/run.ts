@@ -2,9 +2,9 @@ import { type Command, Option } from 'commander';
 import { createLogger } from '../../../services/base/log.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { type RoleFlags, roleConfigs } from '../../config.ts';
-import { startRole } from '../../roles/load-role.ts';
 import { isRoleName, ROLE_NAMES, type RoleName } from '../../roles/all.ts';
-import { ALL_SETTINGS } from '../../settings.ts';
+import { startRole } from '../../roles/load-role.ts';
+import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../../terminal/action.ts';
 import { runRoles } from './run-roles.ts';
@@ -21,15 +21,18 @@ export function register(program: Command): void {
     .addOption(new Option('--json', 'has no effect here: logs are JSON').hideHelp())
     .addHelpText('after', '\nTemporal: TEMPORAL_ADDRESS, TEMPORAL_NAMESPACE, TEMPORAL_API_KEY and the TLS settings of every Temporal SDK.')
     .action(action(run));
-  for (const { flag, variable, about, repeats } of ALL_SETTINGS) {
-    const named = `${variable}${flag.includes('<') ? '' : '=on'}`;
-    if (repeats) command.option(flag, `${about}; repeat for each (${named}, separated by commas)`, joined);
-    else command.option(flag, `${about} (${named})`);
+  for (const setting of ALL_SETTINGS) {
+    const { flags, variables } = spellingsOf(setting);
+    const named = variables.join(' or ');
+    if (setting.repeats) command.option(flags, `${setting.about}; repeat for each (${named}, separated by commas)`, joined);
+    else command.option(flags, `${setting.about} (${named})`);
   }
   withSystemdOptions(command);
 }
 
 async function run(names: string[], flags: RoleFlags & SystemdFlags): Promise<void> {
+  for (const [original, { variable }] of Object.entries(ALIASES))
+    if (variable && process.env[variable]) process.env[original] = process.env[variable];
   const unknown = names.filter((name) => !isRoleName(name));
   if (unknown.length > 0) throw new UsageError(`no such role: ${unknown.join(', ')}; there are ${ROLE_NAMES.join(', ')}`);
   const roles = [...new Set(names)] as RoleName[];

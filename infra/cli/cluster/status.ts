@@ -142,7 +142,7 @@ const COLUMNS = ['role', 'node', right('pid'), { title: 'state', coloured: true 
 
 const SANDBOXED = 'of jobs run as users of their own; those of services run as the user of the cluster';
 const NOT_SANDBOXED =
-  'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--fence)';
+  'of jobs and services run as the user of the cluster, and can read its keys and its files; see: feitian up --help (--sandbox)';
 
 const PROCESSES_UNKNOWN = 'unknown, because only Nuwa can list them for a cluster that "feitian up" has not started';
 

@@ -98,7 +98,7 @@ export function register(program: Command): void {
       'jobs must name their submitter, and may only use inputs and outputs that this user may access (programs are not sandboxed); needed at each start',
     )
     .option(
-      '--fence',
+      '--sandbox, --fence',
       'sandbox the programs of jobs: run them as users of their own, which cannot read the keys; needs root, at each start',
     )
     .option('--ecs-bridge', 'give this host a route to the addresses of ECS guests, 10.99.0.0/16; needs root, at each start')
@@ -202,7 +202,7 @@ async function up(flags: Flags): Promise<void> {
     if (flags.requireSubmitter && !info.requireSubmitter)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --require-submitter; stop it first with: feitian down`);
     if (flags.fence && !info.fence)
-      throw new UsageError(`the cluster in ${cluster.dir} runs without --fence; stop it first with: feitian down`);
+      throw new UsageError(`the cluster in ${cluster.dir} runs without --sandbox; stop it first with: feitian down`);
     if (flags.ecsBridge && !info.ecsBridge)
       throw new UsageError(`the cluster in ${cluster.dir} runs without --ecs-bridge; stop it first with: feitian down`);
     const unshared = flags.sharedDirectory?.find((directory) => !info.sharedDirectories?.includes(directory));

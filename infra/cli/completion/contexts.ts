@@ -20,8 +20,8 @@ export function completionContextsOf(command: Command, path = ''): CompletionCon
   const verbs = visible.map((verb) => ({ name: verb.name(), description: firstClause(help.subcommandDescription(verb)) }));
   const options = help
     .visibleOptions(command)
-    .flatMap(({ long, description, required, optional }) =>
-      long ? [{ name: long, description: firstClause(description), takesValue: required || optional }] : [],
+    .flatMap(({ flags, description, required, optional }) =>
+      (flags.match(/--[\w-]+/g) ?? []).map((name) => ({ name, description: firstClause(description), takesValue: required || optional })),
     );
   // Skip `help`: commander adds it to the visible list, but it is not a registered command.
   const below = visible.filter((verb) => command.commands.includes(verb));

@@ -26,10 +26,10 @@ export function registerJoin(key: Command): void {
     key,
     'join-token',
     'make a token with which one new host can join, once; run it on the host that has the certificate authority',
-    'feitian key join-token --machine node-7 --address 10.77.0.7',
+    'feitian key join-token --host node-7 --address 10.77.0.7',
     'feitian key join-token --ttl 10m --json',
   )
-    .option('--machine <name>', 'only this host can use the token; required when a known host joins again (default: any new host)')
+    .option('--host, --machine <name>', 'only this host can use the token; required when a known host joins again (default: any new host)')
     .option(
       '--address <ip>',
       'the addresses that the host may have; repeat the option for several (default: any that no other host has)',
@@ -43,9 +43,9 @@ export function registerJoin(key: Command): void {
     key,
     'join',
     'join this host to the cluster: it gets a key, a certificate and the certificates of the authority',
-    'feitian key join --server tls://10.77.0.1:20700 --machine node-7 --address 10.77.0.7 < token',
-    'FEITIAN_JOIN_TOKEN=… feitian key join --server tls://10.77.0.1:20700 --machine node-7 --out /etc/feitian',
-    'feitian key join --authority /var/lib/feitian/zhongkui --machine m0 --address 10.77.0.1 --out /etc/feitian',
+    'feitian key join --server tls://10.77.0.1:20700 --host node-7 --address 10.77.0.7 < token',
+    'FEITIAN_JOIN_TOKEN=… feitian key join --server tls://10.77.0.1:20700 --host node-7 --out /etc/feitian',
+    'feitian key join --authority /var/lib/feitian/zhongkui --host m0 --address 10.77.0.1 --out /etc/feitian',
   )
     .option('--server <address>', 'address of role zhongkui, tls://host:port; use tcp:// for a cluster without TLS')
     .option(
@@ -53,7 +53,7 @@ export function registerJoin(key: Command): void {
       'on the host that has the authority, instead of --server: its directory; a new authority is made if it is empty',
     )
     .option('--cluster <name>', 'cluster name for a new authority', 'local')
-    .requiredOption('--machine <name>', 'name of this host: lower-case letters, digits and dashes')
+    .requiredOption('--host, --machine <name>', 'name of this host: lower-case letters, digits and dashes')
     .option(
       '--address <ip>',
       'address at which others reach this host; repeat the option for several; 127.0.0.1 and ::1 are always included',

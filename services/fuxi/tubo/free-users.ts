@@ -56,7 +56,7 @@ async function namedIds(database: 'passwd' | 'group', { first, count }: IdRange)
     (error: { code?: unknown; stdout?: string }) => {
       if (error.code === NOT_ALL_FOUND) return error.stdout ?? '';
       if (error.code === 'ENOENT') return readFile(`/etc/${database}`, 'utf8'); // a system without directory services
-      throw new Error(`--fence could not find out which user ids are free: "getent ${database} ${first}" fails or takes too long`);
+      throw new Error(`--sandbox could not find out which user ids are free: "getent ${database} ${first}" fails or takes too long`);
     },
   );
   return entries.split('\n').map((entry) => Number(entry.split(':')[2]));

@@ -1,5 +1,5 @@
 /**
- * The sandbox of a node. With `--fence`, the programs of each container run as a separate user, so they can't read the keys and files of the cluster
+ * The sandbox of a node. With `--sandbox`, the programs of each container run as a separate user, so they can't read the keys and files of the cluster
  * or of other programs, or send them signals. Where the system allows it, commands also have their own /tmp and see only their own processes.
  */
 import { execFile } from 'node:child_process';
@@ -24,12 +24,12 @@ export interface Sandbox {
 
 /** Sets up the sandbox, or throws an error that says why it is unavailable. `paths`: directories that programs must be able to read. */
 export async function openSandbox(dataDir: string, paths: readonly string[] = []): Promise<Sandbox> {
-  if (process.platform !== 'linux') throw new Error('--fence works on Linux only');
-  if (process.getuid?.() !== 0) throw new Error('--fence needs Tubo to run as root, because only root can start programs as other users');
+  if (process.platform !== 'linux') throw new Error('--sandbox works on Linux only');
+  if (process.getuid?.() !== 0) throw new Error('--sandbox needs Tubo to run as root, because only root can start programs as other users');
   for (const path of [dataDir, ...paths]) {
     const closed = await inaccessibleAncestor(path);
     if (closed !== undefined)
-      throw new Error(`--fence needs directories that other users can reach, but ${closed} is closed to them, and ${path} is in it`);
+      throw new Error(`--sandbox needs directories that other users can reach, but ${closed} is closed to them, and ${path} is in it`);
   }
   const hasNamespaces = await promisify(execFile)(NAMESPACES[0]!, [...NAMESPACES.slice(1), 'setpriv', '--clear-groups', 'true']).then(
     // A private /tmp would hide the containers' directories if they are below /tmp.
@@ -38,7 +38,7 @@ export async function openSandbox(dataDir: string, paths: readonly string[] = []
   );
   const users = await claimUsers();
   if (!users)
-    throw new Error('--fence has no users left for this Tubo: other Tubos, accounts, services or containers of this host use their ids');
+    throw new Error('--sandbox has no users left for this Tubo: other Tubos, accounts, services or containers of this host use their ids');
   let last = 0;
   return {
     hasNamespaces,
@@ -75,7 +75,7 @@ export function assertCanIsolate({ image, network }: BatchRequest, sandbox: Runn
   if (wanted === undefined || sandbox?.hasNamespaces) return;
   const missing = sandbox
     ? 'the sandbox of this node has no namespaces: they need the program "unshare", and a data directory outside /tmp'
-    : 'this node has none: start its Tubo as root with --fence';
+    : 'this node has none: start its Tubo as root with --sandbox';
   throw new FuxiError('ProgramFailed', `${wanted} of a task needs a node with a sandbox, and ${missing}`);
 }
 

@@ -1,4 +1,4 @@
-/** With `--fence`, kills containers that use more than their grant. It polls every half second, so short peaks can go unnoticed. */
+/** With `--sandbox`, kills containers that use more than their grant. It polls every half second, so short peaks can go unnoticed. */
 import { systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';

@@ -88,7 +88,7 @@ function describeLabels(wanted: Labels): string {
   const { 'feitian.fence': sandbox, ...labels } = wanted;
   const named = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
   return [
-    ...(sandbox ? ['a sandbox (its Tubo runs as root with --fence)'] : []),
+    ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox)'] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }
