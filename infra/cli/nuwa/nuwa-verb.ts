@@ -15,6 +15,7 @@ import { UsageError } from '../../terminal/action.ts';
 import { answerOn } from '../../terminal/answer.ts';
 import { readInput } from '../../terminal/read-input.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
+import { asText } from '../shared/as-text.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
 export interface NuwaOptions extends VerbOptions {
@@ -136,11 +137,4 @@ export function valueAsJson(value: Uint8Array): { value: unknown } | { base64: s
   } catch {
     return { value: text };
   }
-}
-
-/** Returns undefined for binary data. */
-export function asText(value: Uint8Array): string | undefined {
-  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
-  const text = bytes.toString('utf8');
-  return Buffer.from(text, 'utf8').equals(bytes) ? text : undefined;
 }

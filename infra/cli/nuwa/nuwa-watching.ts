@@ -5,7 +5,8 @@ import { colors as pc } from '../../terminal/colors.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { durationOption, positiveDuration, wholeNumber } from '../shared/arguments.ts';
-import { asText, type NuwaOptions, nodePath, nuwaVerb, valueAsJson, withNuwa } from './nuwa-verb.ts';
+import { asText } from '../shared/as-text.ts';
+import { type NuwaOptions, nodePath, nuwaVerb, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { runUnderLock } from './run-under-lock.ts';
 
 /** `feitian nuwa watch`, and `lock`, which runs a command under a lock. */

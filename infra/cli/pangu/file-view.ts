@@ -2,11 +2,12 @@ import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts'
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
+import { asText } from '../shared/as-text.ts';
 
 /** The value of an attribute. Binary values are shown as `0s` and base64, as getfattr does. */
 export function shownValue([name, value]: [string, Uint8Array]): [string, string] {
   const bytes = Buffer.from(value);
-  return [name, textOf(bytes) ?? `0s${bytes.toString('base64')}`];
+  return [name, asText(bytes) ?? `0s${bytes.toString('base64')}`];
 }
 
 export async function contentOf(
@@ -14,13 +15,8 @@ export async function contentOf(
   reading: Promise<Buffer>,
 ): Promise<{ path: string; encoding: 'utf8' | 'base64'; content: string }> {
   const bytes = await reading;
-  const text = textOf(bytes);
+  const text = asText(bytes);
   return { path, encoding: text === undefined ? 'base64' : 'utf8', content: text ?? bytes.toString('base64') };
-}
-
-function textOf(bytes: Buffer): string | undefined {
-  const text = bytes.toString('utf8');
-  return Buffer.from(text, 'utf8').equals(bytes) ? text : undefined;
 }
 
 type Described = FileStat & { attributes: Record<string, string>; chunks: Awaited<ReturnType<PanguClient['locate']>> };
