@@ -24,6 +24,7 @@ const PAGES_BY_GROUP: PagesByGroup = {
   dashboards: '[Operations](operations.md#dashboards-and-alert-rules-for-your-own-grafana)',
   dayu: '[Services](services.md), [nodes](operations.md#add-and-remove-nodes), [upgrades](operations.md#upgrade)',
   demo: '[README](../README.md#try-it)',
+  ecs: '[VMs and containers](ecs.md)',
   events: '[Operations](operations.md#monitoring)',
   fs: '[Files](files.md), [storage](storage.md)',
   fuxi: '[Operations](operations.md#share-the-cluster-between-teams)',
@@ -33,11 +34,13 @@ const PAGES_BY_GROUP: PagesByGroup = {
   nuwa: '[Coordination](coordination.md)',
   oss: '[Object storage](object-storage.md)',
   ots: '[Tables](tables.md)',
+  rds: '[Databases](databases.md)',
   restore: '[Backup](backup.md)',
   sql: '[SQL](sql.md)',
   rpc: '[Kuafu](design/kuafu.md)',
   run: '[Operations](operations.md#multiple-hosts), [settings](configuration.md#settings-of-a-role)',
   up: '[Operations](operations.md#a-local-cluster)',
+  work: '[Storage](storage.md)',
 };
 
 export interface Page {
