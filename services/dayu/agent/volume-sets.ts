@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
 import { type NuwaClient, type NuwaNode, type Operation, SERVICES_PATH } from '../../nuwa/contract.ts';
 import {
   chooseVolumeSet,
@@ -119,7 +120,16 @@ export class HeldSet {
     this.generation = generation;
     this.copies = copies;
     this.#options = options;
-    void this.#follow();
+    const { nuwa, path, log } = options;
+    void keepFollowing(nuwa, path, {
+      withSelf: true,
+      signal: this.#over.signal,
+      take: (update) => {
+        const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
+        if (value) this.#checkGeneration(parseSet(value));
+      },
+      onError: (error) => log.warn({ error: messageOf(error), path }, 'volume.not_followed'),
+    });
   }
 
   /** Aborts when another node has taken the set, or when it was removed. The reason says which. */
@@ -162,18 +172,6 @@ export class HeldSet {
     const what = node === undefined ? 'was removed' : `was taken over by ${node}`;
     this.#lost.abort(new Error(`its volume ${volumeSetId(this.#options.role, this.number)} ${what}`));
     this.#over.abort();
-  }
-
-  async #follow(): Promise<void> {
-    const { nuwa, path, log } = this.#options;
-    try {
-      for await (const news of nuwa.follow(path, { signal: this.#over.signal })) {
-        const value = news.kind === 'snapshot' ? news.nodes[0]?.value : news.event.value;
-        if (value) this.#checkGeneration(parseSet(value));
-      }
-    } catch (error) {
-      log.warn({ error: messageOf(error), path }, 'volume.not_followed');
-    }
   }
 }
 

@@ -2,27 +2,45 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { Followed, NuwaClient } from '../contract.ts';
 
+interface FollowingOptions {
+  recursive?: boolean;
+  /** Also reports the node at `path` itself. @default false */
+  withSelf?: boolean;
+  signal: AbortSignal;
+  take(changes: Followed): void;
+}
+
 /**
  * Follows the children of a directory, or with `recursive` all nodes below it, in the background, and calls `take` with the first snapshot and all
- * later changes.
+ * later changes. Outages and compaction are handled by `follow`. A permanent error, such as BadPath or an error of `take`, ends the watch. It goes to
+ * `onError`; without that, it is thrown for the first snapshot and logged later.
  *
- * @returns after `take` has handled the first snapshot, or the signal aborted; `ended` resolves when the watch has ended. Errors: BadPath, and errors
- * of `take` for the first snapshot. Later errors of `take` are logged and end the watch.
+ * @returns after `take` has handled the first snapshot, or the watch has ended; `ended` resolves when the watch has ended.
  */
-export async function keepFollowing(
+export function keepFollowing(
   nuwa: Pick<NuwaClient, 'follow'>,
   path: string,
-  { recursive = false, signal, log, take }: { recursive?: boolean; signal: AbortSignal; log: Logger; take(changes: Followed): void },
+  options: FollowingOptions & ({ log: Logger } | { onError(error: unknown): void }),
 ): Promise<{ ended: Promise<void> }> {
-  const changes = childrenOnly(nuwa.follow(path, { recursive, signal }), path);
-  const first = await changes.next();
-  if (first.done) return { ended: Promise.resolve() };
-  take(first.value);
-  const consumeRest = async (): Promise<void> => {
-    for await (const next of changes) take(next);
-  };
-  const ended = consumeRest().catch((error: unknown) => log.error({ path, error: messageOf(error) }, 'nuwa.following.ended'));
-  return { ended };
+  const { recursive = false, withSelf = false, signal, take } = options;
+  return new Promise((resolve, reject) => {
+    let hasSnapshot = false;
+    const consume = async (): Promise<void> => {
+      const followed = nuwa.follow(path, { recursive, signal });
+      for await (const changes of withSelf ? followed : childrenOnly(followed, path)) {
+        take(changes);
+        hasSnapshot = true;
+        resolve({ ended });
+      }
+    };
+    const ended: Promise<void> = consume()
+      .catch((error: unknown) => {
+        if ('onError' in options) options.onError(error);
+        else if (hasSnapshot) options.log.error({ path, error: messageOf(error) }, 'nuwa.following.ended');
+        else reject(error);
+      })
+      .then(() => resolve({ ended }));
+  });
 }
 
 /** Removes the directory itself from the snapshots and events. */

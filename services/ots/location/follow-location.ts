@@ -4,6 +4,7 @@ import { type Database, isDatabaseUnavailable } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { type Limit, OtsError } from '../contract.ts';
@@ -107,10 +108,8 @@ export async function followLocation(
     round: (): Promise<number> => refresh().then(() => (current === ownDatabase ? OWN_DATABASE_POLL_MS : RDS_POLL_MS)),
   });
   const stopping = new AbortController();
-  const watchSetting = async (): Promise<void> => {
-    for await (const _ of nuwa.follow(TABLES_LOCATION_PATH, { signal: stopping.signal })) loop.wake();
-  };
-  watchSetting().catch((error) => log.error({ error: messageOf(error) }, 'ots.setting_not_followed'));
+  const onError = (error: unknown): void => log.error({ error: messageOf(error) }, 'ots.setting_not_followed');
+  void keepFollowing(nuwa, TABLES_LOCATION_PATH, { withSelf: true, signal: stopping.signal, take: () => loop.wake(), onError });
   return {
     get current() {
       return current;

@@ -4,7 +4,7 @@ import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../base/errors.ts';
-import { admitGuest } from '../../nuwa/client.ts';
+import { admitGuest, keepFollowing } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { type PatroniInstance, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
@@ -51,17 +51,19 @@ export async function startPatroni(context: KeeperContext, database: Database, b
   const call = createApiClient(instance);
   const over = new AbortController();
   let successor: string | undefined;
-  const followSuccessor = async (): Promise<void> => {
-    for await (const update of nuwa.follow(`${GUESTS_PATH}/${scopeOf(database)}/sync`, { signal: over.signal })) {
+  void keepFollowing(nuwa, `${GUESTS_PATH}/${scopeOf(database)}/sync`, {
+    withSelf: true,
+    signal: over.signal,
+    take(update) {
       const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
       const { leader, sync_standby } = JSON.parse(Buffer.from(value ?? []).toString() || '{}') as {
         leader?: string;
         sync_standby?: string;
       };
       successor = leader === node ? sync_standby : undefined;
-    }
-  };
-  followSuccessor().catch((error) => context.log.warn({ error }, 'patroni.not_followed'));
+    },
+    onError: (error) => context.log.warn({ error }, 'patroni.not_followed'),
+  });
   void child.ended.then(() => over.abort());
   const command = async (method: string, path: string, body: object): Promise<void> => {
     const { status, answer } = await call(method, path, body);

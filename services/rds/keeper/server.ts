@@ -8,6 +8,8 @@ import { listenAt } from '../../base/listen-at.ts';
 import type { Logger } from '../../base/log.ts';
 import { reachableHost } from '../../base/reachable-host.ts';
 import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
+import type { Followed } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { RdsError } from '../contract.ts';
@@ -77,16 +79,15 @@ export async function startKeeper(config: RoleConfig, { name, id, env, programs,
 
       const following = new AbortController();
       closing(() => following.abort());
-      const follow = async (): Promise<void> => {
-        for await (const update of nuwa.follow(recordPath(name), { signal: following.signal })) {
+      const unfollowed = new Promise<string>((resolve) => {
+        const take = (update: Followed): void => {
           const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
           const now = value && parseRecord(value);
           keeper.follow(now?.id === id ? now : undefined);
-        }
-      };
-      const unfollowed = new Promise<string>((resolve) =>
-        follow().catch((error) => resolve(`the record can't be read: ${messageOf(error)}`)),
-      );
+        };
+        const onError = (error: unknown): void => resolve(`the record can't be read: ${messageOf(error)}`);
+        void keepFollowing(nuwa, recordPath(name), { withSelf: true, signal: following.signal, take, onError });
+      });
 
       return {
         implementations: [keeperCalls(keeper, context)],

@@ -3,6 +3,7 @@ import { systemClock } from '../../base/clock.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
+import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed, NuwaClient } from '../../nuwa/contract.ts';
 import { REVOCATION_FRESH_MS, REVOCATIONS_PATH } from '../contract.ts';
 import { freshUntilMs, hasEnded, parseRevocation, type Revocation, type Revocations } from '../core/revocation.ts';
@@ -36,9 +37,6 @@ export interface RevocationFollower extends RevocationView {
 export function followRevocations({ nuwa, log, signal, clock = systemClock }: FollowerOptions): RevocationFollower {
   const copy = new LocalCopy(clock);
   let refuse: (why: unknown) => void = () => {};
-  const follow = async (): Promise<void> => {
-    for await (const update of nuwa.follow(REVOCATIONS_PATH, { signal })) copy.take(update);
-  };
   const confirmLoop = async (): Promise<void> => {
     while (!signal.aborted) {
       const askedAtMs = clock.monotonicMs();
@@ -54,10 +52,15 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
       await pause(waitMs, signal, { clock, ref: false });
     }
   };
-  const following = follow().catch((error: unknown) => {
-    // The copy is no longer updated. When it is too old, the guard rejects all callers, as intended.
-    if (!signal.aborted) log.error({ problem: messageOf(error) }, 'zhongkui.revocations.ended');
-    refuse(error);
+  const following = keepFollowing(nuwa, REVOCATIONS_PATH, {
+    withSelf: true, // the copy must reach the directory's own revision to be confirmed
+    signal,
+    take: (update) => copy.take(update),
+    onError(error) {
+      // The copy is no longer updated. When it is too old, the guard rejects all callers, as intended.
+      if (!signal.aborted) log.error({ problem: messageOf(error) }, 'zhongkui.revocations.ended');
+      refuse(error);
+    },
   });
   const fresh = new Promise<void>((resolve, reject) => {
     copy.onFresh = resolve;
@@ -78,7 +81,7 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
       return copy.freshUntilMs;
     },
     fresh,
-    ended: Promise.all([following, confirmLoop()]).then(() => {}),
+    ended: Promise.all([following.then(({ ended }) => ended), confirmLoop()]).then(() => {}),
   };
 }
 

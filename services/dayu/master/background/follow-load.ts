@@ -1,4 +1,5 @@
 import type { Logger } from '../../../base/log.ts';
+import { keepFollowing } from '../../../nuwa/client.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { LOAD_PATH, type RouterLoad, routerLoadSchema } from '../../scaling-contract.ts';
 
@@ -12,7 +13,16 @@ export class RouterLoads {
 
   /** `onNews`: called when a router's report changes. */
   constructor(nuwa: Pick<NuwaClient, 'follow'>, { onNews, log }: { onNews(): void; log: Logger }) {
-    this.#following = this.#follow(nuwa, onNews).catch((error) => log.error({ error }, 'load.following_ended'));
+    this.#following = keepFollowing(nuwa, LOAD_PATH, {
+      recursive: true,
+      signal: this.#closing.signal,
+      take: (update) => {
+        if (update.kind === 'snapshot') this.#byRouter.clear();
+        for (const { path, value } of update.kind === 'snapshot' ? update.nodes : [update.event]) this.#note(path, value);
+        onNews();
+      },
+      onError: (error) => log.error({ error }, 'load.following_ended'),
+    }).then(({ ended }) => ended);
   }
 
   /** Undefined if no router knows the service. */
@@ -28,17 +38,6 @@ export class RouterLoads {
     await this.#following;
   }
 
-  async #follow(nuwa: Pick<NuwaClient, 'follow'>, onNews: () => void): Promise<void> {
-    for await (const news of nuwa.follow(LOAD_PATH, { recursive: true, signal: this.#closing.signal })) {
-      if (news.kind === 'event') this.#note(news.event.path, news.event.value);
-      else {
-        this.#byRouter.clear();
-        for (const { path, value } of news.nodes) this.#note(path, value);
-      }
-      onNews();
-    }
-  }
-
   #note(path: string, value: Uint8Array | undefined): void {
     const load = value && parsed(value);
     if (load) this.#byRouter.set(path, load);
@@ -50,6 +49,6 @@ function parsed(value: Uint8Array): RouterLoad | undefined {
   try {
     return routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString()));
   } catch {
-    return undefined; // the parent itself, or a node that no router wrote
+    return undefined; // a node that no router wrote
   }
 }
