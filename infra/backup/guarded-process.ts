@@ -17,7 +17,7 @@ export interface GuardedProcess {
 /** Starts a server that gets `stopSignal` when this process dies. */
 export async function startGuarded(
   { command, args }: { command: string; args: readonly string[] },
-  { logFile, stopSignal, ...options }: { logFile: string; stopSignal: 'INT' | 'TERM' } & Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
+  { logFile, stopSignal, ...options }: { logFile: string; stopSignal: 'INT' | 'QUIT' | 'TERM' } & Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
 ): Promise<GuardedProcess> {
   const log = await open(logFile, 'a', 0o600);
   const guard = spawn('/bin/sh', ['-c', guardWith(stopSignal), 'sh', command, ...args], {

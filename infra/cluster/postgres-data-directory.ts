@@ -32,6 +32,7 @@ import { dirname, join } from 'node:path';
 import { isDatabaseEntry } from '../../services/archive/database-facts.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
+import { exists } from '../exists.ts';
 import { publicDirectory } from '../setup/postgres.ts';
 import { canEnter, type UserIds } from '../setup/postgres-user.ts';
 import { isMountPoint } from './mount-point.ts';
@@ -295,7 +296,3 @@ async function remove(target: string): Promise<void> {
 export const stagingPathOf = (target: string): string => `${target}.new`;
 
 const ownerFile = (target: string): string => `${target}.owner`;
-
-async function exists(path: string): Promise<boolean> {
-  return (await stat(path).catch(() => undefined)) !== undefined;
-}

@@ -1,4 +1,4 @@
-import { chown, mkdir, rm, stat, writeFile } from 'node:fs/promises';
+import { chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
@@ -7,6 +7,7 @@ import { SHARED_MEMORY_SETTINGS } from '../../services/base/postgres-memory.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
+import { exists } from '../exists.ts';
 import { type PostgresPrograms, postgresPrograms } from '../setup/postgres.ts';
 import { clearPostgresVariables } from './foreign-settings.ts';
 import { quoted } from './mismatch-message.ts';
@@ -181,8 +182,4 @@ export async function checkDatabase(url: string): Promise<void> {
 function connect(url: string) {
   // Disables the driver's reconnect backoff, which grows to 20 s.
   return postgres(url, { max: 1, connect_timeout: 10, backoff: false, onnotice: () => {}, fetch_types: false });
-}
-
-async function exists(path: string): Promise<boolean> {
-  return (await stat(path).catch(() => undefined)) !== undefined;
 }

@@ -1,10 +1,11 @@
-import { readdir, stat } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { type ClusterHandle, deleteClusterData, type Step, startCluster } from '../cluster/launch.ts';
 import { layoutOf } from '../cluster/layout.ts';
+import { exists } from '../exists.ts';
 import { type DemoContext, runDemo, timed } from './demo.ts';
 import type { DemoOptions } from './options.ts';
 import { Screen } from './screen.ts';
@@ -103,11 +104,7 @@ async function makeFresh(dir: string): Promise<void> {
   const layout = layoutOf(dir);
   if (await lockHolder(layout.lockFile))
     throw new Error(`a cluster is running in ${shortPath(dir)}; stop it first: npx feitian down --dir ${shortPath(dir)}`);
-  const ours = await stat(layout.logs).then(
-    () => true,
-    () => false,
-  );
-  if (!ours) throw new Error(`${dir} has other files than those of a cluster; choose another directory with --dir`);
+  if (!(await exists(layout.logs))) throw new Error(`${dir} has other files than those of a cluster; choose another directory with --dir`);
   await deleteClusterData(dir);
 }
 

@@ -1,9 +1,9 @@
-import { access } from 'node:fs/promises';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { NodeProvider } from '../../activities/dayu/node-services.ts';
 import { askControl, type ControlRequestInput } from '../cluster/control.ts';
 import { layoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
+import { exists } from '../exists.ts';
 
 /** Transient errors, after which the activity is retried. */
 const RETRYABLE_CODES: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
@@ -30,11 +30,4 @@ export function createNodeProvider(dir: string | undefined): NodeProvider {
     remove: async (id) => ((await ask({ method: 'removeNode', id })) ? 'launcher' : 'manual'),
     deleteData: async (id) => void (await ask({ method: 'removeNode', id, deleteData: true })),
   };
-}
-
-function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
 }

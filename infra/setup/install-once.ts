@@ -1,8 +1,9 @@
-import { chmod, mkdir, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { runProgram } from '../../services/base/run-program.ts';
+import { exists } from '../exists.ts';
 import { cacheDirectory } from './cache-directory.ts';
 import { publicDirectory } from './postgres.ts';
 
@@ -17,11 +18,7 @@ export async function installations(): Promise<string> {
   return directory;
 }
 
-export const isInstalled = (directory: string): Promise<boolean> =>
-  stat(join(directory, COMPLETE)).then(
-    () => true,
-    () => false,
-  );
+export const isInstalled = (directory: string): Promise<boolean> => exists(join(directory, COMPLETE));
 
 /**
  * Installs into a directory, unless that is already done. A lock serialises the nodes of one host. There is no staging directory, because conda

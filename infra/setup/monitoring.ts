@@ -2,9 +2,10 @@
  * Finds Prometheus, Alertmanager and Grafana on PATH. They are not downloaded, because Feitian works without them. If one is missing, a message
  * says how to get it.
  */
-import { access, realpath } from 'node:fs/promises';
+import { realpath } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { runProgram } from '../../services/base/run-program.ts';
+import { exists } from '../exists.ts';
 import type { Environment } from '../temporal-config.ts';
 import { onPath } from './on-path.ts';
 
@@ -70,12 +71,7 @@ export async function grafanaHome(path: string, env: Environment = process.env):
     '/usr/share/grafana',
   ];
   for (const home of candidates) {
-    if (!home) continue;
-    const exists = await access(join(home, 'conf', 'defaults.ini')).then(
-      () => true,
-      () => false,
-    );
-    if (exists) return home;
+    if (home && (await exists(join(home, 'conf', 'defaults.ini')))) return home;
   }
   return undefined;
 }

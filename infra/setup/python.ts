@@ -1,3 +1,4 @@
+import { messageOf } from '../../services/base/errors.ts';
 import { runProgram, type UserIds } from '../../services/base/run-program.ts';
 import { runInstaller } from './install-once.ts';
 import { onPath } from './on-path.ts';
@@ -22,11 +23,23 @@ export async function findPython(runAs: UserIds | undefined): Promise<Python> {
 
 /** Installs packages for a Python into a directory. Any pip can do that, so this Python needs none of its own. */
 export async function pipInstall({ path, version }: Python, directory: string, packages: readonly string[]): Promise<void> {
-  for (const python of [path, ...(await onPath('python3', process.env))]) {
-    if (!(await runProgram(python, ['-m', 'pip', '--version'], { timeoutMs: 20_000 }).catch(() => undefined))) continue;
-    const quiet = ['--quiet', '--disable-pip-version-check', '--retries', '2'];
-    const wheels = ['--only-binary=:all:', '--python-version', version, '--target', directory];
-    return void (await runInstaller([python, '-m', 'pip', 'install', ...quiet, ...wheels, ...packages]));
+  const python = await firstWithPip([path, ...(await onPath('python3', process.env))]).catch(() => undefined);
+  if (!python) throw new Error('pip is not installed (on Debian: apt install python3-pip)');
+  const quiet = ['--quiet', '--disable-pip-version-check', '--retries', '2'];
+  const wheels = ['--only-binary=:all:', '--python-version', version, '--target', directory];
+  await runInstaller([python, '-m', 'pip', 'install', ...quiet, ...wheels, ...packages]);
+}
+
+/** The first of these Pythons that has pip. The error says why each one failed. */
+export async function firstWithPip(pythons: readonly string[]): Promise<string> {
+  const reasons: string[] = [];
+  for (const python of pythons) {
+    try {
+      await runProgram(python, ['-m', 'pip', '--version'], { timeoutMs: 20_000 });
+      return python;
+    } catch (error) {
+      reasons.push(messageOf(error));
+    }
   }
-  throw new Error('pip is not installed (on Debian: apt install python3-pip)');
+  throw new Error(reasons.join('; '));
 }

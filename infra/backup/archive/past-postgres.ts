@@ -1,5 +1,3 @@
-/** Options for the temporary Postgres of open-past.ts. Its files are discarded afterwards, so it runs without fsync and stops without a checkpoint. */
-import { spawn } from 'node:child_process';
 import { chown, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,6 +8,7 @@ import type { OpenDatabase } from '../../../services/base/database.ts';
 import { SHARED_MEMORY_SETTINGS } from '../../../services/base/postgres-memory.ts';
 import { lastLines, type UserIds } from '../../../services/base/run-program.ts';
 import { postgresEnvironment } from '../../cluster/postgres.ts';
+import { startGuarded } from '../guarded-process.ts';
 
 export interface PastPostgresOptions {
   bin: string;
@@ -21,11 +20,6 @@ export interface PastPostgresOptions {
   signal: AbortSignal;
 }
 
-/**
- * Shell wrapper that stops Postgres when the pipe from this process closes, even after SIGKILL. The shell opens the log file itself, because an
- * output pipe might have no reader left.
- */
-const GUARD = 'exec 3<&0 >"$1" 2>&1; shift; "$@" 3<&- & pid=$!; (read -r _ <&3; kill -QUIT $pid) & wait $pid; kill $! 2>/dev/null';
 /** Used only in the socket's file name. */
 const PORT = 5432;
 
@@ -58,19 +52,17 @@ export async function startPastPostgres(past: PastPostgresOptions, recovery: Rea
   await rm(join(dataDir, 'postmaster.pid'), { force: true });
   const log = join(sockets, 'log');
   const settings = Object.entries({ ...SETTINGS, unix_socket_directories: sockets, ...recovery });
-  const command = [join(bin, 'postgres'), '-D', dataDir, ...settings.flatMap(([name, value]) => ['-c', `${name}=${value}`])];
-  const options = { detached: true, cwd: '/', env: postgresEnvironment(), ...runAs };
-  const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', log, ...command], { stdio: ['pipe', 'ignore', 'ignore'], ...options });
-  guard.stdin.on('error', () => {}); // it has already exited
+  const args = ['-D', dataDir, ...settings.flatMap(([name, value]) => ['-c', `${name}=${value}`])];
+  const options = { logFile: log, stopSignal: 'QUIT', env: postgresEnvironment(), ...runAs } as const;
+  const server = await startGuarded({ command: join(bin, 'postgres'), args }, options);
   let hasEnded = false;
-  const ended = new Promise((resolve) => guard.once('error', resolve).once('exit', resolve)).then(() => (hasEnded = true));
+  void server.ended.then(() => (hasEnded = true));
   // Parses `bigint` as a number, like `openDatabase`.
   const types = { bigint: { to: 20, from: [20], parse: Number, serialize: String } };
   const client = postgres({ host: sockets, port: PORT, user, database, types, max: 2, backoff: false, onnotice: () => {} });
   const close = async (): Promise<void> => {
     await client.end({ timeout: 0 });
-    guard.stdin.end();
-    await ended;
+    await server.stop();
   };
   try {
     while (!(await isReady(dataDir))) {

@@ -112,7 +112,7 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
 
 /** @returns the new path of the old database, if there was one */
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
-  const before = (await exists(path)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
+  const before = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
   if (before) {
     await moveDataBack(path); // after a crash, its data may be in another directory
     await moveData(path, before);
@@ -131,8 +131,4 @@ async function assertDown(clusterDir: string): Promise<void> {
 async function discard(path: string): Promise<void> {
   await removeLinkedData(path);
   for (const each of [path, returningPath(path)]) await rm(each, { recursive: true, force: true });
-}
-
-async function exists(path: string): Promise<boolean> {
-  return (await lstat(path).catch(() => undefined)) !== undefined;
 }
