@@ -43,6 +43,8 @@ const TIMEOUT_MS_DEFAULT = 10_000;
 /** Pause between attempts of one call: long enough for a process to bind its port, short compared with the default deadline. */
 const RETRY_BACKOFF = { firstMs: 40, maxMs: 1_000 };
 
+export { Durations } from './durations.ts';
+
 export function createKuafuClient(options: KuafuClientOptions = {}): KuafuClient {
   return new Client(options);
 }

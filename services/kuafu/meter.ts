@@ -1,5 +1,5 @@
 import { FeitianError } from '../base/errors.ts';
-import { SECONDS } from '../base/seconds.ts';
+import { Durations } from './durations.ts';
 
 /**
  * Kuafu's counters in this process. A call takes tens of microseconds, so counting it only increments fields of an object that the caller already
@@ -18,12 +18,7 @@ export class CallMeter {
   readonly failures = new Map<string, number>();
   /** Failures that never reached a handler, by code. Only servers count them. */
   readonly refusals = new Map<string, number>();
-  /**
-   * Histogram of durations: the number of calls that took at most the value at the same index in SECONDS, but longer than the previous one. The
-   * last entry: longer than all values.
-   */
-  readonly buckets: number[] = new Array(SECONDS.length + 1).fill(0);
-  sumMs = 0;
+  readonly durations = new Durations();
   /** Sizes of bodies and attachments, from this side. */
   bytesIn = 0;
   bytesOut = 0;
@@ -43,12 +38,12 @@ export class CallMeter {
 
   succeeded(tookMs: number): void {
     this.ok++;
-    this.#took(tookMs);
+    this.durations.observe(tookMs);
   }
 
   failed(code: string, tookMs: number): void {
     this.failures.set(code, (this.failures.get(code) ?? 0) + 1);
-    this.#took(tookMs);
+    this.durations.observe(tookMs);
   }
 
   refused(code: string): void {
@@ -63,16 +58,7 @@ export class CallMeter {
   received(bytes: number): void {
     this.bytesIn += bytes;
   }
-
-  #took(ms: number): void {
-    this.sumMs += ms;
-    let at = 0;
-    while (at < BOUNDS_MS.length && ms > BOUNDS_MS[at]!) at++;
-    this.buckets[at]!++;
-  }
 }
-
-const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
 
 /** The meters of all clients and servers in this process. */
 export const meters: CallMeter[] = [];

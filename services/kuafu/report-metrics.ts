@@ -1,5 +1,4 @@
 import { collectOnScrape, createMetrics, type MetricSpecs, type Sample } from '../base/metrics.ts';
-import { SECONDS } from '../base/seconds.ts';
 import { type CallMeter, meters, totals } from './meter.ts';
 import { KUAFU_METRICS } from './metrics.ts';
 
@@ -67,16 +66,7 @@ function refusedOf({ service, method, refusals }: CallMeter): Sample<'service' |
   return [...refusals].map(([code, value]) => ({ labels: { service, method, code }, value }));
 }
 
-/** A Prometheus histogram: each bucket includes all lower ones. */
-function secondsOf({ side, service, method, buckets, sumMs }: CallMeter): Sample<'side' | 'service' | 'method'>[] {
+function secondsOf({ side, service, method, durations }: CallMeter): Sample<'side' | 'service' | 'method'>[] {
   // A process never calls most of the methods that it knows.
-  if (buckets.every((inBucket) => inBucket === 0)) return [];
-  const labels = { side, service, method };
-  const samples: Sample[] = [];
-  let count = 0;
-  for (const [at, inBucket] of buckets.entries()) {
-    count += inBucket;
-    samples.push({ suffix: '_bucket', labels: { ...labels, le: SECONDS[at] ?? '+Inf' }, value: count });
-  }
-  return [...samples, { suffix: '_sum', labels, value: sumMs / 1000 }, { suffix: '_count', labels, value: count }];
+  return durations.count === 0 ? [] : [...durations.samples({ side, service, method })];
 }

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { NuwaEvent, NuwaNode, Presence, Registration, ServiceInfo } from '../contract.ts';
-
+import { ignore } from './rpc.ts';
 import { encodeServiceInfo } from './service-info.ts';
 
 /** The parts of the client that a registration uses. */
@@ -136,10 +136,4 @@ export class RegistrationKeeper implements Registration, Presence {
     this.#turn = result.catch(() => {});
     return result;
   }
-}
-
-function ignore(...codes: string[]): (error: unknown) => void {
-  return (error) => {
-    if (!hasCode(error, ...codes)) throw error;
-  };
 }

@@ -1,12 +1,12 @@
 import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { assertOptions, WAIT } from '../client/arguments.ts';
+import { ignore } from '../client/rpc.ts';
 import { type Barrier, NuwaError, type NuwaNode } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import {
   childrenOf,
   ensureContainer,
-  ignore,
   orAbort,
   type RecipeContext,
   removeOwn,

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import { listAll } from '../client/list.ts';
-import { isOutage, type NuwaRpc } from '../client/rpc.ts';
+import { ignore, isOutage, type NuwaRpc } from '../client/rpc.ts';
 import type { SessionKeeper } from '../client/session-keeper.ts';
 import type { Sessions } from '../client/sessions.ts';
 import type { Watches } from '../client/watches.ts';
@@ -138,11 +138,4 @@ export function orAbort<T>(promise: Promise<T>, signal: AbortSignal, onLate: (va
     );
     if (signal.aborted) abort();
   });
-}
-
-export function ignore(...codes: string[]): (error: unknown) => undefined {
-  return (error) => {
-    if (!hasCode(error, ...codes)) throw error;
-    return undefined;
-  };
 }

@@ -1,5 +1,6 @@
 import { hasCode } from '../../base/errors.ts';
-import { ignore, type RecipeContext } from './context.ts';
+import { ignore } from '../client/rpc.ts';
+import type { RecipeContext } from './context.ts';
 
 /**
  * Generates numbers from the version of a node: each set increases it, and no two sets get the same version. So a number takes one change,

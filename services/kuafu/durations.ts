@@ -1,0 +1,30 @@
+import type { Sample } from '../base/metrics.ts';
+import { SECONDS } from '../base/seconds.ts';
+
+const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
+
+/** A histogram of durations in plain fields. Adding a value takes a few nanoseconds; the metric is only built when it is requested. */
+export class Durations {
+  readonly #buckets: number[] = new Array(SECONDS.length + 1).fill(0);
+  #sumMs = 0;
+  count = 0;
+
+  observe(ms: number): void {
+    let at = 0;
+    while (at < BOUNDS_MS.length && ms > BOUNDS_MS[at]!) at++;
+    this.#buckets[at]!++;
+    this.#sumMs += ms;
+    this.count++;
+  }
+
+  /** A Prometheus histogram: each bucket includes all lower ones. */
+  *samples(labels: Sample['labels'] = {}): Iterable<Sample> {
+    let below = 0;
+    for (const [i, count] of this.#buckets.entries()) {
+      below += count;
+      yield { labels: { ...labels, le: SECONDS[i] ?? '+Inf' }, value: below, suffix: '_bucket' };
+    }
+    yield { labels, value: this.#sumMs / 1000, suffix: '_sum' };
+    yield { labels, value: this.count, suffix: '_count' };
+  }
+}
