@@ -1,5 +1,6 @@
 import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activity';
-import { type DayuControl, DayuError } from '../../services/dayu/contract.ts';
+import type { DayuControl } from '../../services/dayu/contract.ts';
+import { explainDayu } from './failures.ts';
 
 /** Interval between heartbeats. An activity times out after a few seconds without one. */
 const HEARTBEAT_MS = 1_000;
@@ -24,7 +25,7 @@ export async function runAgentRequest<T>(work: (control: DayuControl) => Promise
       },
     });
   } catch (error) {
-    throw isShutdown(signal) ? nodeStopping() : signal.aborted ? signal.reason : asFailure(error);
+    throw isShutdown(signal) ? nodeStopping() : signal.aborted ? signal.reason : explainDayu(error);
   } finally {
     clearInterval(timer);
   }
@@ -37,10 +38,4 @@ function isShutdown({ aborted, reason }: AbortSignal): boolean {
 
 function nodeStopping(): ApplicationFailure {
   return ApplicationFailure.create({ type: 'NodeStopping', message: 'the agent of this node is stopping' });
-}
-
-function asFailure(error: unknown): unknown {
-  if (!(error instanceof DayuError)) return error;
-  const { code, message, details } = error;
-  return ApplicationFailure.create({ nonRetryable: true, type: code, message, details: [details], cause: error });
 }

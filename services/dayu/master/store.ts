@@ -24,6 +24,12 @@ export async function assertApplication(db: Queryable, application: string, opti
     );
 }
 
+export function unknownVersion(application: string, version: string, known: readonly { version: string }[]): DayuError {
+  const versions = known.map((release) => release.version);
+  const message = `${application} has no version ${version}; its versions are ${versions.join(', ')}`;
+  return new DayuError('UnknownVersion', message, { details: { versions } });
+}
+
 /** Newest first. */
 export async function releasesOf(db: Queryable, application: string): Promise<Release[]> {
   const rows = await db.select().from(releases).where(eq(releases.application, application)).orderBy(desc(releases.createdAt));

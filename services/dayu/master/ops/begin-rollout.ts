@@ -10,7 +10,16 @@ import { applications, placementHistory, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
 import { isHeld } from '../desired-state.ts';
-import { assertApplication, configurationOf, deploymentsOf, placementsOf, readApplication, releasesOf, scaleOf } from '../store.ts';
+import {
+  assertApplication,
+  configurationOf,
+  deploymentsOf,
+  placementsOf,
+  readApplication,
+  releasesOf,
+  scaleOf,
+  unknownVersion,
+} from '../store.ts';
 import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 
 /** Limit of attempts to take the lock. Each attempt removes one dead holder, and there are never many. */
@@ -75,12 +84,7 @@ async function begin(
 async function gatherFacts(tx: Queryable, rollout: Rollout, nodes: PlanFacts['nodes']): Promise<PlanFacts> {
   const { application, version, instances } = rollout;
   const releases = await releasesOf(tx, application);
-  if (!releases.some((release) => release.version === version)) {
-    const versions = releases.map((release) => release.version);
-    throw new DayuError('UnknownVersion', `${application} has no version ${version}; its versions are ${versions.join(', ')}`, {
-      details: { versions },
-    });
-  }
+  if (!releases.some((release) => release.version === version)) throw unknownVersion(application, version, releases);
   const newest = (await configurationOf(tx, application)).version;
   const { configuration = newest } = rollout;
   if (configuration > newest)

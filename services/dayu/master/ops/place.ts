@@ -4,7 +4,7 @@ import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { DayuError } from '../../contract.ts';
 import { placementHistory, placements, releases, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { assertApplication } from '../store.ts';
+import { assertApplication, unknownVersion } from '../store.ts';
 import { despiteDeadRollout } from './end-dead-rollout.ts';
 
 /**
@@ -71,9 +71,5 @@ async function assertMayPlace(tx: Queryable, { application, workflowId, runId }:
 
 async function assertRelease(tx: Queryable, application: string, version: string): Promise<void> {
   const found = await tx.select({ version: releases.version }).from(releases).where(eq(releases.application, application));
-  if (found.some((release) => release.version === version)) return;
-  const versions = found.map((release) => release.version);
-  throw new DayuError('UnknownVersion', `${application} has no version ${version}; its versions are ${versions.join(', ')}`, {
-    details: { versions },
-  });
+  if (!found.some((release) => release.version === version)) throw unknownVersion(application, version, found);
 }

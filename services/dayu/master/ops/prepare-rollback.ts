@@ -1,12 +1,12 @@
 import { and, desc, eq } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../../base/database.ts';
-import { type Configuration, DayuError } from '../../contract.ts';
+import type { Configuration } from '../../contract.ts';
 import { changedVariables, describeRoles, describeVariables, rollbackVariables } from '../../core/rollback.ts';
 import { configurations, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
 import { desiredOf, succeeded } from '../desired-state.ts';
-import { assertApplication, configurationOf, deploymentsOf, readApplication } from '../store.ts';
+import { assertApplication, configurationOf, deploymentsOf, readApplication, unknownVersion } from '../store.ts';
 
 /** Finds or stores the configuration for a rollback to a version. The newest configuration keeps its values. */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
@@ -18,12 +18,7 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     const [target] = await deploymentsOf(tx, application, [
       { version, configuration: (await lastConfiguration(tx, request)) ?? newest.version },
     ]);
-    if (!target) {
-      const versions = now.releases.map((release) => release.version);
-      throw new DayuError('UnknownVersion', `${application} has no version ${version}; its versions are ${versions.join(', ')}`, {
-        details: { versions },
-      });
-    }
+    if (!target) throw unknownVersion(application, version, now.releases);
     const earlier = target.configuration;
     const runs = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredOf(tx, now));
     const [running] = await deploymentsOf(tx, application, runs ? [runs] : []);
