@@ -165,8 +165,8 @@ export interface ObjectStore {
   /** Also aborts the bucket's multipart uploads. Errors: BucketNotEmpty. */
   removeBucket(name: string): Promise<void>;
 
-  /** Stores bytes. `size`: if known. `isPart`: for a part of a multipart upload. If the source fails, so does the call, and nothing is left. */
-  writeBytes(source: AsyncIterable<Uint8Array>, options?: { size?: number | undefined; isPart?: boolean }): Promise<Content>;
+  /** Stores bytes. `isPart`: for a part of a multipart upload. If the source fails, so does the call, and nothing is left. */
+  writeBytes(source: AsyncIterable<Uint8Array>, options?: { isPart?: boolean }): Promise<Content>;
   /** Bytes `start` up to but not including `end`. A small range is returned as one buffer. */
   readBytes(content: Content, start?: number, end?: number): Promise<Buffer | Readable>;
 

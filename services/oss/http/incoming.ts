@@ -39,10 +39,14 @@ function bucketOfHost(host: string, domains: readonly string[]): string | undefi
 function readKey(raw: string): string | undefined {
   if (raw === '') return undefined;
   const key = decoded(raw);
+  checkKeyLength(key);
+  return key;
+}
+
+export function checkKeyLength(key: string): void {
   // A UTF-16 code unit takes at most three bytes in UTF-8, so short keys need no count.
   const size = key.length * 3 > KEY_BYTES_MAX ? Buffer.byteLength(key) : 0;
   if (size > KEY_BYTES_MAX) throw new S3Error('KeyTooLongError', undefined, { Size: `${size}`, MaxSizeAllowed: `${KEY_BYTES_MAX}` });
-  return key;
 }
 
 function readQuery(raw: string): ReadonlyMap<string, string> {

@@ -96,21 +96,26 @@ function checkSize(size: number): number {
 }
 
 /** The longest documents are lists of 1,000 keys of 1,024 bytes, which take six times as much if each byte is escaped. */
-const DOCUMENT_BYTES_MAX = 8 * 1024 ** 2;
+export const DOCUMENT_BYTES_MAX = 8 * 1024 ** 2;
 
-/** Reads and verifies a whole body, and returns a buffered copy. */
-async function checkDocument(body: Body): Promise<Body> {
-  if ((body.size ?? 0) > DOCUMENT_BYTES_MAX) throw tooLong();
+export async function readPieces(body: Body, bytesMax: number): Promise<Buffer[]> {
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of body) {
     size += piece.length;
-    if (size > DOCUMENT_BYTES_MAX) throw tooLong();
+    if (size > bytesMax) throw tooLong(bytesMax);
     pieces.push(piece);
   }
+  return pieces;
+}
+
+/** Reads and verifies a whole body, and returns a buffered copy. */
+async function checkDocument(body: Body): Promise<Body> {
+  if ((body.size ?? 0) > DOCUMENT_BYTES_MAX) throw tooLong(DOCUMENT_BYTES_MAX);
+  const pieces = await readPieces(body, DOCUMENT_BYTES_MAX);
   const { md5, checksum, checksumAlgorithm } = body;
   return {
-    size,
+    size: pieces.reduce((size, piece) => size + piece.length, 0),
     md5,
     checksum,
     checksumAlgorithm,
@@ -121,4 +126,5 @@ async function checkDocument(body: Body): Promise<Body> {
   };
 }
 
-const tooLong = (): S3Error => new S3Error('MaxMessageLengthExceeded', undefined, { MaxMessageLengthBytes: String(DOCUMENT_BYTES_MAX) });
+const tooLong = (bytesMax: number): S3Error =>
+  new S3Error('MaxMessageLengthExceeded', undefined, { MaxMessageLengthBytes: String(bytesMax) });

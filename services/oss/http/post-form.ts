@@ -14,6 +14,7 @@ import { parseObjectTags } from '../core/tags.ts';
 import type { AuthenticateOptions } from './authenticate.ts';
 import { createBody } from './body.ts';
 import { readFormData } from './form-data.ts';
+import { checkKeyLength } from './incoming.ts';
 import { uploadSize } from './payload.ts';
 import { readXml } from './read-xml.ts';
 import type { Incoming, S3Request } from './request.ts';
@@ -23,7 +24,6 @@ import { withHeaders } from './with-headers.ts';
 const AUTH_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'];
 /** Fields that don't become headers: those consumed here, and headers that only the browser may set. */
 const NON_HEADER_FIELDS = ['key', 'policy', 'tagging', 'host', 'origin', 'referer', 'user-agent'];
-const KEY_BYTES_MAX = 1024;
 /** Upper limit for the age of a form's signature, whatever expiry its policy states. */
 const SIGNED_MS_MAX = SIGNATURE_S_MAX * 1000;
 
@@ -40,8 +40,7 @@ export async function readPostForm(incoming: Incoming, options: AuthenticateOpti
   const named = fields.get('key');
   if (!named) throw missing('key');
   const key = named.replaceAll(/\$\{filename\}/g, () => fileName);
-  if (Buffer.byteLength(key) > KEY_BYTES_MAX)
-    throw new S3Error('KeyTooLongError', undefined, { Size: String(Buffer.byteLength(key)), MaxSizeAllowed: String(KEY_BYTES_MAX) });
+  checkKeyLength(key);
   fields.set('key', key);
   const signer = await authenticateForm(fields, options);
   const sizes = signer && checkForm(parseFormPolicy(fields.get('policy')!), fields, incoming.bucket!, options.nowMs);

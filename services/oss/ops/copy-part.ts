@@ -30,7 +30,7 @@ export const copyPart: Operation<ObjectCall> = async (call) => {
       yield piece;
     }
   }
-  const content = await store.writeBytes(hashed(), { size: end - start, isPart: true });
+  const content = await store.writeBytes(hashed(), { isPart: true });
   const checksum: Checksum = { algorithm, value: hasher.digest().toString('base64'), type: 'FULL_OBJECT' };
   const part = await store.putPart(upload, { number, etag: md5.digest('hex'), content, checksum });
   return {

@@ -9,7 +9,7 @@ export const putObject: Operation<ObjectCall> = async (call) => {
   const condition = writeCondition(request.headers);
   const { body } = request;
   body.calculate('CRC64NVME');
-  const content = await store.writeBytes(body, { size: body.size });
+  const content = await store.writeBytes(body);
   const { checksum } = body;
   const version = await store.putObject({
     bucket: bucket.name,

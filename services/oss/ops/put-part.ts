@@ -17,7 +17,7 @@ export const putPart: Operation<ObjectCall> = async ({ request, store, bucket, k
   const { algorithm } = expected ?? DEFAULT_CHECKSUM;
   body.calculate(algorithm);
   const second = body.checksumAlgorithm === algorithm ? undefined : new Hashed(body, algorithm);
-  const content = await store.writeBytes(second ?? body, { size: body.size, isPart: true });
+  const content = await store.writeBytes(second ?? body, { isPart: true });
   const checksum = second ? second.checksum : body.checksum;
   const part = await store.putPart(upload, { number, etag: body.md5, content, ...(checksum ? { checksum } : {}) });
   const { 'x-amz-checksum-type': _, ...headers } = checksumHeaders(body.checksum);
