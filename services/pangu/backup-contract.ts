@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { ADMIN } from './access-contract.ts';
 import { bytesSchema, idSchema, replicaSchema } from './contract-fields.ts';
 import { FILE_KINDS } from './core/states.ts';
 
@@ -9,8 +9,6 @@ export const HOLD_MS_MAX = 24 * 3600_000;
 
 const holdSchema = z.object({ holder: z.string(), untilMs: z.number() });
 export type DeletionHold = z.infer<typeof holdSchema>;
-
-const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 
 export const backupMethods = {
   /**

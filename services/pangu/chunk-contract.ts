@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { PEER, WITH_TICKET } from './access-contract.ts';
 import { BLOCK_BYTES } from './contract.ts';
 import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, originSchema, ticketSchema } from './contract-fields.ts';
 import { storageMarkSchema } from './core/storage-mark.ts';
@@ -78,10 +78,6 @@ const endFields = {
   /** Where the last batch of a log begins. All records before it were acknowledged, even those that this replica has lost (core/log-end.ts). */
   settledLength: z.int().optional(),
 };
-
-/** A chunk server does not know a chunk's file, so callers need a ticket (chunk/permission.ts). `PEER`: only masters and chunk servers. */
-const WITH_TICKET = 'identified';
-const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 
 export const chunkServerService = defineService(CHUNK_SERVICE, {
   errors: ChunkError,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { PEER } from './access-contract.ts';
 import { bytesSchema, chunkBytesSchema, idSchema, nodeSchema, offsetSchema, originSchema } from './contract-fields.ts';
 
 /** Chunk server methods that read the headers of chunk files, for chunks that have no row in the database. Part of `chunkServerService`. */
@@ -31,6 +31,6 @@ export const headerMethods = {
       headers: z.array(chunkHeaderSchema),
       unreadable: z.array(z.object({ chunk: idSchema, reason: z.string() })),
     }),
-    access: { operation: 'peer', on: wholeOf('pangu') },
+    access: PEER,
   }),
 };

@@ -1,11 +1,10 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { ADMIN, ADMIN_PATH } from './access-contract.ts';
 import { bytesSchema, idSchema, nodeSchema, pathSchema } from './contract-fields.ts';
 import { FSCK_KINDS } from './core/fsck.ts';
 import { healingSchema } from './core/healing.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
-import { pathResource } from './core/resources.ts';
 
 /** Master methods for redundancy: the ledger of losses and repairs, current problems, and running repairs. Part of `masterService`. */
 export const LEDGER_LIMIT_MAX = 5_000;
@@ -59,9 +58,6 @@ export const lackingSchema = z.object({
 });
 
 const claimSchema = z.object({ holder: z.string(), untilMs: z.number() });
-
-const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
-const ADMIN_PATH = { operation: 'admin', on: ({ path }: { path: string }, cluster: string) => pathResource(path, cluster) } as const;
 
 export const healingMethods = {
   /** Entries of the ledger, newest first; `before` returns older ones. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { idempotentMethod, method } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { BY_FILE_ID, PEER, resourceOfPath, WITH_TICKET } from './access-contract.ts';
 import {
   bytesSchema,
   chunkBytesSchema,
@@ -13,12 +13,8 @@ import {
   replicaSchema,
   ticketSchema,
 } from './contract-fields.ts';
-import { pathResource } from './core/resources.ts';
 
 /** The methods for logs that chunk servers (`logChunkMethods`) and masters (`logMethods`) offer. */
-const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
-const WITH_TICKET = 'identified';
-const BY_FILE_ID = 'identified';
 
 /** Maximum size of the records in one call. Each append costs one disk sync, so records that arrive meanwhile are sent together. */
 export const LOG_CALL_BYTES_MAX = 1024 * 1024;
@@ -86,8 +82,6 @@ const logLocationSchema = logChunkSchema.extend({
   mark: z.object({ sequence: z.int(), offset: bytesSchema }).optional(),
 });
 export type LogLocation = z.infer<typeof logLocationSchema>;
-
-const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
 
 export const logMethods = {
   /** Creates a log if the path does not exist, with the id that the caller chose. Errors: EBADF (a file of another kind), EISDIR, ENOSPC, EIO. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { ADMIN, BY_FILE_ID, PEER, READ_PATH, WRITE_PATH } from './access-contract.ts';
 import { adoptMethods } from './adopt-contract.ts';
 import { backupMethods } from './backup-contract.ts';
 import { PanguError } from './contract.ts';
@@ -100,13 +100,6 @@ export const copyOutcomeSchema = z.object({
 export type CopyOutcome = z.input<typeof copyOutcomeSchema>;
 
 export const HELD_REPLICAS_LIMIT_MAX = 5_000;
-
-const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const READ_PATH = { operation: 'read', on: resourceOfPath } as const;
-const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
-/** The request names a file or chunk by its id. The master looks up the path and checks the permission for it (master/access/file-access.ts). */
-const BY_FILE_ID = 'identified';
-const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 
 export const masterService = defineService('pangu-master', {
   errors: PanguError,
@@ -274,7 +267,7 @@ export const masterService = defineService('pangu-master', {
     /** Keys with which chunk servers verify tickets. Secret: for peers only. */
     ticketKeys: idempotentMethod({
       response: z.object({ keys: z.array(z.object({ id: z.string(), secret: z.instanceof(Uint8Array) })) }),
-      access: { operation: 'peer', on: wholeOf('pangu') },
+      access: PEER,
     }),
     /** Removes a node that has left from the list of missing nodes. Errors: EINVAL (the node is up, or has replicas). */
     forgetNode: idempotentMethod({ request: z.object({ node: nodeSchema }), access: ADMIN }),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
+import { ADMIN, ADMIN_PATH, READ_PATH, WRITE_PATH } from './access-contract.ts';
 import { bytesSchema, nodeSchema, pathSchema, REPLICAS_MAX, requestIdSchema } from './contract-fields.ts';
 import { diskSpaceSchema } from './core/disk-space.ts';
 import { formatPath } from './core/path.ts';
@@ -55,11 +56,6 @@ export type Usage = z.infer<typeof usageSchema>;
 
 const countSchema = z.object({ files: z.int(), bytes: z.int() });
 
-const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const READ_PATH = { operation: 'read', on: resourceOfPath } as const;
-const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
-const ADMIN_PATH = { operation: 'admin', on: resourceOfPath } as const;
-const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 const OWN_TRASH = {
   operation: 'write',
   on: ({ user }: { user?: string }, cluster: string) =>

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { idempotentMethod, method } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { PEER, WITH_TICKET } from './access-contract.ts';
 import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticketSchema } from './contract-fields.ts';
 
 /**
@@ -23,9 +23,6 @@ const versionSchema = z.int().min(0).max(RANDOM_VERSION_MAX);
 export const stampSchema = z.int().min(0).optional();
 
 const replicaFields = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
-/** A chunk server does not know which file a chunk belongs to: see `chunkServerService`. */
-const WITH_TICKET = 'identified';
-const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 
 /** The state of a replica: replicas with the same digest have the same bytes. `end`: end of the last written byte. */
 const replicaState = z.object({ stamp: stampSchema, end: offsetSchema, digest: crcSchema });

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
+import { BY_FILE_ID, WRITE_PATH } from './access-contract.ts';
 import {
   bytesSchema,
   chunkBytesSchema,
@@ -34,10 +35,7 @@ const indexSchema = z
   .max(2 ** 31 - 1);
 const versionSchema = z.int().min(0);
 
-const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
 const WRITE_TARGET = { operation: 'write', on: ({ to }: { to: string }, cluster: string): string => pathResource(to, cluster) } as const;
-const BY_FILE_ID = 'identified';
 
 /** Location of a chunk. `wanted`: the wanted number of replicas. */
 const locationSchema = z.object({

@@ -1,13 +1,11 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
-import { wholeOf } from '../kuafu/resource-contract.ts';
+import { PEER } from './access-contract.ts';
 import { idSchema, nodeSchema } from './contract-fields.ts';
 
 /** Master methods with which chunk servers compare the rows of the database with the replicas on their disks. Part of `masterService`. */
 
 export const REPORT_MAX = 1_000;
-
-const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
 
 export const reportMethods = {
   /** Chunks with bytes that a node should have according to the tables, after `after`, ordered by id. */

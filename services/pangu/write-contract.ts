@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
+import { BY_FILE_ID, WRITE_PATH } from './access-contract.ts';
 import { BLOCK_BYTES } from './contract.ts';
 import { bytesSchema, CHUNK_BYTES_MAX, idSchema, pathSchema, requestIdSchema } from './contract-fields.ts';
-import { pathResource } from './core/resources.ts';
 import { FILE_KINDS, FILE_STATES } from './core/states.ts';
 
 /**
@@ -19,10 +19,6 @@ export const leaseFields = {
 
 /** Directory in Nuwa with an ephemeral entry for each writing client. */
 export const WRITERS_PATH = '/pangu/writers';
-
-const resourceOfPath = ({ path }: { path: string }, cluster: string): string => pathResource(path, cluster);
-const WRITE_PATH = { operation: 'write', on: resourceOfPath } as const;
-const BY_FILE_ID = 'identified';
 
 export const openedSchema = z.object({
   file: idSchema,

@@ -5,6 +5,7 @@ import { inParallel } from '../../../base/in-parallel.ts';
 import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFileProblems, type ReplicaReport } from '../../core/fsck.ts';
 import { ROOT_ID } from '../../core/states.ts';
 import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
+import { WRITERS_PATH } from '../../write-contract.ts';
 import { NODES, SETTLED } from '../chunks/chunks.ts';
 import { isDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
@@ -20,8 +21,6 @@ import { find } from '../tree/inodes.ts';
  */
 const VERIFY_BYTES_MAX = 256 * 1024 * 1024;
 const VERIFY_AT_ONCE = 4;
-/** Nuwa directory with one ephemeral node for each client that writes. */
-const WRITERS_PATH = '/pangu/writers';
 
 export async function fsckFiles(context: MasterContext, request: { path: string; after?: string; limit: number }): Promise<FsckPage> {
   const { after = '', limit } = request;
