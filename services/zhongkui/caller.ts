@@ -5,6 +5,7 @@ import { coveringCapability } from './core/capability.ts';
 import { acceptedUntilMs, type ChainLink, type Refusal, timeRefusal } from './core/grant.ts';
 import { resourceProblem, truncate } from './core/resource.ts';
 import { applyRevocations } from './core/revocation.ts';
+import { Generations } from './generations.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
 import type { RevocationView } from './revocations/view.ts';
@@ -64,8 +65,7 @@ export class GuardedCaller implements Caller {
   #goodUntilMs = Number.NEGATIVE_INFINITY;
   #seenTrust = -1;
   #seenRevocations = -1;
-  #young = new Map<string, Verdict>();
-  #old = new Map<string, Verdict>();
+  readonly #verdicts = new Generations<Verdict>(VERDICTS_MAX);
   /** The last result, because the audit log usually asks for it again. */
   #lastResource = '';
   #last: Verdict | undefined;
@@ -163,22 +163,10 @@ export class GuardedCaller implements Caller {
   }
 
   #lookUp(operation: string, resource: string): Verdict {
-    let known = this.#young.get(resource);
+    const known = this.#verdicts.get(resource);
     for (let verdict = known; verdict; verdict = verdict.next) if (verdict.operation === operation) return verdict;
-    if (known === undefined) {
-      known = this.#old.get(resource);
-      for (let verdict = known; verdict; verdict = verdict.next) if (verdict.operation === operation) return this.#keep(resource, verdict);
-    }
-    return this.#keep(resource, this.#judge(operation, resource, known));
-  }
-
-  #keep(resource: string, verdict: Verdict): Verdict {
-    if (resource.length > KEPT_CHARACTERS_MAX) return verdict;
-    if (this.#young.size >= VERDICTS_MAX) {
-      this.#old = this.#young;
-      this.#young = new Map();
-    }
-    this.#young.set(resource, verdict);
+    const verdict = this.#judge(operation, resource, known);
+    if (resource.length <= KEPT_CHARACTERS_MAX) this.#verdicts.set(resource, verdict);
     return verdict;
   }
 

@@ -4,6 +4,7 @@ import type { Caller, Challenge, Credentials, Guard } from '../kuafu/guard-contr
 import { type Audit, NO_AUDIT } from './audit.ts';
 import { GuardedCaller } from './caller.ts';
 import { TOKEN_BYTES_MAX, ZhongkuiError } from './contract.ts';
+import { Generations } from './generations.ts';
 import { type PublicKey, publicKeyFromX } from './keys/key-pair.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { Limiter } from './limiter.ts';
@@ -101,31 +102,4 @@ export function createGuard(options: GuardOptions): Guard {
 function assertStillValid(caller: GuardedCaller): void {
   const end = caller.end();
   if (end) throw new ZhongkuiError(end.code, end.reason, caller.undecided() ? { details: { undecided: true } } : {});
-}
-
-/** A cache with two generations of up to `max` entries each. Entries that are used stay in the cache. */
-class Generations<T> {
-  readonly #max: number;
-  #young = new Map<string, T>();
-  #old = new Map<string, T>();
-
-  constructor(max: number) {
-    this.#max = max;
-  }
-
-  get(key: string): T | undefined {
-    const young = this.#young.get(key);
-    if (young !== undefined) return young;
-    const old = this.#old.get(key);
-    if (old !== undefined) this.set(key, old);
-    return old;
-  }
-
-  set(key: string, value: T): void {
-    if (this.#young.size >= this.#max) {
-      this.#old = this.#young;
-      this.#young = new Map();
-    }
-    this.#young.set(key, value);
-  }
 }

@@ -17,6 +17,7 @@ import {
   trustedRoots,
 } from '../core/authority-rotation.ts';
 import { fullHostName, isLabel } from '../core/host-names.ts';
+import { jsonOf } from '../core/link.ts';
 import { assertPrivate, ignoreMissing, replaceFile } from './durable-file.ts';
 import { newPrivateKeyPem } from './encodings.ts';
 import { subjectAltName } from './request.ts';
@@ -217,12 +218,4 @@ export function issuerOf<R extends Root>(certificate: X509Certificate, roots: re
     const issuer = new X509Certificate(root.certificate);
     return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
   });
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

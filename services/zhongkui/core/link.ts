@@ -92,7 +92,8 @@ const limitsOf = ({ cps, bpc }: z.infer<typeof limits>): CapabilityLimits => ({
   ...(bpc === undefined ? {} : { bytesPerCall: bpc }),
 });
 
-function jsonOf(text: string): unknown {
+/** @returns undefined if the text is not JSON */
+export function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -1,0 +1,26 @@
+/** A cache with two generations of up to `max` entries each. Entries that are used stay in the cache. */
+export class Generations<T> {
+  readonly #max: number;
+  #young = new Map<string, T>();
+  #old = new Map<string, T>();
+
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  get(key: string): T | undefined {
+    const young = this.#young.get(key);
+    if (young !== undefined) return young;
+    const old = this.#old.get(key);
+    if (old !== undefined) this.set(key, old);
+    return old;
+  }
+
+  set(key: string, value: T): void {
+    if (this.#young.size >= this.#max) {
+      this.#old = this.#young;
+      this.#young = new Map();
+    }
+    this.#young.set(key, value);
+  }
+}
