@@ -43,8 +43,6 @@ const TIMEOUT_MS_DEFAULT = 10_000;
 /** Pause between attempts of one call: long enough for a process to bind its port, short compared with the default deadline. */
 const RETRY_BACKOFF = { firstMs: 40, maxMs: 1_000 };
 
-export { Durations } from './durations.ts';
-
 export function createKuafuClient(options: KuafuClientOptions = {}): KuafuClient {
   return new Client(options);
 }
@@ -384,5 +382,6 @@ class Client implements KuafuClient {
 export { recycleAttachment, recycleWhenSent, takeAttachmentBuffer } from './buffers.ts';
 export type { KuafuClientOptions } from './client/options.ts';
 export { parseAddress } from './core/address.ts';
+export { Durations } from './durations.ts';
 export { useHostTls } from './transports/index.ts';
 export { useProxy } from './transports/proxied.ts';

@@ -51,6 +51,7 @@ export async function startPastPostgres(past: PastPostgresOptions, recovery: Rea
   }
   await rm(join(dataDir, 'postmaster.pid'), { force: true });
   const log = join(sockets, 'log');
+  await rm(log, { force: true }); // an error must show only the log of this attempt
   const settings = Object.entries({ ...SETTINGS, unix_socket_directories: sockets, ...recovery });
   const args = ['-D', dataDir, ...settings.flatMap(([name, value]) => ['-c', `${name}=${value}`])];
   const options = { logFile: log, stopSignal: 'QUIT', env: postgresEnvironment(), ...runAs } as const;
