@@ -3,7 +3,7 @@ import { drizzle } from 'drizzle-orm/postgres-js';
 import { migrate } from 'drizzle-orm/postgres-js/migrator';
 import postgres from 'postgres';
 
-export { type OpenDatabase, openDatabase } from '../services/base/database.ts';
+export { openDatabase } from '../services/base/database.ts';
 
 export const MIGRATIONS_FOLDER: string = fileURLToPath(new URL('./migrations', import.meta.url));
 /** The schema in which drizzle-orm records applied migrations. */

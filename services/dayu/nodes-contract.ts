@@ -30,7 +30,6 @@ export const shrinkSchema = z.strictObject({
   nodes: z.array(nodeName).min(1, 'must name at least one node').max(NODES_MAX),
   user: userName,
 });
-export type ShrinkDocument = z.input<typeof shrinkSchema>;
 export type Shrink = z.output<typeof shrinkSchema>;
 
 /** Lock of `dayuShrink`, so that only one runs at a time: a node in Nuwa with the value `{ "workflowId", "runId" }`. */

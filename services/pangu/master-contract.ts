@@ -24,7 +24,6 @@ import { randomMethods } from './random-contract.ts';
 import { reportMethods } from './report-contract.ts';
 import { leaseFields, writeMethods } from './write-contract.ts';
 
-export { REPLICAS_MAX } from './contract-fields.ts';
 export type { ChunkServerState } from './namespace-contract.ts';
 
 /**

@@ -20,7 +20,7 @@ export { type CertificateKeeper, openCertificateKeeper } from './certificates/ke
 export { checkCapabilities, coveringCapability, formatCapability, isNarrower, parseCapability } from './core/capability.ts';
 export { covers, parseResource } from './core/resource.ts';
 export { createGuard } from './guard.ts';
-export { type IssueOptions, type Issuer, TOKEN_TTL_MS_MAX } from './issuer.ts';
+export { type Issuer, TOKEN_TTL_MS_MAX } from './issuer.ts';
 export {
   ADMIN,
   ensureIdentity,
@@ -52,11 +52,10 @@ export {
 export { readPrivateFile, writePrivateFile } from './keys/private-file.ts';
 export { readTrustFile, type TrustedKey, trustOf, writeTrustFile } from './keys/trust-file.ts';
 export { reportCertificate, reportToken } from './report-metrics.ts';
-export { NO_REVOCATIONS, type RevocationView } from './revocations/view.ts';
+export { NO_REVOCATIONS } from './revocations/view.ts';
 export { rotateKeyFile } from './rotate.ts';
 export type { IssuedRecord } from './store.ts';
 export { decodeToken } from './tokens/decode-token.ts';
-export type { DelegateOptions, Holding, IssuedToken } from './tokens/delegate.ts';
 
 /** Creates a token for another key with some of an identity's capabilities. Works offline. Errors: TokenWidened, InvalidCapability. */
 export function delegate(identity: Holding, options: DelegateOptions, clock: Pick<Clock, 'nowMs'> = systemClock): Promise<IssuedToken> {

@@ -28,7 +28,7 @@ import {
 import { MemberTree } from './tree.ts';
 import type { MemberEffects, MemberEvent, MemberStatus, Now, PeerMessage, WaitId } from './types.ts';
 
-export { MEMBER_LIMITS, MEMBER_RING, MEMBER_TIMING, type MemberOptions, TICK_MS } from './settings.ts';
+export { MEMBER_TIMING, type MemberOptions, TICK_MS } from './settings.ts';
 
 const NO_COMMANDS: readonly Command[] = [];
 
