@@ -17,11 +17,11 @@ const DOWNLOADER = fileURLToPath(new URL('./sdk-download.mjs', import.meta.url))
  * Uses the download of the Temporal SDK. The SDK has no function for downloading only, but a test environment with `cached-download` downloads
  * the server that it starts. This runs in a child process, which is killed if nothing arrives.
  */
-export function fetchWithSdk(server: 'dev-server' | 'time-skipping'): Fetcher {
+export function fetchWithSdk(): Fetcher {
   return {
     title: "the Temporal SDK's download (@temporalio/testing)",
     async fetch(directory) {
-      await download(server, directory);
+      await download(directory);
       for (const name of await readdir(directory)) return { path: join(directory, name), version: `sdk-${sdkVersion()}` };
       throw new Error('the download left no file');
     },
@@ -32,13 +32,13 @@ function sdkVersion(): string {
   return createRequire(import.meta.url)('@temporalio/testing/package.json').version;
 }
 
-async function download(server: string, directory: string): Promise<void> {
+async function download(directory: string): Promise<void> {
   const giveUp = new AbortController();
   const firstBytes = setTimeout(async () => {
     if (!(await hasBytes(directory))) giveUp.abort();
   }, FIRST_BYTES_MS_MAX);
   try {
-    await runProgram(process.execPath, [DOWNLOADER, server, directory], { timeoutMs: DOWNLOAD_MS_MAX, signal: giveUp.signal });
+    await runProgram(process.execPath, [DOWNLOADER, directory], { timeoutMs: DOWNLOAD_MS_MAX, signal: giveUp.signal });
   } catch (error) {
     if (giveUp.signal.aborted) throw new Error(`no answer within ${FIRST_BYTES_MS_MAX / 1000} s`);
     throw new Error(shorten(messageOf(error)));
