@@ -1,6 +1,6 @@
+import type * as client from './client.d.ts';
 import { inCluster, usePangu } from './connect/cluster.ts';
 import { findCluster } from './connect/find-cluster.ts';
-import type * as client from './client.d.ts';
 
 /** Implementation of `feitian/client`. The type annotation makes the compiler check it against client.d.ts. */
 export const withCluster: typeof client.withCluster = (use, options = {}) =>

@@ -1,6 +1,6 @@
 import { hasCode } from '../../services/base/errors.ts';
-import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
 import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
+import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
 import { explainPangu, refuse } from './failures.ts';

@@ -1,9 +1,9 @@
 import { WorkflowExecutionAlreadyStartedError, WorkflowNotFoundError } from '@temporalio/client';
-import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { RolloutPort } from '../../services/dayu/contract.ts';
 import { FEITIAN_QUEUE, type WorkflowPort } from '../../services/fuxi/contract.ts';
 import type { QueryPort } from '../../services/odps/query-contract.ts';
 import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/ots/work-contract.ts';
+import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { WorkflowCounter } from '../../services/shennong/contract.ts';
 import type { JobRunsPort } from '../../services/shennong/jobs-contract.ts';
 import { isExpiryPaused, readRestored } from '../backup/restored-file.ts';

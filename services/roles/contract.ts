@@ -3,8 +3,8 @@
  * flags and variables of `feitian run`, the keys, ports and start order of a local cluster, its `cluster.json`, and the tables in the manual.
  */
 import type { z } from 'zod';
-import type { StartRole } from './config-contract.ts';
 import type { Capability } from '../zhongkui/contract.ts';
+import type { StartRole } from './config-contract.ts';
 
 export interface Role {
   name: string;

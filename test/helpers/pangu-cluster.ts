@@ -4,7 +4,6 @@ import { basename, join } from 'node:path';
 import { migrateDatabase } from '../../infra/database.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';
 import { type ChunkServerOptions, startChunkServer } from '../../services/pangu/chunk/server.ts';
@@ -12,6 +11,7 @@ import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { type MasterOptions, startMaster } from '../../services/pangu/master/server.ts';
 import { setTrashRetentionMs } from '../../services/pangu/master/settings.ts';
+import type { RoleConfig } from '../../services/roles/config-contract.ts';
 import { withPostgres } from './postgres.ts';
 import { type RoleProcess, startRoleProcess } from './role-process.ts';
 

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { register as registerBackup } from '../../infra/cli/backup/backup.ts';
-import { register as registerDashboards } from '../../infra/cli/shennong/dashboards.ts';
-import { register as registerDayu } from '../../infra/cli/dayu/dayu.ts';
 import { register as registerRestore } from '../../infra/cli/backup/restore.ts';
+import { register as registerDayu } from '../../infra/cli/dayu/dayu.ts';
 import { readRolloutDocument } from '../../infra/cli/dayu/rollout-document.ts';
+import { register as registerDashboards } from '../../infra/cli/shennong/dashboards.ts';
 import { runVerbs } from './cli-stage.ts';
 
 test.each([

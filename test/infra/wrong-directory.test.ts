@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { register as archive } from '../../infra/cli/backup/archive.ts';
-import { register as down } from '../../infra/cli/cluster/down.ts';
-import { register as nuwa } from '../../infra/cli/nuwa/nuwa.ts';
 import { register as restore } from '../../infra/cli/backup/restore.ts';
+import { register as down } from '../../infra/cli/cluster/down.ts';
 import { register as status } from '../../infra/cli/cluster/status.ts';
 import { register as up } from '../../infra/cli/cluster/up.ts';
+import { register as nuwa } from '../../infra/cli/nuwa/nuwa.ts';
 import { main as demo } from '../../infra/demo/main.ts';
 import { type Ran, runVerbs } from './cli-stage.ts';
 

@@ -1,8 +1,8 @@
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { Records } from '../../../services/rds/client.ts';
-import { print, printJson } from '../../terminal/action.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { print, printJson } from '../../terminal/action.ts';
 import { loginOf, urlOf } from '../rds/address.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { changeVariables, startWithVariables } from './change-variables.ts';

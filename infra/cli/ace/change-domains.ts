@@ -1,8 +1,8 @@
 import { domainToASCII } from 'node:url';
 import { domainSchema } from '../../../services/dayu/contract.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { existingApp } from './existing-app.ts';
 

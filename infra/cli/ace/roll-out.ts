@@ -1,7 +1,7 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { RolloutDocument, RolloutResult } from '../../../services/dayu/contract.ts';
-import { startRollout } from '../../temporal/start-rollout.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
+import { startRollout } from '../../temporal/start-rollout.ts';
 import { newRolloutId, type RolloutFlags, rolloutDocument } from '../dayu/rollout-document.ts';
 import { watchRollout } from '../dayu/watch-rollout.ts';
 

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { Application, Shares } from '../../../services/dayu/contract.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
-import { describeShares } from './traffic-view.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeShares } from './traffic-view.ts';
 
 /** `feitian dayu split`: divides a service's traffic between its versions. */
 export function registerTrafficVerbs(dayu: Command): void {

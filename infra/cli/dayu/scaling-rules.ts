@@ -1,11 +1,11 @@
 import { describeProblem, schemaProblems } from '../../../services/base/problems.ts';
 import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.ts';
-import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
+import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
-import { describeRules } from './traffic-view.ts';
 import type { VerbOptions } from '../shared/verb.ts';
+import { describeRules } from './traffic-view.ts';
 
 /** Options of `feitian dayu scale` for a rule. Missing options get the defaults of the document. */
 export interface RuleFlags {

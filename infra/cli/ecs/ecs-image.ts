@@ -3,12 +3,12 @@ import { diskName } from '../../../services/ecs/contract.ts';
 import { type Image, listImages, removeImage } from '../../../services/ecs/images.ts';
 import { objectsOf } from '../../../services/ots/objects.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
+import { type Membership, onCluster, onPangu, usePangu } from '../../connect/cluster.ts';
 import type { DebianOptions } from '../../images/build-debian.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { list } from '../shared/arguments.ts';
-import { type Membership, onCluster, onPangu, usePangu } from '../../connect/cluster.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
+import { list } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
 
 /** `feitian ecs image …`: disk images from which guests (VMs and containers) are created. */

@@ -2,8 +2,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Fields } from '../../../services/fuxi/core/job-dates.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { UsageError } from '../../terminal/action.ts';
 import { commandIdentity } from '../../connect/identity.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { userName } from '../shared/user-name.ts';
 
 export type { Fields };

@@ -2,8 +2,8 @@ import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
-import { answerOn } from '../../terminal/answer.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { answerOn } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs } from '../../terminal/units.ts';
 

@@ -2,11 +2,11 @@ import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { MethodDescription, ServiceDescription } from '../../../services/kuafu/reflection-contract.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
-import { durationOption } from '../shared/arguments.ts';
 import { readInput, readTextInput } from '../../terminal/read-input.ts';
-import { atAddress, callByName, describeServices, formatReply, parseMethod, parseRequest } from './rpc-calls.ts';
 import { renderTable } from '../../terminal/table.ts';
+import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { atAddress, callByName, describeServices, formatReply, parseMethod, parseRequest } from './rpc-calls.ts';
 
 const ADDRESSES = `
 <address> is host:port, tcp://host:port, tls://host:port, nuwa://<cluster>/<service>/ (any instance) or

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import type { CreateOptions, NuwaClient, NuwaNode } from '../../../services/nuwa/contract.ts';
 import { print, printJson, SilentFailure, UsageError } from '../../terminal/action.ts';
-import { positiveDuration, wholeNumber } from '../shared/arguments.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { type NuwaOptions, nodePath, nuwaVerb, onNuwa, readValue, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
+import { positiveDuration, wholeNumber } from '../shared/arguments.ts';
 import { registerBackup } from './nuwa-backup.ts';
 import { registerServers } from './nuwa-servers.ts';
+import { type NuwaOptions, nodePath, nuwaVerb, onNuwa, readValue, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { registerWatching } from './nuwa-watching.ts';
 
 /** `feitian nuwa …`: the coordination tree, in which the processes of a cluster find each other, and the servers that store it. */

@@ -3,13 +3,13 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { findS3Settings } from '../../../services/base/s3-settings.ts';
 import { OSS_SERVICE } from '../../../services/oss/contract.ts';
 import { ossWorkService } from '../../../services/oss/work-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { wholeNumber } from '../shared/arguments.ts';
 import { inCluster } from '../../connect/cluster.ts';
 import { withOss } from '../../connect/oss.ts';
-import { runOssWork } from './oss-work.ts';
+import { UsageError } from '../../terminal/action.ts';
+import { wholeNumber } from '../shared/arguments.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { runOssWork } from './oss-work.ts';
 
 interface ImportOptions extends VerbOptions {
   endpoint?: string;

@@ -1,13 +1,13 @@
 import { type Command, Option } from 'commander';
 import { LEDGER_KINDS, type LedgerKind } from '../../../services/pangu/core/ledger.ts';
 import { LEDGER_LIMIT_MAX, type LedgerEntry } from '../../../services/pangu/healing-contract.ts';
-import { duration, wholeNumber } from '../shared/arguments.ts';
 import { type Membership, onCluster, withPangu } from '../../connect/cluster.ts';
-import { describeChunks } from './file-view.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime, quantity } from '../../terminal/units.ts';
+import { duration, wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { describeChunks } from './file-view.ts';
 
 /** `feitian fs fsck`, `locate` and `ledger`: check files, show where their chunks are, and list lost and restored replicas. They change nothing. */
 export function registerFsck(fs: Command): void {

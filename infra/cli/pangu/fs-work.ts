@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import { HEALING_DEFAULTS, type Healing, healingSchema } from '../../../services/pangu/core/healing.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '../../../services/pangu/work-contract.ts';
-import { UsageError } from '../../terminal/action.ts';
-import { positiveSize } from '../shared/arguments.ts';
 import { inCluster } from '../../connect/cluster.ts';
-import { PANGU_WORK } from '../shared/long-work.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
+import { positiveSize } from '../shared/arguments.ts';
+import { PANGU_WORK } from '../shared/long-work.ts';
 import { userName } from '../shared/user-name.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 

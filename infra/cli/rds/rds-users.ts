@@ -3,12 +3,12 @@ import { type Command, Option } from 'commander';
 import { Records } from '../../../services/rds/client.ts';
 import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
-import { say } from '../../terminal/action.ts';
 import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
-import { type Address, addressOf, loginOf, passwordPath } from './address.ts';
-import { runWork } from './work.ts';
+import { say } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { type Address, addressOf, loginOf, passwordPath } from './address.ts';
+import { runWork } from './work.ts';
 
 /** `feitian rds user …` */
 export function registerUsers(rds: Command): void {

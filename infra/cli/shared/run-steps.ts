@@ -2,12 +2,12 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
-import { say, UsageError } from '../../terminal/action.ts';
+import { webAddress, withTemporal } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
-import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { startWorkflow } from '../../temporal/start-workflow.ts';
-import { webAddress, withTemporal } from '../../connect/temporal.ts';
+import { say, UsageError } from '../../terminal/action.ts';
+import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { userName } from './user-name.ts';
 

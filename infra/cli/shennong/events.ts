@@ -4,17 +4,17 @@ import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../
 import { troubleOf } from '../../../services/shennong/core/troubles.ts';
 import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../../services/shennong/remedy-contract.ts';
+import { inCluster } from '../../connect/cluster.ts';
+import { shennongOf } from '../../connect/shennong.ts';
+import { withTemporal } from '../../connect/temporal.ts';
 import { withoutLogin } from '../../prometheus/notify.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { answer } from '../../terminal/answer.ts';
-import { inCluster } from '../../connect/cluster.ts';
-import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, setNotify, withSmtpOptions } from './notify.ts';
-import { listRemedies, type Remedy, remedyTable } from './remedies.ts';
-import { shennongOf } from '../../connect/shennong.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { withTemporal } from '../../connect/temporal.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
+import { acceptedLines, assertAllSent, parseNotify, type SmtpOptions, setNotify, withSmtpOptions } from './notify.ts';
+import { listRemedies, type Remedy, remedyTable } from './remedies.ts';
 
 interface EventsOptions extends VerbOptions, SmtpOptions {
   limit: string;

@@ -1,8 +1,8 @@
 /** A remedy (an automatic response to an alert) and its outcome, read from its workflow's memo. */
 import { REMEDY_WORKFLOW_TYPE, type RemedyProgress } from '../../../services/shennong/remedy-contract.ts';
 import { clusterIn } from '../../connect/cluster.ts';
-import { renderTable } from '../../terminal/table.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
+import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 
 export interface Remedy extends Omit<RemedyProgress, 'phase'> {

@@ -2,12 +2,12 @@ import { systemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import type { Loop } from '../../base/loop.ts';
-import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';
 import { followService } from '../../nuwa/client.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
+import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
 import {
   DAYU_AGENT_SERVICE,
   DAYU_MASTER_SERVICE,

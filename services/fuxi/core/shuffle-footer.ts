@@ -3,8 +3,9 @@
  *
  *     footer = offset of the index: u64, number of its entries: u32, version: u32, magic: 8 bytes       all numbers little-endian
  */
-import { FuxiError } from '../contract.ts';
+
 import { viewOf } from '../../datasets/core/bytes.ts';
+import { FuxiError } from '../contract.ts';
 
 const MAGIC = Uint8Array.from('FTSHUFFL', (letter) => letter.charCodeAt(0));
 export const FOOTER_BYTES = 24;

@@ -4,8 +4,9 @@
  * Each attempt gets an `emit` of its own, which is revoked when the module returns, so a late call can't write to the output of another attempt. That function
  * only checks its lease and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count a third faster.
  */
-import { FuxiError } from '../contract.ts';
+
 import { NO_BYTES } from '../../datasets/core/memory.ts';
+import { FuxiError } from '../contract.ts';
 import type { Bytes, Emit, Value } from '../sdk.d.ts';
 import type { AttemptOutput } from './output.ts';
 

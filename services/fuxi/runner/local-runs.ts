@@ -5,9 +5,9 @@
  */
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { FuxiError } from '../contract.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
+import { FuxiError } from '../contract.ts';
 import { RunCursor } from '../core/run.ts';
 
 /** Limits on the size of one read. Between them, all runs share the available memory. */

@@ -2,14 +2,15 @@
  * A map's output for the next task. Records are collected in memory, and sorted and spilled to the local disk whenever the memory share is used up. At the
  * end all spills are merged into one file in Pangu (see core/shuffle-file.ts). With `combine: 'sum'`, memory holds one number per key instead of records.
  */
+
+import { DECIMAL_BYTES_MAX, parseDecimal, writeDecimal } from '../../datasets/core/bytes.ts';
+import type { Cursor } from '../../datasets/core/cursor.ts';
+import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
-import { DECIMAL_BYTES_MAX, parseDecimal, writeDecimal } from '../../datasets/core/bytes.ts';
 import { type Combine, combineCursor } from '../core/combine.ts';
-import type { Cursor } from '../../datasets/core/cursor.ts';
 import { bufferedRecords, summedRecords } from '../core/entries.ts';
 import type { Groups } from '../core/groups.ts';
-import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import { mergeCursors } from '../core/merge.ts';
 import { Sampler } from '../core/sampled-file.ts';
 import { encodeShuffle, type Run } from '../core/shuffle-file.ts';

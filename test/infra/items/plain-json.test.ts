@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { UsageError } from '../../../infra/terminal/action.ts';
 import { formatItem, losesTypes, parseItem } from '../../../infra/cli/ots/plain-json.ts';
+import { UsageError } from '../../../infra/terminal/action.ts';
 
 test.each(['9007199254740993', '-12345678901234567890123456789012345678', '0.10000000000000000000000000000000000001', '1E+125', '0'])(
   'the number %s is read and written with all its digits',

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { migrateDatabase } from '../../../infra/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { processRegistry } from '../../../services/base/metrics.ts';
-import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
 import { startNuwa } from '../../../services/nuwa/server.ts';
+import type { RoleConfig } from '../../../services/roles/config-contract.ts';
 import { shennongService, type WorkflowCounter } from '../../../services/shennong/contract.ts';
 import type { JobRunsPort } from '../../../services/shennong/jobs-contract.ts';
 import { startShennong } from '../../../services/shennong/server.ts';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { TableColumn } from '../../../../services/datasets/contract.ts';
 import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { LocalFiles } from '../../../../services/datasets/duckdb/local-files.ts';
-import type { ParquetFile } from '../../../../services/datasets/parquet/parquet-pieces.ts';
 import { openPlanner, type Planner } from '../../../../services/datasets/duckdb/planner.ts';
 import { readsOf } from '../../../../services/datasets/duckdb/query-reads.ts';
+import type { ParquetFile } from '../../../../services/datasets/parquet/parquet-pieces.ts';
 import { sparseTable } from '../../../../services/datasets/parquet/sparse-parquet.ts';
-import type { TableColumn } from '../../../../services/datasets/contract.ts';
 
 /** Three groups of two rows, with a page index between the last group and the footer. pyarrow wrote it. */
 const WITH_PAGE_INDEX = gunzipSync(

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { layoutOf } from '../../../../infra/cluster/layout.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { type RunningAgent, startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import { packDirectory, uploadPackage } from '../../../../services/dayu/client.ts';
 import { type Deployment, type Instance, packagePath } from '../../../../services/dayu/contract.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../../helpers/pangu-cluster.ts';
 
 export const EXAMPLE = fileURLToPath(new URL('../../../../infra/examples/hello-service', import.meta.url));

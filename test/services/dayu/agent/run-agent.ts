@@ -1,7 +1,7 @@
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import { startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import type { Deployment } from '../../../../services/dayu/contract.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 
 /** An agent to be killed: deploys what it is given, prints its instances, and lives until then. */
 const [config, deployment] = process.argv.slice(2).map((text) => JSON.parse(text)) as [RoleConfig, Deployment];

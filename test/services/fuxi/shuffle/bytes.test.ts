@@ -1,7 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { compareBytes, copyBytes, countNewlines, equalBytes, parseDecimal, writeDecimal } from '../../../../services/datasets/core/bytes.ts';
+import {
+  compareBytes,
+  copyBytes,
+  countNewlines,
+  equalBytes,
+  parseDecimal,
+  writeDecimal,
+} from '../../../../services/datasets/core/bytes.ts';
 
 const bytes = fc.uint8Array({ maxLength: 12 });
 

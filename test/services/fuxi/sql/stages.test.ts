@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { QueryPlan, QueryStage, QueryTablePlan } from '../../../../services/fuxi/query-contract.ts';
 import type { TableColumn } from '../../../../services/datasets/contract.ts';
+import type { QueryPlan, QueryStage, QueryTablePlan } from '../../../../services/fuxi/query-contract.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 import { runQuery, startQuery } from './run-query.ts';
 import { runSql } from './run-sql.ts';

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 import type { BatchRequest, Program } from '../../../../services/fuxi/contract.ts';
 import { startTubo } from '../../../../services/fuxi/tubo/server.ts';
+import type { RoleConfig } from '../../../../services/roles/config-contract.ts';
 
 /** A Tubo to be killed: starts one batch for each program and, when all run, prints the pids of their runners. */
 const config = JSON.parse(process.argv[2]!) as RoleConfig;

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
 import { meterOf } from '../../../../services/kuafu/meter.ts';
 import { startProxyRole } from '../../../../services/kuafu/proxy/server.ts';
 import { kuafuProxyService } from '../../../../services/kuafu/proxy-contract.ts';
 import { serve } from '../../../../services/kuafu/server.ts';
+import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { Harness } from '../../nuwa/harness.ts';
 import { EchoHandlers, echoService } from '../echo.ts';
 
