@@ -59,7 +59,12 @@ test('an upgrade changes nothing if its workflows cannot continue those that run
   await eventually(async () => expect((await job.describe()).historyLength).toBeGreaterThan(10));
   const before = await pids();
   const { code, stderr } = await upgradeTo('98.0.0', {
-    'workflows/fuxi/fuxi-job.ts': ['  beginCountingJob();', '  await sleep(1); beginCountingJob();'],
+    'workflows/fuxi/fuxi-job.ts': [
+      'import { beginCountingJob',
+      "import { sleep } from '@temporalio/workflow';\nimport { beginCountingJob",
+      '  beginCountingJob();',
+      '  await sleep(1); beginCountingJob();',
+    ],
   });
   expect([code, stderr]).toEqual([
     1,
@@ -119,7 +124,7 @@ test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 a
 
   const roles = [
     'import { kuafuProxyRole }',
-    "import { helloRole } from '../services/hello/role.ts';\nimport { kuafuProxyRole }",
+    "import { helloRole } from '../../services/hello/role.ts';\nimport { kuafuProxyRole }",
     '  kuafuProxyRole,\n]',
     '  kuafuProxyRole,\n  helloRole,\n]',
   ];

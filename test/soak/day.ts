@@ -37,7 +37,7 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
       async () => (await delay(2_000).then(events)).some((each) => each.alert === name && each.state === state),
       180_000,
     );
-  const next = await anotherVersion('0.1.1');
+  const next = await anotherVersion('0.2.1');
   try {
     await must('up', '--nodes', '3', '--racks', '3');
     const cluster = await attachCluster(dir);
