@@ -54,7 +54,7 @@ def tidy():
 `,
 };
 
-/** Installing packages three times and a dozen changes of instances take minutes on a busy machine. */
+/** Installing packages three times and a dozen changes of instances take minutes on a busy host. */
 const SLOW = { timeout: 1_800_000 };
 
 const succeeds = (command: string, ...args: string[]): boolean => spawnSync(command, args).status === 0;

@@ -31,7 +31,7 @@ export const archiveSuite = (original: () => TestCluster) =>
       await stop();
     });
 
-    test('a new cluster has the database of any moment, and all else from the backup before it', async () => {
+    test('a new cluster has the database of any point in time, and all else from the backup before it', async () => {
       const made = join(await newPlace(), 'made');
       const restored = await feitian(['restore', backups, '--to', before, '--dir', made]);
       expect(restored, restored.stderr).toMatchObject({ code: 0 });
@@ -41,12 +41,12 @@ export const archiveSuite = (original: () => TestCluster) =>
       await stop();
     });
 
-    test('a file that was removed by mistake is back after the database alone was restored to the moment before', async () => {
+    test('a file that was removed by mistake is back after the database alone was restored to the point in time before', async () => {
       const restored = await feitian(['restore', backups, '--database', '--to', before, '--dir', dir]);
       expect(restored, restored.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining('up to the transaction of 20') });
       const { pangu, stop } = await openCluster({ dir, storageOnly: true });
       for (const path of ['/wanted', '/later']) expect((await pangu.readFile(path)).toString()).toBe('content');
-      // The archive goes on, and keeps the moments before the restore.
+      // The archive goes on, and keeps the points in time before the restore.
       await eventually(async () => expect((await readArchiveStatus(dir))?.moments).toHaveLength(2));
       await stop();
     });

@@ -10,7 +10,7 @@ import { feitian, startFeitian } from '../infra/feitian.ts';
 const FILES = 40;
 const FILE_BYTES = 320_000;
 
-/** A backup and a restore lose nothing when their processes are killed at any moment, and the same command ends well. */
+/** A backup and a restore lose nothing when their processes are killed at any time, and the same command ends well. */
 export const backupKillsSuite = (cluster: () => TestCluster) =>
   describe('processes killed during a backup', () => {
     let original: TestCluster;

@@ -27,7 +27,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
       page = await Page.open('ecs.md', place, asContainers);
     });
 
-    test('makes a machine that accepts a login at once, with a disk of the size that was asked for', async () => {
+    test('makes a guest that accepts a login at once, with a disk of the size that was asked for', async () => {
       expect(await page.section('Create one')).toMatch(/9\.\dG .* \/$/m);
       const [dev] = JSON.parse(await ecs('ls', '--json'));
       expect(dev).toMatchObject({ name: 'dev', state: 'running', kind: 'container', node: expect.stringMatching(/^node-/) });
@@ -79,7 +79,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
       expect(await greeting('dev', '10.0.2.2', port)).toContain('Connection refused');
     });
 
-    test('a program that needs more memory than the machine has is killed, and the machine goes on', async () => {
+    test('a program that needs more memory than the guest has is killed, and the guest goes on', async () => {
       expect(await ssh('dev', `perl -e '$size = 1.5e9; $all = "x" x $size'; echo $?`)).toMatch(/137$/);
     });
 
@@ -131,7 +131,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
       await ecs('remove', 'again', '--force');
     });
 
-    test('a group is spread over the racks, and machines reach each other only by a rule', async () => {
+    test('a group is spread over the racks, and guests reach each other only by a rule', async () => {
       await page.section('Groups');
       const group = await Promise.all(['web-1', 'web-2', 'web-3'].map(record));
       expect(new Set(group.map(({ node }) => node)).size).toBe(3);
@@ -159,7 +159,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
       await expect.poll(() => ssh('web-1', 'cat /tmp/got')).toBe('hello\nended');
     });
 
-    test('a quota refuses more, and rules end with the machines that they name', async () => {
+    test('a quota refuses more, and rules end with the guests that they name', async () => {
       expect(await page.section('Quotas')).toMatch(/default +4 of 10/);
       await ecs('quota', 'default', '--machines', '4');
       expect(await refused('create', 'more')).toContain('may have 4 guests, and would have 5');
@@ -188,7 +188,7 @@ export const ecsContainersSuite = (cluster: () => TestCluster) =>
       expect(await status('dev')).toMatchObject({ state: 'stopped', node: null, problems: [] });
     });
 
-    test('a removed machine comes back from the trash', async () => {
+    test('a removed guest comes back from the trash', async () => {
       const [command] = /feitian ecs image add .*/.exec(await page.section('Remove'))!;
       expect(await ecs('ls', '--json')).toBe('[]');
       expect((await page.type(`npx ${command}`)).output).toContain('runs as container');

@@ -95,7 +95,7 @@ export const expandShrinkSuite = (cluster: () => TestCluster) =>
           const result = await resultOf(await test.submit(wordCount(output)));
           expect(await outputLines(test.pangu, output)).toEqual(expected);
           expect(result.tasks.map!.instances).toBeGreaterThan(4);
-          await pause(2_000, over); // leaves the processors to what is looked at
+          await pause(2_000, over); // leaves the processors to what is tested
         }
       });
 
@@ -138,7 +138,7 @@ export const expandShrinkSuite = (cluster: () => TestCluster) =>
         ).toBe(hash);
       for (const [path] of written) {
         const { replicas } = await test.pangu.stat(path);
-        // What a writer lost to a kill is mended within seconds.
+        // What a writer lost to a kill is repaired within seconds.
         const short = async () => (await test.pangu.locate(path)).filter(({ nodes }) => nodes.length !== replicas);
         await expect.poll(short, { message: path }).toEqual([]);
       }

@@ -14,7 +14,7 @@ const FEITIAN = fileURLToPath(new URL('../../infra/bin/feitian.mjs', import.meta
 const NODES = ['node-1', 'node-2'];
 /** Together less than what the job writes: they do not hold it, not even if each piece of it is on one of them only. */
 const DISK_MIB = 40;
-/** A chunk wants its whole room at once. */
+/** A chunk reserves all its space at once. */
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
 /** Disks of chunk servers that are small enough to fill: memory file systems, which only root may mount. */
@@ -73,7 +73,7 @@ describe.skipIf(lacks('the right to mount', mounted))('a full disk', () => {
     expect(await leftovers(test.pangu)).toEqual([]);
     const shown = await run(process.execPath, [FEITIAN, 'job', 'status', name, '--dir', test.dir]);
     expect(shown.stdout).toContain('ENOSPC');
-    // What was there before is there still, and there is room for as much again once the garbage is gone.
+    // What was there before is there still, and there is space for as much again once the garbage is gone.
     expect(await test.pangu.readFile('/before')).toEqual(before);
     await expect
       .poll(

@@ -12,7 +12,7 @@ import { EXIT_MS_MAX, isSameProcess, processStartTime, waitForExit } from '../..
 import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian, startFeitian } from '../infra/feitian.ts';
 
-/** One node each: what is looked at here is the launcher. */
+/** One node each: what is tested here is the launcher. */
 const SMALL = ['--nodes', '1', '--nuwa-servers', '1', '--together', '--no-monitoring'];
 
 afterAll(clearPlaces);

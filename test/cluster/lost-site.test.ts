@@ -145,7 +145,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
     expect(await run('app', 'cron', 'ls')).toContain('paused');
   });
 
-  it('runs nothing by itself, also while the node of a machine is down', async () => {
+  it('runs nothing by itself, also while the node of a guest is down', async () => {
     const { temporal, cluster: handle } = cluster!;
     await run('ots', 'put', 'sessions', JSON.stringify({ id: 'expired', ends: Math.floor(Date.now() / 1_000) - 60 }));
     const node = hasMachine ? (await new Guests(cluster!.nuwa).get('dev')).node! : 'node-1';

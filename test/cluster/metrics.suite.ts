@@ -87,7 +87,7 @@ export const metricsSuite = (cluster: () => TestCluster) =>
           .toBe(1);
       });
 
-      it('tell of the machine', async () => {
+      it('report on the host', async () => {
         const [tubo] = (await targets()).filter(({ labels }) => labels.role === 'tubo');
         const machine = await scrape(tubo!.targets[0], token);
         const value = (name: string, labels: Record<string, string> = {}) => readingOf(machine, `feitian_node_${name}`, labels)!;

@@ -56,7 +56,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
     let test: TestCluster;
     let prometheus: string;
     let longLog: string;
-    /** Jobs go on as long as it is looked at, so that rates of a minute have something to show. */
+    /** Jobs go on during the whole check, so that rates of a minute have something to show. */
     const over = new AbortController();
     let working: Promise<void>;
     let underWay: WorkflowHandle;

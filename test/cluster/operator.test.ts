@@ -57,7 +57,7 @@ describe('what an operator relies on', () => {
     expect(before.filter(({ pid }) => !after.some((each) => each.pid === pid))).toEqual([dead]);
   });
 
-  test('`up` takes over a process that hangs, and what `status` then advises mends it', async () => {
+  test('`up` takes over a process that hangs, and what `status` then advises fixes it', async () => {
     const { pid } = (await running.cluster.refresh()).processes.find(({ role }) => role === 'masters')!;
     process.kill(pid, 'SIGSTOP');
     await killLauncher();

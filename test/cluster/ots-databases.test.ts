@@ -17,7 +17,7 @@ describe('the database of the tables', () => {
   const { rds, refused } = commandsOf(cluster);
   let client: DynamoDB;
   beforeAll(async () => {
-    // Each role in its own process, so that a front has only its own rights.
+    // Each role in its own process, so that a frontend has only its own rights.
     opened = await openCluster({ nodes: 1, together: false });
     const credentials = JSON.parse(await readFile(layoutOf(opened.dir).s3KeyFile, 'utf8'));
     client = new DynamoDB({ ...opened.cluster.info.ots!, credentials, maxAttempts: 1 });
@@ -38,7 +38,7 @@ describe('the database of the tables', () => {
   const scan = async (TableName: string) => (await client.scan({ TableName })).Items;
   const ANN = { id: { S: 'ann' }, total: { N: '7' } };
 
-  /** @returns the moment before the damage */
+  /** @returns a timestamp before the damage */
   async function writeAndDamage(): Promise<string> {
     const key = { AttributeName: 'id', AttributeType: 'S', KeyType: 'HASH' } as const;
     const table = { TableName: 'carts', KeySchema: [key], AttributeDefinitions: [key], BillingMode: 'PAY_PER_REQUEST' as const };
@@ -54,7 +54,7 @@ describe('the database of the tables', () => {
     for (const TableName of (await client.listTables({})).TableNames!) await client.deleteTable({ TableName });
   }
 
-  test("a table of the cluster's own database is restored, also if its front is killed", async () => {
+  test("a table of the cluster's own database is restored, also if its frontend is killed", async () => {
     await ran('archive', 'start', await newPlace());
     const to = await writeAndDamage();
     const { pid } = opened.cluster.info.processes.find(({ role }) => role === 'ots')!;

@@ -7,7 +7,7 @@ import { type OtsWorkKind, otsWorkflowId } from '../../services/ots/work-contrac
 import type { TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
 
-/** Fronts start the workflows, and workers have fronts do the steps. The tests follow each other. */
+/** Frontends start the workflows, and workers have frontends do the steps. The tests follow each other. */
 export const otsWorkSuite = (cluster: () => TestCluster) =>
   describe('long work on tables', () => {
     const [Bucket, TableName] = ['of-tables', 'readings-copy'];
@@ -63,7 +63,7 @@ export const otsWorkSuite = (cluster: () => TestCluster) =>
     it('a workflow removes the items whose time has passed', async () => {
       await tables.updateTimeToLive({ TableName, TimeToLiveSpecification: { Enabled: true, AttributeName: 'at' } });
       const count = async (): Promise<number | undefined> => {
-        // A change of the table has the front look for items that are due; otherwise it does so each minute.
+        // A change of the table has the frontend scan for items that are due; otherwise it does so each minute.
         await tables.updateTable({ TableName, DeletionProtectionEnabled: false });
         return (await tables.scan({ TableName, IndexName: 'by-room' })).Count;
       };

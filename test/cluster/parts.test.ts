@@ -98,7 +98,7 @@ describe('a cluster starts only with parts that belong together', () => {
 
   const password = join('keys', 'postgres-password');
 
-  /** What stands in a part's place instead of its data. */
+  /** The contents that replace a part's data. */
   const replacements = {
     missing: () => {},
     empty: (place: string) => void mkdirSync(place),

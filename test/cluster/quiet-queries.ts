@@ -2,7 +2,7 @@
 export interface Quiet {
   dashboard: string;
   panel: string;
-  /** Of the queries of that panel only those with this in them. @default all */
+  /** Limits the entry to the panel's queries that contain this text. @default all */
   with?: string;
   reason: string;
 }

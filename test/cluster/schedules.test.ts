@@ -193,7 +193,7 @@ it('a job starts after another has succeeded for its date, or gives up', async (
   expect((await run('job', 'status', inVain.workflowId, '--check')).code).toBe(3);
 });
 
-it('a success with other parameters, or for an earlier hour, neither starts a job nor mends a failure', async () => {
+it('a success with other parameters, or for an earlier hour, neither starts a job nor clears a failure', async () => {
   const region = (value: string, date: string) => shell('region', 'test {region}{hour} != us02', { date, parameters: { region: value } });
   await failureOf(await test.submit(region('us', '2026-03-01T02:00'), 'region-us'));
   for (const document of [region('eu', '2026-03-01T02:00'), region('us', '2026-03-01T01:00')]) await (await test.submit(document)).result();
@@ -231,7 +231,7 @@ it('`health` names a run that a schedule has left out, and a task that fits on n
   await ran('job', 'cancel', workflow.workflowId, '--wait');
 });
 
-it('a retry notices a mended script, and keeps the date', async () => {
+it('a retry notices a fixed script, and keeps the date', async () => {
   const script = join(place, 'work.sh');
   await writeFile(script, 'echo a bug in $PWD/work.sh >&2; exit 3');
   const file = await saved({ name: 'mend', tasks: { t: { run: { command: ['sh', 'work.sh', '{date}'] } } } });

@@ -133,7 +133,7 @@ export const securitySuite = (cluster: () => TestCluster) =>
         await bob?.leave();
       });
 
-      it('reads it, and neither writes there nor looks elsewhere', async () => {
+      it('reads it, and neither writes there nor lists elsewhere', async () => {
         expect((await alice.pangu.readFile('/in/text')).toString()).toBe('to be or not\nto be\n');
         await expect(alice.pangu.writeFile('/in/mine', 'x')).rejects.toMatchObject(DENIED);
         await expect(alice.pangu.rm('/in/text')).rejects.toMatchObject(DENIED);

@@ -11,7 +11,7 @@ import { removeHello } from '../helpers/hello-service.ts';
 import { feitian } from '../infra/feitian.ts';
 import { ask } from '../services/router/ask.ts';
 
-/** A service that says how many instances it needs. Fuxi chooses their nodes, and keeps their room free of jobs. */
+/** A service that says how many instances it needs. Fuxi chooses their nodes, and keeps their capacity free of jobs. */
 export const serviceInstancesSuite = (cluster: () => TestCluster) =>
   describe('the instances of a service', () => {
     let test: TestCluster;
@@ -55,7 +55,7 @@ export const serviceInstancesSuite = (cluster: () => TestCluster) =>
       await expect.poll(async () => Object.values(await takenByServices()).sort(), { timeout: 10_000 }).toEqual([1, 1, 2]);
     });
 
-    it('that have room on no node are refused, and those that run stay', async () => {
+    it('that have capacity on no node are refused, and those that run stay', async () => {
       await expect(resultOf(await test.rollOut('4.0.0'))).rejects.toMatchObject({
         cause: { type: 'NoRoom', message: expect.stringContaining('no node has capacity for') },
       });

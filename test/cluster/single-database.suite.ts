@@ -102,7 +102,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await until('rows', async () => writers.confirmed.length > 10);
       const before = writers.confirmed.map(({ id }) => id);
       const moment = new Date(Date.now() + 1).toISOString();
-      await delay(50); // for the clock, which must pass the moment
+      await delay(50); // for the clock, which must pass the timestamp
       const [{ last }] = (await query(url, 'select max(id) + 1 as last from rows')) as [{ last: number }];
       await until('a second', async () => Date.now() > Date.parse(moment) + 1_000);
       await query(url, 'drop table precious');
@@ -194,7 +194,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await query(admin, `select pg_drop_replication_slot('unread')`);
     });
 
-    test('refuses writes near its limit, and takes them again when there is room', async () => {
+    test('refuses writes near its limit, and takes them again when there is space', async () => {
       await query(url, 'create unlogged table filler (text text); alter table filler alter text set storage plain');
       const fill = () => query(url, `insert into filler select repeat('x', 4000) from generate_series(1, 3000)`);
       const isRefused = async (): Promise<boolean> =>
@@ -227,7 +227,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       await rds('remove', 'solo');
     });
 
-    test('keeps its backups in object storage or a directory, and says when one is damaged or the place is away', async () => {
+    test('keeps its backups in object storage or a directory, and says when one is damaged or the backup store is away', async () => {
       const {
         dir,
         cluster: { info },

@@ -93,7 +93,7 @@ export const sqlSuite = (cluster: () => TestCluster) =>
       const tasks = async () => (await handle.query<JobProgress>('progress')).tasks;
       await expect.poll(async () => (await tasks()).s2!.done).toBe(2);
       const { runId } = await handle.describe();
-      // On a busy machine, a backup attempt can have won.
+      // On a busy host, a backup attempt can have won.
       const written = await test.pangu.glob(`${taskDirectory(runId, 's2')}/00001.*`);
       expect(written.length).toBeGreaterThan(0);
       for (const { path } of written) await test.pangu.rm(path, { force: true, skipTrash: true });

@@ -96,7 +96,7 @@ it('who lacks the right to look for services is told so at once', async () => {
   const startedAtMs = performance.now();
   const { code, stderr } = await feitian(['fs', 'ls', '/in', '--dir', test.dir], keyOf('carol'));
   expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/PermissionDenied.*nuwa:\/\/local\/services/) });
-  // Of half a minute that it waited for an outage to end; the command's own start is in it.
+  // Less than the 30 s that it would wait for an outage to end. The time includes the start of the command.
   expect(performance.now() - startedAtMs).toBeLessThan(25_000);
 });
 

@@ -43,7 +43,7 @@ export function tableClientsSuite(cluster: () => ClusterHandle): () => void {
       ({ name }) => name,
     );
 
-  /** Settings of the machine for AWS are not for this server. */
+  /** The host's own AWS settings must not apply to this server. */
   const awsEnvironment = () => ({
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^AWS_|_proxy$/i.test(name))),
     AWS_CONFIG_FILE: '/dev/null',

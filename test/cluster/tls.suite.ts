@@ -48,7 +48,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
       await member?.leave();
     });
 
-    /** Of every process that answers Kuafu calls, as the launcher knows it and as Nuwa names it. */
+    /** The address of every process that answers Kuafu calls, from the launcher and from Nuwa. */
     async function addresses(): Promise<string[]> {
       const found = (await cluster.cluster.status()).processes.flatMap(({ address }) => address ?? []);
       const { children: services } = await member.nuwa.list(SERVICES_PATH);
@@ -87,7 +87,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
       expect(await leftovers(cluster.pangu)).toEqual([]);
     });
 
-    test('answers nobody in plain, and nobody who shows no certificate but where machines get theirs', async () => {
+    test('answers nobody in plain, and nobody who shows no certificate but where hosts get theirs', async () => {
       const known = await addresses();
       const authority = (await cluster.cluster.status()).processes.find(({ role }) => role === 'zhongkui')!.address!;
       expect(known).toContain(authority);
@@ -113,7 +113,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
       await kuafu.close();
     });
 
-    test('lets a machine in by the two commands that it prints', async () => {
+    test('lets a host in by the two commands that it prints', async () => {
       const token = await feitian(['key', 'join-token', '--machine', 'm9', '--address', '127.0.0.9', '--dir', cluster.dir]);
       const [, server] = /--server (tls:\/\/\S+) --machine m9/.exec(token.stderr) ?? [];
       const out = join(cluster.dir, 'm9');

@@ -1,6 +1,6 @@
 import { ECS_ALERT_CASES } from './ecs-alert-cases.ts';
 
-/** When each alert fires and when it is silent, as `promtool test rules` plays it: series with a value every 15 s, and what fires at a moment. */
+/** When each alert fires and when it is silent, as `promtool test rules` plays it: series with a value every 15 s, and what fires at a given time. */
 export interface AlertCase {
   /** A sentence that begins with the alert. */
   title: string;

@@ -44,7 +44,7 @@ describe('alerts', () => {
     expect(await urlsIn(elsewhere)).toContain('https://wiki.test/feitian/node-down.md');
   });
 
-  it('go by metrics that a room declares', () => {
+  it('go by metrics that a module declares', () => {
     const declared = declaredNames();
     const asked = ALERTS.flatMap(({ expression }) => feitianNames(expression));
     expect(asked.filter((name) => !declared.has(name))).toEqual([]);

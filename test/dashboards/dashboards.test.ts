@@ -129,14 +129,14 @@ describe('dashboards', () => {
     }
   });
 
-  it('ask only for metrics that a room declares', () => {
+  it('ask only for metrics that a module declares', () => {
     const declared = declaredNames();
     const asked = DASHBOARDS.flatMap((build) => queriesOf(build(SETTINGS)).flatMap(({ expression }) => feitianNames(expression)));
     expect(asked.length).toBeGreaterThan(80);
     expect(asked.filter((name) => !declared.has(name))).toEqual([]);
   });
 
-  it('show every metric that a room declares', () => {
+  it('show every metric that a module declares', () => {
     const texts = DASHBOARDS.flatMap((build) => queriesOf(build(SETTINGS)).map(({ expression }) => expression)).join('\n');
     const asked = new Set(feitianNames(texts));
     expect([...declaredNames()].filter((name) => !asked.has(name))).toEqual([]);

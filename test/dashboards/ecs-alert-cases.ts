@@ -13,7 +13,7 @@ const boots = ofKeeper('boots_total');
 const shortLivedKeepers = (count: number, scrapes: number): AlertCase['series'] =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [boots(i + 1), `_x${30 + 8 * i} ${'1 '.repeat(scrapes)}stale`]));
 
-/** Cases that are checked after 20 minutes, which are 80 scrapes. An alert that fires does so for the machine `web`. */
+/** Cases that are checked after 20 minutes, which are 80 scrapes. An alert that fires does so for the guest `web`. */
 function casesOf(alert: string, firing: Record<string, AlertCase['series']>, silent: Record<string, AlertCase['series']>): AlertCase[] {
   return [
     ...Object.entries(firing).map(([when, series]) => ({ title: `fires ${when}`, alert, series, at: '20m', fires: [{ machine: 'web' }] })),

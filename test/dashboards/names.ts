@@ -40,7 +40,7 @@ const ALL = [
   ZHONGKUI_METRICS,
 ];
 
-/** Every name that a room's metrics.ts declares. */
+/** Every name that a module's metrics.ts declares. */
 export function declaredNames(): Set<string> {
   return new Set(ALL.flatMap((metrics) => Object.values(metrics).map(({ name }) => name as string)));
 }

@@ -35,7 +35,7 @@ class GrafanaFace {
     response.writeHead(status, { 'content-type': type ?? 'application/json' }).end(typeof body === 'string' ? body : JSON.stringify(body));
   }
 
-  // biome-ignore lint/suspicious/noExplicitAny: bodies of several kinds, each looked at below
+  // biome-ignore lint/suspicious/noExplicitAny: bodies of several kinds, each checked below
   #route({ method, url = '', headers }: IncomingMessage, body: any): { status: number; body: object | string; type?: string } {
     this.asked.push(`${method} ${url}`);
     const allowed = ['Bearer right', `Basic ${Buffer.from('admin:secret').toString('base64')}`];

@@ -13,7 +13,7 @@ export interface AnotherVersion {
   remove(): Promise<void>;
 }
 
-/** A copy of the sources as another version. `changes`: by file, texts in it and what stands there instead. `added`: new files. */
+/** A copy of the sources as another version. `changes`: for each file, pairs of a text and its replacement. `added`: new files. */
 export async function anotherVersion(
   version: string,
   changes: Record<string, readonly string[]> = {},

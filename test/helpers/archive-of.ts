@@ -2,7 +2,7 @@ import { Header } from 'tar';
 
 type Fields = ConstructorParameters<typeof Header>[0] & object;
 
-/** A tar with exactly these entries, as somebody might make it who means harm. */
+/** A tar with exactly these entries, for building malformed or malicious archives. */
 export function archiveOf(...entries: (Exclude<Fields, Buffer> & { content?: string | Buffer })[]): Buffer {
   const blocks = entries.map(({ content: given = '', ...fields }) => {
     const content = Buffer.from(given as string);

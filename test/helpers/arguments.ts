@@ -1,6 +1,6 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 
-/** Of a program that a person starts by hand: what it was told, or, of an option it does not have, how it is used, and exit code 2. `--help` ends it too. */
+/** Parses the arguments of a program that is started by hand. An unknown option prints the usage and exits with code 2. `--help` also exits. */
 export function argumentsOf<const Options extends NonNullable<ParseArgsConfig['options']>>(usage: string, options: Options) {
   try {
     if (!process.argv.slice(2).includes('--help')) return parseArgs({ allowPositionals: true, options });

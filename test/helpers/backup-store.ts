@@ -42,7 +42,7 @@ export async function namesIn(store: BackupStore, prefix = ''): Promise<string[]
   return names.sort();
 }
 
-/** What each part would save, small and with real files. */
+/** A small backup of each part, with real files. */
 export const SMALL_PARTS: { [Part in keyof Parts]: (store: BackupStore, prefix: string) => Promise<Parts[Part]> } = {
   temporal: async (store, prefix) => ({ files: [await small(store, `${prefix}temporal.db.gz`)], stoppedMs: 1 }),
   nuwa: async (store, prefix) => ({ file: await small(store, `${prefix}nuwa.snapshot`), index: 7, term: 1 }),

@@ -10,7 +10,7 @@ export interface Certificate {
   key: string;
 }
 
-/** For a server at this IP address. */
+/** A certificate for a server at this IP address. */
 export async function certificateFor(address: string): Promise<Certificate> {
   const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
@@ -22,7 +22,7 @@ export async function certificateFor(address: string): Promise<Certificate> {
   };
 }
 
-/** The same in files, for a server at 127.0.0.1. */
+/** A certificate and its key as files, for a server at 127.0.0.1. */
 export async function certificateFiles(): Promise<{ certificateFile: string; keyFile: string; remove(): Promise<void> }> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-certificate-'));
   const files = { certificateFile: join(directory, 'a.crt'), keyFile: join(directory, 'a.key') };

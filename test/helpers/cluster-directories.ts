@@ -19,12 +19,12 @@ export async function newPlace(): Promise<string> {
 export async function clearPlaces(): Promise<void> {
   for (const dir of made.splice(0)) {
     await stopCluster(dir);
-    await deleteClusterData(dir).catch(() => {}); // a place where nothing began
+    await deleteClusterData(dir).catch(() => {}); // no cluster was ever started in it
     await rm(dir, { recursive: true, force: true });
   }
 }
 
-/** What the launcher of `dir` has written down: to be asked for while the cluster is up, and checked when it is down. */
+/** The launcher's record of the cluster in `dir`. Read it while the cluster is up, and pass it to `leftOf` after it has stopped. */
 export async function recordOf(dir: string): Promise<LauncherRecord> {
   const record = await readRecord(layoutOf(dir).recordFile);
   if (!record) throw new Error(`nothing is written down in ${dir}`);
@@ -40,7 +40,7 @@ export async function leftOf(dir: string, record: LauncherRecord): Promise<strin
   return [...left, ...(await processesNaming(dir))];
 }
 
-/** Found without any of the launcher's notes: command line, environment or working directory name the cluster's directory. */
+/** Processes whose command line, environment or working directory names the cluster's directory. Does not use the launcher's record. */
 async function processesNaming(dir: string): Promise<string[]> {
   if (process.platform !== 'linux') return [];
   const found: string[] = [];

@@ -34,7 +34,7 @@ export interface TestCluster {
   stop(): Promise<void>;
 }
 
-/** Its roles share processes, as with `feitian up --together`, which start in half the time: whoever kills or counts those of single roles says otherwise. */
+/** By default, roles share processes as with `feitian up --together`, which halves the start time. Tests that kill or count single roles turn that off. */
 export async function openCluster(options: Partial<Parameters<typeof startCluster>[0]> = {}): Promise<TestCluster> {
   const dir = options.dir ?? (await mkdtemp(join(tmpdir(), 'feitian-test-')));
   // A cluster drops NODE_OPTIONS, but `perf` needs this one to name functions.
@@ -94,7 +94,7 @@ export async function nuwaLeader(info: ClusterInfo): Promise<string> {
   });
 }
 
-/** What whoever asks a local cluster by HTTP shows. */
+/** The bearer token for HTTP requests to a local cluster. */
 export const httpTokenOf = ({ dir }: Pick<TestCluster, 'dir'>): Promise<string> => readFile(layoutOf(dir).httpTokenFile, 'utf8');
 
 export const resultOf = (handle: WorkflowHandle): Promise<JobResult> => handle.result() as Promise<JobResult>;
@@ -118,7 +118,7 @@ export async function outputLines(pangu: PanguClient, directory: string): Promis
   return sortedLines(files);
 }
 
-/** Processes of a job's attempts that run; Linux tells by their environment. */
+/** Running processes of a job's attempts, found by their environment (Linux only). */
 export async function processesOf(workflowId: string): Promise<string[]> {
   const found: string[] = [];
   for (const pid of await readdir('/proc').catch(() => [])) {

@@ -8,7 +8,7 @@ export interface CuttingProxy {
   close(): Promise<void>;
 }
 
-/** Stands between a caller and a server and loses replies when told to: the call has run, and its caller does not know. */
+/** A proxy that drops replies on demand, so that a call has run without its caller knowing. */
 export async function startCuttingProxy(target: string): Promise<CuttingProxy> {
   const { hostname, port } = new URL(target);
   const sockets = new Set<Socket>();

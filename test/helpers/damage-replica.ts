@@ -5,7 +5,7 @@ import { CHUNK_BYTES_DEFAULT } from '../../services/pangu/contract.ts';
 import { dataOffset } from '../../services/pangu/core/chunk-format.ts';
 import type { PanguCluster } from './pangu-cluster.ts';
 
-/** Writes other bytes over some of a chunk's, on one node's disk, as a bad disk does: nobody is told. */
+/** Silently overwrites some bytes of a chunk on one node's disk, as a bad disk does. */
 export async function damageReplica(cluster: PanguCluster, node: string, chunk: string, offset: number): Promise<void> {
   const path = (await cluster.chunkFile(node, chunk))!;
   const file = await open(path, constants.O_RDWR);

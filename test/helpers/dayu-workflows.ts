@@ -12,8 +12,8 @@ import { FEITIAN_QUEUE, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { Stage } from './fuxi-workflows.ts';
 
 /**
- * `dayuRollout` against a real Temporal development server, with activities that are literals: a master that gives the facts it was told to, and agents of
- * which each test says what a deployment or an observation does.
+ * Runs `dayuRollout` on a real Temporal development server with stub activities: a master that returns the given facts, and agents for
+ * which each test defines what a deployment or an observation does.
  */
 export interface Order {
   /** `stop`: a deployment without instances. */
@@ -23,14 +23,14 @@ export interface Order {
 }
 
 export interface RolloutPlay {
-  /** What the master answers when it is one of literals. */
+  /** What the stub master answers. */
   facts?: PlanFacts;
   /** Throws, or waits, to make an order fail or take its time. */
   onOrder?: (order: Order, signal: AbortSignal) => Promise<void> | void;
   begin?: Activities['beginRollout'];
-  /** A master of its own, instead of literals. */
+  /** A master to use instead of the stub. */
   master?: DayuServices['dayuMaster'];
-  /** Beside `master`: the agents that it asks. */
+  /** The agents that `master` calls. */
   agent?: DayuServices['dayuAgent'];
 }
 
@@ -38,7 +38,7 @@ export interface RolloutTrace {
   orders: Order[];
   placed: PlaceRequest[];
   ended: { state: RolloutState; reason: string }[];
-  /** What requests were split into, one after the other. */
+  /** The traffic splits that were set, in order. */
   split: Shares[];
   /** Most nodes that were being deployed to, or taken back, at one time. */
   busiest: number;
@@ -123,7 +123,7 @@ export function factsOf(racks: Record<string, string[]>, { from, to }: { from?: 
   };
 }
 
-/** What an agent's order fails with. */
+/** The failure of an order to an agent. */
 export function failing(type: DayuCode, message: string): ApplicationFailure {
   return ApplicationFailure.create({ nonRetryable: true, type, message: `${type}: ${message}` });
 }

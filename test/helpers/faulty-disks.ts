@@ -2,7 +2,7 @@ import { type DiskCalls, diskError, nodeDisk } from '../../services/pangu/chunk/
 
 type Call = 'openFile' | 'createFile' | 'pread' | 'pwrite' | 'fdatasync' | 'fsync' | 'ftruncate';
 
-/** What the kernel calls each of them, in the errors that it returns. */
+/** The system call that the kernel's errors name for each operation. */
 const SYSCALL: Record<Call, string> = {
   openFile: 'open',
   createFile: 'open',
@@ -18,7 +18,7 @@ export class FaultyDisks implements DiskCalls {
   readonly #paths = new Map<number, string>();
   #hung: string | undefined;
   #faults: { below: string; call: Call; code: string }[] = [];
-  /** Told of each call before it is made. */
+  /** Called before each disk call. */
   onCall: ((call: Call, path: string) => void) | undefined;
 
   /** From now on `call` fails on all files below a directory. */
@@ -26,7 +26,7 @@ export class FaultyDisks implements DiskCalls {
     this.#faults.push({ below, call, code });
   }
 
-  /** From now on nothing below a directory is answered. */
+  /** From now on, all calls on files below a directory hang. */
   hang(below: string): void {
     this.#hung = below;
   }

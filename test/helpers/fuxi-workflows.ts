@@ -20,13 +20,13 @@ import {
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 
 /**
- * The workflows against a real Temporal development server, with activities that are literals: FuxiMaster grants a fixed set of containers, one per
+ * Runs the workflows on a real Temporal development server with stub activities: FuxiMaster grants a fixed set of containers, one per
  * node, and each test says what a batch does.
  */
 export interface Stage {
   environment: TestWorkflowEnvironment;
   nodes: string[];
-  /** What the worker of the workflows runs as local activities: those of the play that is on. */
+  /** The local activities of the current play, which the workflow worker runs. */
   steps: Partial<JobActivities>;
   close(): Promise<void>;
 }
@@ -40,12 +40,12 @@ export interface StagePlay {
   runBatch: RunBatch;
   /** Containers by node. @default one on each */
   containers?: number;
-  /** How many a TaskMaster gets at most. @default as many as it wants */
+  /** How many containers a TaskMaster gets at most. @default as many as it wants */
   containersEach?: number;
   /** Called before a plan is returned. */
   onPlan?: () => void;
   onExchange?: (words: Parameters<Activities['exchange']>[0]) => void;
-  /** Of workflows that run jobs. */
+  /** Activities of workflows that run jobs. */
   more?: Partial<Activities>;
 }
 
@@ -141,7 +141,7 @@ export async function play<T>(
   }
 }
 
-/** One worker runs the workflows of all plays: it takes two seconds of processor time to make. Those for activities take none, so each play has its own. */
+/** All plays share one workflow worker, which takes two seconds of CPU time to create. Activity workers are cheap, so each play has its own. */
 export async function openStage(nodes = ['node-1', 'node-2', 'node-3']): Promise<Stage> {
   const { path } = await ensureTemporalCli();
   const extraArgs = Object.entries(DYNAMIC_CONFIG).flatMap(([key, value]) => ['--dynamic-config-value', `${key}=${value}`]);

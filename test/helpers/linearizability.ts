@@ -1,11 +1,11 @@
 /**
- * Whether a history of operations on one object is linearizable: whether each could have happened at one moment between its call and its
- * return, so that all replies fit a model that does one after the other. The search is that of Wing and Gong (1993) with Lowe's memory of
- * what was tried ("Testing for linearizability", 2017). An operation without a reply may have happened at any moment after its call, or never.
+ * Whether a history of operations on one object is linearizable: whether each could have happened at one instant between its call and its
+ * return, so that all replies fit a sequential model. The search is that of Wing and Gong (1993) with Lowe's cache of
+ * what was tried ("Testing for linearizability", 2017). An operation without a reply may have happened at any time after its call, or never.
  */
 export interface Operation<Input, Output> {
   readonly input: Input;
-  /** Absent: nobody heard how it ended. */
+  /** Absent if the caller got no reply. */
   readonly output?: Output;
   readonly calledAt: number;
   /** Infinity where there is no output. */
@@ -24,7 +24,7 @@ interface Node<Input, Output> {
   operation: Operation<Input, Output>;
   id: number;
   isCall: boolean;
-  /** Of a call: its return. */
+  /** For a call, its return event. */
   match: Node<Input, Output> | undefined;
   previous: Node<Input, Output> | undefined;
   next: Node<Input, Output> | undefined;
@@ -38,7 +38,7 @@ export function isLinearizable<State, Input, Output>(
   const done = new Bits(operations.length);
   const seen = new Set<string>();
   const stack: { node: Node<Input, Output>; state: State }[] = [];
-  /** Those with a reply must all be placed; the others may be left out. */
+  /** Operations with a reply must all be linearized; the others may be left out. */
   let owed = operations.filter(({ output }) => output !== undefined).length;
   let state = model.initial;
   let at = head.next;
@@ -64,7 +64,7 @@ export function isLinearizable<State, Input, Output>(
       at = at.next;
       continue;
     }
-    // A return whose call was not placed, or the end: what was placed last was wrong.
+    // A return whose call was not linearized, or the end of the list: backtrack.
     const last = stack.pop();
     if (!last) return false;
     state = last.state;

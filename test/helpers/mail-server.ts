@@ -5,7 +5,7 @@ import type { Certificate } from './certificate.ts';
 
 export interface MailServer {
   port: number;
-  /** Each with the commands before its text. */
+  /** Each mail, preceded by its SMTP commands. */
   mails: string[];
   close(): Promise<void>;
 }

@@ -6,7 +6,7 @@ export class MemoryObjects implements ObjectStore {
   readonly objects = new Map<string, Buffer>();
   /** Names in the order in which their objects were begun. */
   readonly begun: string[] = [];
-  /** Called with each piece before it is taken. */
+  /** Called with each piece before it is stored. */
   onPiece = async (_name: string): Promise<void> => {};
 
   async put(name: string, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -22,7 +22,7 @@ export class MemoryObjects implements ObjectStore {
   async *get(name: string, start = 0): AsyncIterable<Uint8Array> {
     const object = this.objects.get(name);
     if (!object) throw new BackupError('NotStored', name);
-    // Pieces that end anywhere.
+    // Piece boundaries fall at arbitrary offsets.
     for (let at = start; at < object.length; at += 100_000) yield object.subarray(at, at + 100_000);
   }
 }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { COMMAND } from '../infra/feitian.ts';
 
-/** Types the commands of a page in `docs/` as they stand there, in a directory where a cluster is in `.feitian`. */
+/** Runs the commands of a page in `docs/` verbatim, in a directory that has a cluster in `.feitian`. */
 export class Page {
   readonly #place: string;
   readonly #sections: Map<string, string>;
@@ -22,7 +22,7 @@ export class Page {
     this.#adapt = adapt;
   }
 
-  /** `adapt` puts what a test has in place of what the page names, such as directories. */
+  /** `adapt` rewrites the page's commands for the test, for example their directories. */
   static async open(name: string, place: string, adapt = (commands: string) => commands): Promise<Page> {
     const text = await readFile(fileURLToPath(new URL(`../../docs/${name}`, import.meta.url)), 'utf8');
     const page = new Page(place, text, adapt);
@@ -30,14 +30,14 @@ export class Page {
     return page;
   }
 
-  /** Commands find it before those of PATH. */
+  /** Adds a program that takes precedence over those on PATH. */
   async addProgram(name: string, program: string): Promise<void> {
     await mkdir(join(this.#place, 'bin'), { recursive: true });
     await writeFile(join(this.#place, 'bin', name), program);
     await chmod(join(this.#place, 'bin', name), 0o755);
   }
 
-  /** Code blocks of a section: `sh` are commands, those without a language are what one sees. */
+  /** Code blocks of a section: `sh` blocks are commands, and those without a language are output. */
   blocks(title: string, language: string): string[] {
     const section = this.#sections.get(title);
     if (section === undefined) throw new Error(`the page has no section "${title}"; it has ${[...this.#sections.keys()].join(', ')}`);

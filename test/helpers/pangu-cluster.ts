@@ -22,26 +22,26 @@ export interface PanguClusterOptions {
   processes?: ('pangu-master' | 'pangu-chunk')[];
   /** How many masters run. @default 1 */
   masters?: number;
-  /** What roles in processes of their own are told beside their configuration; what stands below is for those in this process. */
+  /** Extra options for roles in their own processes. The options below apply to roles in this process. */
   ofProcesses?: { master?: Omit<MasterOptions, 'log'>; chunkServer?: Omit<ChunkServerOptions, 'log' | 'calls'> };
-  /** @default a grace of 50 ms and a pause of 400: a cluster looks for nothing most of the time */
+  /** @default a grace of 50 ms and a pause of 400: most sweeps find nothing */
   garbage?: MasterOptions['garbage'];
-  /** Off unless asked for, so that what is lost stays lost for those who look. */
+  /** The repair loop is off by default, so that tests can observe lost replicas. */
   control?: MasterOptions['control'];
-  /** How often masters look for writers that are gone, beside hearing of them. @default as in a real cluster */
+  /** How often masters poll for dead writers, in addition to being notified. @default as in a real cluster */
   leases?: MasterOptions['leases'];
-  /** How long removed files stay in the trash. @default 0: whoever removes a file here wants to see it go */
+  /** How long removed files stay in the trash. @default 0: removed files are deleted at once */
   trashRetentionMs?: number;
-  /** How often chunk servers tell their free space. @default 500 */
+  /** How often chunk servers report their free space. @default 500 */
   reportMs?: number;
-  /** More of those chunk servers that run in this process. */
+  /** More options for the chunk servers in this process. */
   chunkServer?: ChunkServerOptions;
-  /** Of chunk servers in this process. @default their own: the first chunk is read back after a minute */
+  /** Scrub options of the chunk servers in this process. @default their own: the first chunk is read back after a minute */
   scrub?: ChunkServerOptions['scrub'];
-  /** A Postgres that is there already. */
+  /** An existing Postgres to use. */
   databaseUrl?: string;
   /**
-   * A store that is there already: `nuwa/` and a directory for each node. Its settings are kept, and it is not removed at the end.
+   * An existing store: `nuwa/` and a directory for each node. Its settings are kept, and it is not removed at the end.
    * @default a new one
    */
   directory?: string;
@@ -53,10 +53,10 @@ export interface PanguCluster {
   readonly databaseUrl: string;
   /** Kuafu address of the Nuwa server. */
   readonly nuwaAddress: string;
-  /** Of the master that runs now. */
+  /** Address of the master that is running. */
   readonly masterAddress: string;
   readonly nodes: readonly string[];
-  /** Of the roles that run in processes of their own. */
+  /** Process ids of the roles that run in their own processes. */
   readonly pids: ReadonlyMap<string, number>;
   readonly processes: ReadonlyMap<string, RoleProcess>;
   /** A client that runs on `node`. */
@@ -64,12 +64,12 @@ export interface PanguCluster {
   chunkDirectory(node: string): string;
   /** Paths of the chunk files on a node's disk. */
   chunkFiles(node: string): Promise<string[]>;
-  /** Of one chunk; undefined when it is not there. */
+  /** Path of one chunk's file, or undefined if the node has none. */
   chunkFile(node: string, chunk: string): Promise<string | undefined>;
-  /** SIGKILL for one that runs in a process, an orderly stop for one that does not. */
+  /** SIGKILL if the server has its own process, otherwise a graceful stop. */
   killChunkServer(node: string): Promise<void>;
   startChunkServer(node: string): Promise<void>;
-  /** The `which`th of them; its pid is that of `master`, `master-1`, … @default 0 */
+  /** Kills the master with index `which`. Their keys in `pids` are `master`, `master-1`, … @default 0 */
   killMaster(which?: number): Promise<void>;
   startMaster(which?: number): Promise<void>;
   stop(): Promise<void>;
@@ -192,7 +192,7 @@ export async function startPanguCluster(options: PanguClusterOptions = {}): Prom
   };
 }
 
-/** Masters hear of chunk servers by a watch; the test begins when the directory has them all. */
+/** Waits until all chunk servers are registered, since masters learn of them through a watch. */
 async function allRegistered({ nuwa }: Awaited<ReturnType<typeof joinCluster>>, count: number): Promise<void> {
   const { children, revision } = await nuwa.list('/services/pangu-chunk');
   const seen = new Set(children.map(({ path }) => path));

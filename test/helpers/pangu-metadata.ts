@@ -16,7 +16,7 @@ import { type TestPostgres, withPostgres } from './postgres.ts';
 export interface TestMetadata {
   readonly context: MasterContext;
   readonly postgres: TestPostgres;
-  /** The chunk servers that placement sees; to be changed at will. */
+  /** The chunk servers that placement sees; tests may change them. */
   servers: ChunkServerInfo[];
   /** A closed file, with one chunk when `length` is more than 0; returns its id. */
   file(path: string, options?: { length?: number; mode?: 'w' | 'wx' }): Promise<string>;
@@ -24,7 +24,7 @@ export interface TestMetadata {
   exists(path: string): Promise<boolean>;
   /** Names below a directory, in order. */
   names(path: string): Promise<string[]>;
-  /** How many rows a statement's `count` is. */
+  /** Counts the rows of a table. */
   count(table: 'inodes' | 'chunks' | 'replicas' | 'garbage' | 'requests', where?: string): Promise<number>;
   stop(): Promise<void>;
 }

@@ -10,9 +10,9 @@ type WorkActivities = Pick<Activities, 'planWork' | 'claimRepair' | 'repairStep'
 export interface WorkTrace {
   /** `repair`, `balance`, `drain <node>`, `draining <node>`, `not draining <node>`, `claim`, `release`. */
   calls: string[];
-  /** Of steps. */
+  /** The rate limit of each step. */
   rates: (number | undefined)[];
-  /** Steps that were told to stop before their time. */
+  /** Steps that were told to stop early. */
   cutShort: number;
 }
 
@@ -23,7 +23,7 @@ export interface WorkPlay {
   activities?: Partial<Activities>;
 }
 
-/** The workflows of long work against a real Temporal development server, with activities that are literals. */
+/** The workflows of long work against a real Temporal development server, with stub activities. */
 export async function playWork<T>(
   { environment }: Stage,
   { plan = {}, onStep, activities = {} }: WorkPlay,

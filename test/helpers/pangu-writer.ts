@@ -18,14 +18,14 @@ interface Reply {
   message?: string;
 }
 
-/** A writer that can be killed, or stopped and let go on. */
+/** A writer that can be killed, or suspended and resumed. */
 export interface WriterProcess {
-  /** Rejects with an error that has the code of the one there. */
+  /** Rejects with the error code from the writer's process. */
   tell(command: WriterCommand): Promise<unknown>;
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void;
-  /** Resolves when it is gone. */
+  /** Resolves when the process has exited. */
   readonly gone: Promise<unknown>;
-  /** SIGKILL; resolves when it is gone. */
+  /** SIGKILL; resolves when the process has exited. */
   kill(): Promise<void>;
 }
 

@@ -19,8 +19,8 @@ export interface TestPostgres {
 }
 
 /**
- * The shell between us and Postgres waits at a pipe that we hold: when this process ends, however it ends, the pipe closes, and the shell
- * stops Postgres and removes its data. A crash takes its children too, and waits for them: one that lives on for a moment would keep the next
+ * A shell between this process and Postgres waits on a pipe. When this process ends, however it ends, the pipe closes, and the shell
+ * stops Postgres and removes its data. A simulated crash also kills its children and waits for them: a survivor would keep the next
  * Postgres from starting.
  */
 const GUARD = `"$1" -D "$2" -p "$3" $5 -c listen_addresses=127.0.0.1 -c unix_socket_directories="$6" >"$4" 2>&1 &
@@ -35,10 +35,10 @@ wait $pid
 [ "$word" = crash ] || rm -rf "$2"`;
 
 const QUICK = '-c fsync=off -c full_page_writes=off -c shared_buffers=32MB';
-/** As a cluster's own: for figures. */
+/** The settings of a real cluster, for benchmarks. */
 const DURABLE = '-c shared_buffers=256MB -c max_wal_size=2GB';
 
-/** Of 104 on macOS, 108 elsewhere, less the name of the socket. */
+/** The limit for a socket's path (104 bytes on macOS, 108 elsewhere), less the socket's name. */
 const SOCKET_DIRECTORY_BYTES_MAX = 80;
 
 /** A throwaway Postgres with an empty database. `durable`: what is committed is on the disk. */
@@ -49,7 +49,7 @@ export async function withPostgres({ durable = false }: { durable?: boolean } = 
   await chmod(directory, 0o755);
   await runProgram('cp', ['-a', template, data], { timeoutMs: 60_000 });
   const port = await freePort();
-  // A question through a socket of files costs half of one through TCP. Where the name is too long for one, TCP does.
+  // A query over a Unix socket costs half as much as over TCP. TCP is the fallback if the socket's path is too long.
   const sockets = Buffer.byteLength(data) < SOCKET_DIRECTORY_BYTES_MAX ? data : '';
   const url = `postgres://feitian@127.0.0.1:${port}/postgres${sockets && `?host=${encodeURIComponent(sockets)}&port=${port}`}`;
 
@@ -82,7 +82,7 @@ export async function withPostgres({ durable = false }: { durable?: boolean } = 
   };
 }
 
-/** Once for all tests of a process: each program that it starts to find out costs it a copy of its page tables. */
+/** Cached for all tests of a process, because each program that it starts costs a copy of its page tables. */
 let prepared: ReturnType<typeof prepare> | undefined;
 
 async function prepare(): Promise<PostgresPrograms & { template: string }> {
@@ -115,7 +115,7 @@ async function emptyData({ initdb, runAs }: PostgresPrograms): Promise<string> {
   return template;
 }
 
-/** Resolves when Postgres says so in the eighth line of its own file; there is no event to wait for but that. */
+/** Resolves when the eighth line of Postgres's pid file says that it is ready. There is no other event to wait for. */
 async function accepting(data: string): Promise<void> {
   const giveUpAt = Date.now() + 30_000;
   for (;;) {

@@ -4,7 +4,7 @@ export interface Sample {
   value: [number, string];
 }
 
-/** Asks a real Prometheus by its HTTP API. Errors: what Prometheus says is wrong with the query. */
+/** Queries a real Prometheus by its HTTP API. Throws its error if the query is invalid. */
 export async function ask(prometheus: string, expression: string): Promise<Sample[]> {
   const response = await fetch(`${prometheus}/api/v1/query`, { method: 'POST', body: new URLSearchParams({ query: expression }) });
   const { status, error, data } = (await response.json()) as { status: string; error?: string; data?: { result: Sample[] } };
@@ -12,7 +12,7 @@ export async function ask(prometheus: string, expression: string): Promise<Sampl
   return data!.result;
 }
 
-/** What Grafana puts in place of variables when everything is chosen. */
+/** Substitutes variables as Grafana does when "All" is selected. */
 export function substituted(expression: string): string {
   const whole = expression.replaceAll('$__rate_interval', '1m').replaceAll(/\$(node|role|application|action|bucket|table)\b/g, '.*');
   if (whole.includes('$')) throw new Error(`a variable is left: ${whole}`);
@@ -26,7 +26,7 @@ export interface RuleState {
   state: string;
 }
 
-/** How the rules go, as Prometheus evaluates them by itself. */
+/** The state of the rules that Prometheus evaluates. */
 export async function rulesOf(prometheus: string): Promise<RuleState[]> {
   const response = await fetch(`${prometheus}/api/v1/rules`);
   const { data } = (await response.json()) as { data: { groups: { rules: RuleState[] }[] } };

@@ -2,7 +2,7 @@ import { chunkServerService } from '../../services/pangu/chunk-contract.ts';
 import { connectMasters } from '../../services/pangu/client/masters.ts';
 import type { PanguCluster } from './pangu-cluster.ts';
 
-/** Looks at the replicas of random files one by one, past the client. */
+/** Inspects each replica of a random file directly, bypassing the client. */
 export function replicasOf({ cluster, pangu }: PanguCluster) {
   const masters = connectMasters(cluster.kuafu, pangu.cluster);
   const serverAt = (address: string) => cluster.kuafu.service(chunkServerService, address);
@@ -14,7 +14,7 @@ export function replicasOf({ cluster, pangu }: PanguCluster) {
     masters,
     serverAt,
     places,
-    /** By chunk, what each replica that rows name says that it holds. */
+    /** For each chunk, the digest that each replica in the metadata reports. */
     digests: async (path: string, indexes: number[]): Promise<number[][]> =>
       Promise.all(
         (await places(path, indexes)).map(({ chunk, version, replicas }) =>

@@ -8,7 +8,7 @@ import type { RoleConfig } from '../../services/roles/config-contract.ts';
 export interface RoleProcess {
   readonly address: string;
   readonly child: ChildProcess;
-  /** Resolves when that is so; `stopped`: when it has come to the point, where it stands still. */
+  /** Resolves when the fault point is armed. `stopped` resolves when the process has reached it and is suspended. */
   stopAt(point: string): Promise<{ stopped: Promise<void> }>;
   /** SIGKILL; resolves when the process is gone. */
   kill(): Promise<void>;
@@ -59,7 +59,7 @@ export async function startRoleProcess(
   };
 }
 
-/** It says that it will stop just before it does. */
+/** Waits until the process is suspended, which it announces just beforehand. */
 async function standsStill(pid: number): Promise<void> {
   while (!execFileSync('ps', ['-o', 'state=', '-p', String(pid)], { encoding: 'utf8' }).startsWith('T')) await delay(5);
 }

@@ -9,7 +9,7 @@ import type { RoleConfig, RunningRole } from '../../services/roles/config-contra
 const [role, config, options = '{}'] = process.argv.slice(2);
 if (!role || !config || !isRoleName(role)) throw new Error('usage: run-role.ts <role> <config>');
 createInterface({ input: process.stdin })
-  // Whoever wants this process to stop at a point says its name; it stands still there until it is killed or told to go on.
+  // Each line of stdin names a fault point. The process suspends itself there until it is killed or continued.
   .on('line', (point) => {
     armFaultPoint(point, () => {
       writeSync(1, `${JSON.stringify({ stoppedAt: point })}\n`);
@@ -23,7 +23,7 @@ const running = await startWith(JSON.parse(options) as object);
 process.stdout.write(`${JSON.stringify({ address: running.address })}\n`);
 process.on('SIGTERM', () => void running.stop().then(() => process.exit(0)));
 
-/** Some take more than the command line of a role can say. */
+/** Some roles take options that their command line cannot express. */
 async function startWith(more: object): Promise<RunningRole> {
   if (role === 'pangu-master') return (await import('../../services/pangu/master/server.ts')).startMaster(settings, more);
   if (role === 'pangu-chunk') return (await import('../../services/pangu/chunk/server.ts')).startChunkServer(settings, more);

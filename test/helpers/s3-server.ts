@@ -1,4 +1,4 @@
-/** Object storage in memory: as much of S3 as backups use. It can break connections and answer with errors, which a real service does at moments of its own. */
+/** Object storage in memory: as much of S3 as backups use. It can break connections and answer with errors, which a real service does at unpredictable times. */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ export class S3Server {
   readonly uploads = new Map<string, { key: string; begunAt: Date; parts: Map<number, Buffer> }>();
   /** One for each object that has any, by key. */
   readonly tags = new Map<string, { Key: string; Value: string }>();
-  /** Of each request, such as `GET /backups/a`. */
+  /** Method and path of each request, such as `GET /backups/a`. */
   readonly requests: string[] = [];
   /** Called for each request. True: it has answered, or cut the connection. */
   disturb: (request: IncomingMessage, response: ServerResponse) => boolean = () => false;
@@ -118,7 +118,7 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   return request.headers['content-encoding']?.includes('aws-chunked') ? unchunked(body) : body;
 }
 
-/** Of `aws-chunked`: each piece follows a line that begins with its length, and trailers come last. */
+/** Decodes `aws-chunked`: each piece follows a line that begins with its length, and trailers come last. */
 function unchunked(body: Buffer): Buffer {
   const pieces: Buffer[] = [];
   for (let at = 0; ; ) {

@@ -1,11 +1,11 @@
-/** One line of what a process tells. */
+/** One sample line of a process's metrics. */
 export interface Series {
   name: string;
   labels: Record<string, string>;
   value: number;
 }
 
-/** Prometheus text, read line by line; what is no line of it is an error. */
+/** Parses Prometheus's text format. Throws on an invalid line. */
 export function parseMetrics(text: string): Series[] {
   return text
     .split('\n')
@@ -22,7 +22,7 @@ export async function scrape(address: string, token?: string): Promise<Series[]>
   return parseMetrics(await scrapeText(address, token));
 }
 
-/** What whoever asks by HTTP shows. */
+/** The authorization header for a token. */
 export const bearer = (token: string | undefined): { headers?: Record<string, string> } =>
   token === undefined ? {} : { headers: { authorization: `Bearer ${token}` } };
 
@@ -38,7 +38,7 @@ export function readingOf(series: readonly Series[], name: string, labels: Recor
   return found.length === 0 ? undefined : found.reduce((sum, { value }) => sum + value, 0);
 }
 
-/** One entry of what Shennong tells Prometheus. */
+/** One scrape target that Shennong gives Prometheus. */
 export interface Target {
   targets: [string];
   labels: { role: string; node?: string; rack?: string; instance: string };

@@ -8,13 +8,13 @@ import { readKeyFile } from '../../services/zhongkui/client.ts';
 import { httpTokenOf, type TestCluster } from './cluster.ts';
 import { scrapeText, targetsOf } from './scrape.ts';
 
-/** A place where no secret may stand, and all that is written there. */
+/** A text that must contain no secret, and where it comes from. */
 interface Text {
   where: string;
   text: string;
 }
 
-/** Those of this cluster, and what any key and any token begins with. */
+/** The secrets of this cluster, and the prefixes of all keys and tokens. */
 export async function secretsOf({ dir, cluster }: TestCluster): Promise<{ what: string; value: string }[]> {
   const secrets = [
     { what: 'a token', value: Buffer.from('{"alg":"EdDSA","typ":"feitian-link').toString('base64url') },
@@ -52,7 +52,7 @@ async function historiesOf({ temporal }: TestCluster): Promise<Text[]> {
   return texts;
 }
 
-/** All strings, and all bytes as the text that they mostly are. */
+/** Collects all strings in a value, and all byte arrays decoded as text. */
 function collect(value: unknown, into: string[]): void {
   if (typeof value === 'string') into.push(value);
   else if (value instanceof Uint8Array) into.push(Buffer.from(value).toString('latin1'));

@@ -10,11 +10,11 @@ import type { Stage } from './fuxi-workflows.ts';
 /** The node that leaves, which runs the service `web`. */
 export const LEAVING = 'node-1';
 
-/** `dayuShrink` with activities that are literals, in a cluster where a rollout may hold the service. */
+/** `dayuShrink` with stub activities, in a cluster where a rollout may hold the service. */
 export class ShrinkStage {
   /** Whether a rollout holds the service. */
   held = false;
-  /** How often somebody has asked which services there are. */
+  /** How often the list of services was requested. */
   looks = 0;
   #placed = true;
   readonly #workers: Worker[];

@@ -3,13 +3,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** A disk of a size that can be filled in a moment, and taken away; needs root on Linux. */
+/** Mounts a small disk that a test can fill quickly or remove. Needs root on Linux. */
 export function mountSmallDisk(directory: string, mib: number): void {
   mkdirSync(directory, { recursive: true });
   execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'tmpfs', directory], { stdio: 'pipe' });
 }
 
-/** As when its cable is pulled: those who have files of it open keep them, whoever comes finds the empty mount point. */
+/** Simulates a pulled cable: open files stay usable, and new opens find the empty mount point. */
 export function unmountDisk(directory: string): void {
   execFileSync('umount', ['--lazy', directory], { stdio: 'pipe' });
 }
@@ -18,7 +18,7 @@ export function isMounted(directory: string): boolean {
   return readFileSync('/proc/mounts', 'utf8').includes(` ${directory} `);
 }
 
-/** As a kernel does it after an error. Works only while nobody has a file of it open for writing. */
+/** Remounts the disk read-only, as the kernel does after an error. Works only while no file on it is open for writing. */
 export function makeReadOnly(directory: string): void {
   execFileSync('mount', ['-o', 'remount,ro', directory], { stdio: 'pipe' });
 }

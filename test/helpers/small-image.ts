@@ -5,7 +5,7 @@ import { create } from 'tar';
 
 const PROGRAMS = ['sh', 'cat', 'env', 'id', 'ls'];
 
-/** Writes a tar with a root file system that has a few programs of this machine, with their libraries, and one that only it has. */
+/** Writes a tar with a root file system that has a few programs of this host, with their libraries, and one that only it has. */
 export async function makeSmallImage(file: string, directory: string): Promise<void> {
   const bin = join(directory, 'opt/image/bin');
   await mkdir(bin, { recursive: true });

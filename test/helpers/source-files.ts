@@ -11,7 +11,7 @@ export interface Import {
   line: number;
 }
 
-/** Paths of all files below `folder`, relative to `root`, with forward slashes. Dot folders and packages are not looked into. */
+/** Paths of all files below `folder`, relative to `root`, with forward slashes. Dot folders and packages are skipped. */
 export function filesBelow(root: string, folder: string): string[] {
   const files: string[] = [];
   for (const entry of readdirSync(join(root, folder), { withFileTypes: true })) {
@@ -36,7 +36,7 @@ export function importsOf(source: string): Import[] {
   }));
 }
 
-/** Comments as blanks, so that lines keep their numbers; strings stay as they are. */
+/** Replaces comments with spaces, so that lines keep their numbers. Strings are unchanged. */
 export function withoutComments(source: string): string {
   return source.replace(
     /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\[\s\S]|[^`\\])*`)|\/\*[\s\S]*?\*\/|\/\/[^\n]*/g,

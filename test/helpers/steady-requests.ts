@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ask } from '../services/router/ask.ts';
 
-/** For a client that does not stop: leaves the processors to what is tested. */
+/** A pause between the requests of an endless client, which leaves CPU time for the code under test. */
 export const pause = (): Promise<void> => delay(25);
 /** A connection that the router has not accepted when it stops is reset. */
 const ROUTER_AWAY = ['ECONNREFUSED', 'ECONNRESET'];

@@ -28,7 +28,7 @@ interface Kind {
   /** The placeholders for the period of a run and for the one before it. */
   period: string;
   before?: string;
-  /** Picks its periods from the local hours that there are, such as `2024-03-31T03`. */
+  /** Picks its periods from the existing local hours, such as `2024-03-31T03`. */
   periods(hours: string[]): string[];
   isFrequent?: true;
 }
@@ -137,7 +137,7 @@ export async function checkZone(client: Client, sql: Sql, timezone: string, { is
   return runs;
 }
 
-/** The local hours that there are in these years, and the first missing or repeated time of each clock change. */
+/** The local hours that exist in these years, and the first missing or repeated time of each clock change. */
 async function clockOf(sql: Sql, timezone: string): Promise<{ hours: string[]; changes: string[] }> {
   const [clock] = await sql<{ hours: string[]; changes: string[] | null }[]>`
     with times as (

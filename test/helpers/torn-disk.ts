@@ -3,8 +3,8 @@ import { relative } from 'node:path';
 import type * as disk from '../../services/pangu/chunk/disk.ts';
 
 /**
- * What chunk files are written with, on real files, that remembers what each write since the last sync of its file replaced. So a copy of a directory can be
- * made what a loss of power might have left of it: of each sector written since the last sync, the old or the new bytes.
+ * File operations for chunk files that remember what each write since the file's last sync replaced. A copy of a directory can then be
+ * turned into what a power loss might leave: each sector written since the last sync has either the old or the new bytes.
  * For `vi.mock`; sectors do not tear within themselves.
  */
 type Disk = typeof disk;
@@ -44,7 +44,7 @@ export function tearable(real: Disk): Disk {
   };
 }
 
-/** `copy` was made of `original` just now: chosen sectors of it get back what they were. @returns how many. */
+/** Reverts random unsynced sectors in `copy`, a fresh copy of `original`. @returns how many. */
 export function losePower(original: string, copy: (path: string) => string, random: () => number): number {
   let reverted = 0;
   for (const [path, writes] of unsynced) {
@@ -67,7 +67,7 @@ export function losePower(original: string, copy: (path: string) => string, rand
   return reverted;
 }
 
-/** Forgets what is below a directory that is done with. */
+/** Forgets the unsynced writes below a directory that is no longer used. */
 export function forgetUnsynced(directory: string): void {
   for (const path of unsynced.keys()) if (!relative(directory, path).startsWith('..')) unsynced.delete(path);
 }

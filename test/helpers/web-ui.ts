@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 
-/** Debian's; `CHROMIUM` names another. */
+/** Debian's Chromium, unless `CHROMIUM` names another. */
 const CHROMIUM = process.env.CHROMIUM ?? '/usr/bin/chromium';
 
 export const hasBrowser: boolean = existsSync(CHROMIUM);
 
-/** A browser that asks nothing of the internet. */
+/** Arguments that keep the browser off the internet. */
 const ARGUMENTS = [
   '--no-sandbox',
   '--disable-gpu',
@@ -17,7 +17,7 @@ const ARGUMENTS = [
   '--disable-sync',
 ];
 const LOOK_MS_MAX = 20_000;
-/** A page that has not shown it by then is opened anew: it follows a workflow that runs, but not every one that has just ended. */
+/** Reload a page that lacks the text after this time: the UI follows a running workflow, but can miss one that has just ended. */
 const RELOAD_MS = 5_000;
 
 export type Tab = 'Timeline' | 'Event History' | 'Relationships' | 'User Metadata' | 'Search Attributes';
@@ -40,7 +40,7 @@ export class WebUi {
     return new WebUi(browser, await browser.newPage({ viewport: { width: 1600, height: 1400 }, reducedMotion: 'reduce' }), address);
   }
 
-  /** Opens a workflow's page on one of its tabs, and waits until all of these are to be read there; Markdown is drawn in a frame of its own. */
+  /** Opens a workflow's page on one of its tabs, and waits until all of these texts are visible; Markdown is drawn in a frame of its own. */
   async shows(workflowId: string, tab: Tab, ...wanted: (string | RegExp)[]): Promise<void> {
     if (this.#opened !== workflowId) await this.#goto(workflowId);
     await this.#choose(tab);
@@ -80,7 +80,7 @@ export class WebUi {
   async #text(): Promise<string> {
     const frames = this.#page.frames().map((frame) => frame.innerText('body').catch(() => '')); // a frame that is just being replaced
     const text = (await Promise.all(frames)).join('\n');
-    // Long lines are broken: what is looked for may go on in the next one.
+    // Long lines wrap, so the wanted text may continue on the next line.
     return `${text}\n${text.replaceAll(/\s+/g, ' ')}`;
   }
 }

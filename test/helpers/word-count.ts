@@ -14,7 +14,7 @@ export async function referenceCounts(paths: string[]): Promise<string[]> {
   const ended = once(shell, 'close');
   for (const path of paths) {
     for await (const piece of createReadStream(path)) if (!shell.stdin.write(piece)) await once(shell.stdin, 'drain');
-    // A word does not go on in the next file.
+    // A word must not continue into the next file.
     shell.stdin.write('\n');
   }
   shell.stdin.end();

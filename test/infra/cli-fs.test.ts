@@ -109,7 +109,7 @@ describe('feitian fs and feitian nuwa', () => {
     ]);
   });
 
-  test('du and df tell what lies where, and how much room there is', async () => {
+  test('du and df tell what lies where, and how much free space there is', async () => {
     await mkdir(join(here, 'd/sub'), { recursive: true });
     for (const name of ['d/one', 'd/sub/two']) await writeFile(join(here, name), 'x'.repeat(1_000));
     await fs('put', join(here, 'd'), '/du');

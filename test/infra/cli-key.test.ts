@@ -105,12 +105,12 @@ describe('feitian key', () => {
     await key('create', 'alice');
     await key('grant', 'alice', 'pangu://local/books:read,write', 'nuwa://local/services:read');
     await rm(file('issuer.pem'));
-    // Bob, on his machine.
+    // Bob, on his host.
     const bob = join(dir, 'bob.pem');
     await key('create', 'bob', '--out', bob);
     await writeFile(join(dir, 'bob.pub'), await key('show', bob, '--public'));
     const token = join(dir, 'for-bob.token');
-    // Without a place for it, it goes where a pipe takes it from.
+    // Without an output file, it goes to stdout.
     const wanted = ['pangu://local/books/shared:read', 'nuwa://local/services:read'];
     expect(await key('grant', join(dir, 'bob.pub'), ...wanted, '--as', 'alice')).toMatch(/^\S+~\S+\n$/);
     await fails(/TokenWidened/, 'grant', join(dir, 'bob.pub'), 'pangu://local/:read', '--as', 'alice', '--out', token);

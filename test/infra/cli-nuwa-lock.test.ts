@@ -109,7 +109,7 @@ describe('feitian nuwa lock', () => {
     const beat = `trap "" TERM; (while :; do echo x >> ${file}; sleep 0.02; done) & echo held; while :; do sleep 1; done`;
     const killed = startFeitian(lockArgs(['--ttl', '3s', '--grace', '200ms'], '/locks/f', ['sh', '-c', beat]));
     await killed.said(/held/);
-    // Whoever has the lock next looks whether anything of the one before still goes on.
+    // Whoever has the lock next checks whether anything of the one before still goes on.
     const look = `a=$(wc -c < ${file}); sleep 0.3; b=$(wc -c < ${file}); echo $((b - a))`;
     const next = startFeitian(lockArgs([], '/locks/f', ['sh', '-c', look]));
     await eventually(async () => expect((await client.list('/locks/f')).children).toHaveLength(2));

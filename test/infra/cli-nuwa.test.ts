@@ -146,7 +146,7 @@ describe('feitian nuwa', () => {
 
     test('goes on until it is interrupted', async () => {
       const watching = startFeitian(['nuwa', 'watch', '--json', '/lasting', '--nuwa', addresses]);
-      // It watches from some moment on: changes go on until one is seen.
+      // It watches from some point on: changes go on until one is seen.
       await client.create('/lasting', Buffer.alloc(0));
       let seen = false;
       const said = watching.said(/"kind":"changed"/).then(() => (seen = true));
@@ -302,7 +302,7 @@ describe('feitian nuwa', () => {
       expect(all).toMatchObject({ sound: true, servers: Array.from({ length: 4 }, () => ({ sound: true, problems: [] })) });
     });
 
-    test('that are damaged are named, with the place', async () => {
+    test('that are damaged are named, with the position', async () => {
       const copy = join(here, 'copy');
       await cp(join(harness.dir, 'nuwa-2'), copy, { recursive: true });
       const log = (await readdir(copy)).filter((name) => name.startsWith('log-')).sort()[0]!;

@@ -121,7 +121,7 @@ describe('copying', () => {
     expect(copyLine({ files: 1, ...none }, { files: 2, bytes: 0 }, 10)).toBe(`${drawBar(0.5)} 0 B of 0 B, 1 of 2 files, 0 B/s, 10 ms left`);
   });
 
-  test('a bar is silent where nobody looks', () => {
+  test('a bar is silent without a terminal', () => {
     const written: string[] = [];
     const bar = createCopyBar('put', { files: 1, bytes: 1 }, { isTTY: false, write: (text: string) => written.push(text) } as never);
     bar.add(1);

@@ -133,7 +133,7 @@ describe('the compose file', () => {
     for (const [name] of services) waitsFor(name, []);
   });
 
-  it('publishes ports to this machine alone, none twice', () => {
+  it('publishes ports to this host alone, none twice', () => {
     const published = services.flatMap(([, { ports = [] }]) => ports);
     for (const port of published) expect(port).toMatch(/^127\.0\.0\.1:\d+:\d+$/);
     const hostPorts = published.map((port) => port.split(':')[1]);

@@ -34,7 +34,7 @@ test('a Temporal where another cluster has its jobs is refused', async () => {
   });
 });
 
-test('one with workers on other machines is refused by a cluster that has not used it before', async () => {
+test('one with workers on other hosts is refused by a cluster that has not used it before', async () => {
   await (await worker('1@elsewhere')).runUntil(async () => {
     await expect.poll(() => look({ isFirstUse: true })).toMatch(/^BadConfig .*worker 1@elsewhere.*unset TEMPORAL_ADDRESS/);
   });

@@ -74,7 +74,7 @@ describe.skipIf(lacks('amtool'))('a test message', () => {
   const closing: (() => Promise<unknown>)[] = [];
   afterEach(() => Promise.all(closing.splice(0).map((close) => close())));
 
-  /** On Linux every address of 127.0.0.0/8 is this machine, so tests that run at the same time can each have a port 465. */
+  /** On Linux every address of 127.0.0.0/8 is this host, so tests that run at the same time can each have a port 465. */
   const address = process.platform === 'linux' ? `127.${[1, 2, 3].map(() => 1 + Math.floor(Math.random() * 250)).join('.')}` : '127.0.0.1';
 
   async function mailServer(options: Partial<Parameters<typeof startMailServer>[0]>): Promise<MailServer & { env: NodeJS.ProcessEnv }> {

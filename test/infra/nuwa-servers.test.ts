@@ -144,7 +144,7 @@ describe('the plan of a cluster', () => {
     expect(envOf('tubo', 2)).not.toHaveProperty('FEITIAN_DISKS');
   });
 
-  test('has a place for every role but Nuwa', () => {
+  test('has a process for every role but Nuwa', () => {
     const roles = planProcesses(shape).map(({ name, node }) => (node ? `${name} ${node.id}` : name));
     expect(roles).toContain('tubo node-2');
     expect(roles).toContain('pangu-master');

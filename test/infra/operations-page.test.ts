@@ -7,8 +7,8 @@ import { lacksLinux } from '../helpers/requirements.ts';
 import { type Ended, startFeitian } from './feitian.ts';
 
 /**
- * Types the commands for many machines in docs/operations.md. Machines are addresses of the loopback here and directories below one of our own; a command that stays in
- * the foreground stays until the end; a file is brought to its machine where the text says so. Everything else is as it stands there.
+ * Types the commands for many hosts in docs/operations.md. Hosts are addresses of the loopback here and directories below one of our own; a command that stays in
+ * the foreground stays until the end; a file is brought to its host where the text says so. Everything else is as it stands there.
  */
 const PAGE = new URL('../../docs/operations.md', import.meta.url);
 const MACHINES = { '10.77.0.1': '127.0.0.1', '10.77.0.2': '127.0.0.2', '10.77.0.3': '127.0.0.3', '10.77.0.11': '127.0.0.11' };
@@ -28,7 +28,7 @@ function blocksOf(page: string, from: string, to: string): string[][] {
   );
 }
 
-/** One machine, in whose shell lines are typed. */
+/** One host, in whose shell lines are typed. */
 class Shell {
   readonly #env: Record<string, string> = { FEITIAN_LOG_LEVEL: 'info' };
   readonly #put: (text: string) => string;
@@ -64,7 +64,7 @@ class Shell {
 }
 
 // Other systems have one address on the loopback.
-describe.skipIf(lacksLinux())('many machines, as docs/operations.md describes them', () => {
+describe.skipIf(lacksLinux())('many hosts, as docs/operations.md describes them', () => {
   let dir: string;
   let page: string;
   let put: (text: string) => string;
@@ -89,12 +89,12 @@ describe.skipIf(lacksLinux())('many machines, as docs/operations.md describes th
     await rm(dir, { recursive: true, force: true });
   });
 
-  test('keys, an authority, a machine that joins, and Nuwa over TLS', async () => {
+  test('keys, an authority, a host that joins, and Nuwa over TLS', async () => {
     const [roles, environment, authority, token, joining, ...more] = blocksOf(page, '### 1. ', '### 3. ');
     expect(more).toEqual([]);
     const first = new Shell(put, running);
     for (const line of roles!) await first.type(line);
-    // "Copy each to its machine"
+    // "Copy each to its host"
     const etc = join(dir, 'etc/feitian');
     const out = join(dir, 'root/feitian/out');
     await mkdir(etc, { recursive: true, mode: 0o700 });
@@ -106,12 +106,12 @@ describe.skipIf(lacksLinux())('many machines, as docs/operations.md describes th
     const zhongkui = running[0]!;
 
     const made = await first.type(token![0]!);
-    // On the other machine, with a directory of its own.
+    // On the other host, with a directory of its own.
     const second = new Shell((line) => put(line).replaceAll(etc, `${etc}-11`), running);
     await second.type(joining![0]!, { FEITIAN_JOIN_TOKEN: made!.stdout.trim() });
     expect(await readFile(`${etc}-11/machine.crt`, 'utf8')).toContain('BEGIN CERTIFICATE');
 
-    // The group, all on this machine, each as itself; "write `tls://` wherever the steps below say `tcp://`".
+    // The group, all on this host, each as itself; "write `tls://` wherever the steps below say `tcp://`".
     const [nuwa] = blocksOf(page, '### 4. ', '### 5. ');
     const run = nuwa![0]!.replaceAll('tcp://', 'tls://');
     for (const n of [2, 3]) await copyFile(join(out, `services/nuwa/nuwa-${n}.pem`), join(etc, `nuwa-${n}.pem`));
@@ -131,7 +131,7 @@ describe.skipIf(lacksLinux())('many machines, as docs/operations.md describes th
   });
 });
 
-/** The same on another machine: its own name, address and directory. */
+/** The same on another host: its own name, address and directory. */
 function otherServer(run: string, n: number): string {
   return run
     .replace('--nuwa-id nuwa-1', `--nuwa-id nuwa-${n}`)

@@ -46,7 +46,7 @@ import { ZkClient } from '../services/nuwa/zookeeper/zk-client.ts';
 
 /**
  * What was stored with the released version must open whole in every later one. test/fixtures/released holds a small store of that version: it is opened here
- * with today's code, changed, and opened again. A failure means that users lose access to their data: mend the code, never the fixture.
+ * with today's code, changed, and opened again. A failure means that users lose access to their data: fix the code, never the fixture.
  */
 const NODES_OF_STORE = [
   { id: 'n1', rack: 'r1' },
@@ -106,7 +106,7 @@ describe('files of the released version', () => {
     }
   };
 
-  /** Nor were there any that have been mended meanwhile. */
+  /** Also checks that no problem occurred and was repaired meanwhile. */
   const expectNoProblems = async (): Promise<void> => {
     const report = await fsck(cluster.cluster.kuafu, 'test', { verify: true });
     expect(report.problems).toEqual([]);

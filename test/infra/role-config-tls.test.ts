@@ -40,7 +40,7 @@ describe('a role that has a certificate', () => {
     },
   );
 
-  test('answers by TLS as the authority too, whom machines ask that have no certificate yet', async () => {
+  test('answers by TLS as the authority too, whom hosts ask that have no certificate yet', async () => {
     const env = { ...CERTIFIED, FEITIAN_NUWA: 'a:1' };
     expect((await configOf({ ...env, FEITIAN_LISTEN: '10.0.0.1:20700' }, 'zhongkui')).listen).toBe('tls://10.0.0.1:20700');
     await expect(configOf({ ...env, FEITIAN_LISTEN: 'tcp://10.0.0.1:20700' }, 'zhongkui')).rejects.toThrow('would be unencrypted');

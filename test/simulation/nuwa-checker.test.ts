@@ -11,7 +11,7 @@ import { type Input, type Output, REGISTER } from './nuwa/work/registers.ts';
 type Step = Operation<Input, Output>;
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** An operation from one moment to another; without an output nobody heard how it ended. */
+/** An operation from one time to another; without an output nobody heard how it ended. */
 const op = (calledAt: number, returnedAt: number, input: Input, output?: Output): Step => ({
   calledAt,
   returnedAt,
@@ -122,7 +122,7 @@ function anyOrderFits<State>(model: Model<State, Input, Output>, left: readonly 
   });
 }
 
-/** Up to seven operations that overlap, as one node in one place would answer them; then, often, an answer is another than it was. */
+/** Up to seven operations that overlap, as one node on one server would answer them; then, often, an answer is another than it was. */
 function randomHistory(random: Random): Step[] {
   const count = 2 + random.int(6);
   const steps: Step[] = [];

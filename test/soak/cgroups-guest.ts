@@ -1,4 +1,4 @@
-/** Runs as root in the machine of cgroups.ts. With the arguments `run tubo`, it does with control groups what Tubo does. */
+/** Runs as root in the VM of cgroups.ts. With the arguments `run tubo`, it does with control groups what Tubo does. */
 import assert from 'node:assert/strict';
 import { execSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';

@@ -4,7 +4,7 @@ import { FAULTS, Victim } from '../services/rds/faults.ts';
 import { until, whyNoMachines } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 
-/** `npm run soak -- rds` holds writes to 30 s. These tests may run on a machine that is much slower. */
+/** `npm run soak -- rds` holds writes to 30 s. These tests may run on a host that is much slower. */
 const GAP_MS_MAX = 60_000;
 
 describe.skipIf(lacks('network namespaces', !whyNoMachines()))('a database of three instances', () => {

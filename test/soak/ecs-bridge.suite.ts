@@ -12,7 +12,7 @@ import { until } from '../services/rds/hosts.ts';
 
 /** A bridge changes the routes of its computer. So this cluster runs in a network namespace without any way out, and only takes the image of the other one. */
 export const ecsBridgeSuite = (cluster: () => TestCluster) =>
-  test('with a bridge, a job reaches a machine at its address, also after the bridge was killed or its device removed', async () => {
+  test('with a bridge, a job reaches a guest at its address, also after the bridge was killed or its device removed', async () => {
     const place = dirname(cluster().dir);
     const [dir, image, job] = ['bridged', 'debian.raw', 'job.json'].map((name) => join(place, name)) as [string, string, string];
     await commandsOf(cluster).feitian('fs', 'get', '/.ecs/images/debian', image);

@@ -7,7 +7,7 @@ import type { TestCluster } from '../helpers/cluster.ts';
 import { commandsOf, expectCounted, KEEPER, pidsOf } from '../services/ecs/commands.ts';
 import { until } from '../services/rds/hosts.ts';
 
-/** Kills and freezes the parts of a machine while its guest writes and syncs. */
+/** Kills and freezes the host processes of a guest while the guest writes and syncs. */
 export const ecsFaultsSuite = (cluster: () => TestCluster) =>
   describe('a container that writes and syncs', () => {
     const { ecs, ssh, record, status, bootOf, untilBootedAgain, startCounting } = commandsOf(cluster);

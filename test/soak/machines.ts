@@ -1,4 +1,4 @@
-/** Follows docs/deployment.md on five machines with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
+/** Follows docs/deployment.md on five hosts with systemd. Then each one is restarted, switched off and lost, and at the end everything is removed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { chmod, cp, mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -26,7 +26,7 @@ async function blocksOf(title: string): Promise<string[]> {
   return [...section.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block!);
 }
 
-/** Temporal at the address of the page, and Postgres at a socket that all machines see. */
+/** Temporal at the address of the page, and Postgres at a socket that all hosts see. */
 async function startServers(place: string, bridge: string) {
   ip('link', 'add', bridge, 'up', 'type', 'bridge');
   ip('address', 'add', `${SERVERS}/24`, 'dev', bridge);
@@ -93,7 +93,7 @@ async function play(machines: SystemdMachine[], place: string, databaseUrl: stri
   );
   await chmod(admin, 0o700);
   const feitian = (at: SystemdMachine, args: string) => at.type(`feitian ${args} --dir ${admin}`);
-  // A machine that is lost during a rollout holds that up for minutes.
+  // A host that is lost during a rollout holds that up for minutes.
   const isCalm = async () => JSON.parse(await feitian(first, 'dayu status hello --json')).rollout.state !== 'running';
   const untilWhole = () => until('a whole cluster', async () => isWhole(await feitian(first, 'status')) && (await isCalm()), 240_000);
   const instances = async (at: SystemdMachine) =>

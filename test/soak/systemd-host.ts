@@ -1,6 +1,6 @@
 /**
- * A machine with its own network, host name, `/etc`, `/var/lib` and `/run`, and a real systemd. That is one for a user, so that it boots nothing of the real
- * machine. Needs root on Linux.
+ * A host with its own network, host name, `/etc`, `/var/lib` and `/run`, and a real systemd. That is one for a user, so that it boots nothing of the real
+ * host. Needs root on Linux.
  */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ const HIERARCHIES = ['/sys/fs/cgroup', '/sys/fs/cgroup/unified', '/sys/fs/cgroup
   existsSync(`${path}/cgroup.procs`),
 );
 
-/** `$1`: the directory of the machine. `$2`: its name. */
+/** `$1`: the directory of the host. `$2`: its name. */
 const BOOT = `set -e
 hostname "$2"
 for each in etc var/lib; do mount -t overlay overlay -o "lowerdir=/$each,upperdir=$1/$each,workdir=$1/work/$each" "/$each"; done

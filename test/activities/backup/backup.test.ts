@@ -179,7 +179,7 @@ describe('a directory that backups cannot use', () => {
     expect(failure).toMatchObject({ type: 'BadStore', message: expect.stringContaining('it is not a directory') });
   });
 
-  it.skipIf(lacksMounts())('is told to the workflow, which waits until it is mended', async () => {
+  it.skipIf(lacksMounts())('is reported to the workflow, which waits until it is fixed', async () => {
     await runProgram('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', directory], { timeoutMs: 10_000 });
     try {
       const store = openStore(directory);

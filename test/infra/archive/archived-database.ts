@@ -96,7 +96,7 @@ export class ArchivedDatabase {
     this.#archiver.start();
   }
 
-  /** Writes a row. @returns a moment at which it was committed, and before which nothing else is written. */
+  /** Writes a row. @returns a point in time at which it was committed, and before which nothing else is written. */
   async write(text: string): Promise<number> {
     await this.sql`insert into notes (text) values (${text})`;
     const [clock] = await this.sql`select ceil(extract(epoch from clock_timestamp()) * 1000)::float8 as ms`;
@@ -111,7 +111,7 @@ export class ArchivedDatabase {
     return (await this.sql`select text from notes order by id`).map(({ text }) => text as string);
   }
 
-  /** Resolves when the archive reaches this moment. */
+  /** Resolves when the archive reaches this point in time. */
   async archivedTo(ms: number): Promise<void> {
     await this.sql`select pg_switch_wal()`;
     await this.until(({ moments = [] }) => moments.some(({ toMs }) => toMs >= ms));

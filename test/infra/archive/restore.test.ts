@@ -32,12 +32,12 @@ async function notesAt(moment: number | 'latest'): Promise<string[]> {
   return notes;
 }
 
-test('a moment between two commits brings back the first', async () => {
+test('a point in time between two commits brings back the first', async () => {
   expect(await notesAt(second)).toEqual(['first', 'second']);
   expect(await notesAt(first)).toEqual(['first']);
 });
 
-test('a moment after the last commit brings back all, also where the database is lost', async () => {
+test('a point in time after the last commit brings back all, also where the database is lost', async () => {
   await removeLinkedData(join(database.clusterDir, 'postgres'));
   await rm(join(database.clusterDir, 'postgres'), { recursive: true });
   expect(await notesAt(third)).toEqual(['first', 'second', 'third']);
@@ -49,7 +49,7 @@ test('the database that was there is kept', async () => {
   expect(await readdir(before!)).toContain('PG_VERSION');
 });
 
-test('a moment that the archive does not have is refused before anything changes', async () => {
+test('a point in time that the archive does not have is refused before anything changes', async () => {
   const { clusterDir, store } = database;
   const names = await readdir(clusterDir);
   for (const moment of [first - 3_600_000, third + 3_600_000])

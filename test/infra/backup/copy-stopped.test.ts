@@ -34,7 +34,7 @@ describe('files of a process that writes all the time', () => {
   };
   const identity = async () => ({ pid: writer.pid!, startTime: (await processStartTime(writer.pid!))! });
 
-  it('are copied as they are at one moment, and it goes on', async () => {
+  it('are copied as they are at one point in time, and it goes on', async () => {
     await goesOn();
     for (let round = 0; round < 20; round++) {
       const { stoppedMs } = await copyStopped(await identity(), files(), join(directory, 'copy'));

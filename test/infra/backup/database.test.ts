@@ -104,7 +104,7 @@ describe('a dump of the database', () => {
     for (const { name } of dump.tables.map(({ file }) => file)) expect((await stat(join(directory, name))).mode & 0o777).toBe(0o600);
   });
 
-  it('shows one moment, whatever is written meanwhile', async () => {
+  it('shows one snapshot, whatever is written meanwhile', async () => {
     const from = await newDatabase();
     await migrateDatabase(from);
     await onServer(from, async (sql) => {

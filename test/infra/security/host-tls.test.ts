@@ -12,7 +12,7 @@ import { type AuthorityStage, stageAuthority } from '../../services/zhongkui/cer
 const HOUR_MS = 3_600_000;
 const WHO = { creator: 'test', identity: { version: 1, present: () => ({ token: '', proof: new Uint8Array() }) }, log: silentLogger };
 
-/** An authority whose clock was behind when the machine joined: the machine's certificate is due for renewal from the beginning. */
+/** An authority whose clock was behind when the host joined: the host's certificate is due for renewal from the beginning. */
 let stage: AuthorityStage;
 let harness: Harness;
 let machine: HostTlsHandle | undefined;

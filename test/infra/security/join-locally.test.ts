@@ -27,7 +27,7 @@ const here = (options: { authority?: string; machine?: string; addresses?: strin
     files,
   });
 
-test('the machine with the authority founds it and gets a certificate, without a server; again it keeps it', async () => {
+test('the host with the authority founds it and gets a certificate, without a server; again it keeps it', async () => {
   const made = await here();
   expect(made).toMatchObject({ machine: 'm0', cluster: 'local', addresses: ['127.0.0.1', '::1'] });
   expect((await here()).serial).toBe(made.serial);

@@ -32,7 +32,7 @@ test.each([
   expect(partialWordOf(before)).toEqual(typed);
 });
 
-test('paths are those of the cluster and of this machine', async () => {
+test('paths are those of the cluster and of this host', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-paths-'));
   await mkdir(join(directory, 'data'));
   for (const name of ['day.csv', '.hidden']) await writeFile(join(directory, name), '');

@@ -18,7 +18,7 @@ test.each([
   expect(splitSql(text)).toEqual({ statements, rest });
 });
 
-test('a mistake is shown with its place', () => {
+test('a mistake is shown with its position', () => {
   const error = new SqlError('InvalidSql', 'there is no column y', { details: { position: 15, hint: 'There is x.' } });
   expect(describeSqlError("select\n '中文', y\nfrom t", error)).toBe("there is no column y\n   '中文', y\n           ^\nThere is x.");
 });

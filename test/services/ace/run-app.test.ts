@@ -41,7 +41,7 @@ test.skipIf(lacks('python3'))('Python apps do too', () => {
   );
 });
 
-describe('a server that listens at localhost is open to routers on other machines', () => {
+describe('a server that listens at localhost is open to routers on other hosts', () => {
   test.each([
     "listen(process.env.PORT, 'localhost')",
     "listen(Number(process.env.PORT), '127.0.0.1', 10)",

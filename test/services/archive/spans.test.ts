@@ -39,7 +39,7 @@ describe('segments of the log', () => {
   });
 });
 
-describe('moments that can be restored', () => {
+describe('points in time that can be restored', () => {
   test('begin at the end of a base backup and reach as far as its log', () => {
     const series = seriesOf('a', range(1, 9), [[25, 2, 2]]);
     expect(spansOf([series])).toMatchObject([{ fromMs: 25, toMs: 90 }]);
@@ -92,7 +92,7 @@ describe('what is too old', () => {
     [75, 7, 7],
   ]);
 
-  test('is all before the base backup that the oldest moment needs', () => {
+  test('is all before the base backup that the oldest point in time needs', () => {
     expect(expiredFiles([series], 50)).toEqual({ bases: [{ series: 'a', id: '15' }], log: ['a/1', 'a/2', 'a/3'] });
     expect(expiredFiles([series], 44)).toEqual({ bases: [], log: [] });
     expect(expiredFiles([series], 10_000)).toMatchObject({ bases: [{ id: '15' }, { id: '45' }] });
@@ -115,7 +115,7 @@ test('a database is quiet while no transaction runs and none has begun', () => {
   expect(quietSince(since, { ...look, oldest: '8', next: '8', segment: 'b' })).toEqual({ next: '8', segment: 'b' });
 });
 
-describe('a moment', () => {
+describe('a point in time', () => {
   const now = new Date(2026, 11, 21, 12, 0, 0).getTime();
 
   test.each([

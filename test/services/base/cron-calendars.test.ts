@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { parseCron } from '../../../services/base/cron.ts';
 import { type Calendar, type CronCalendars, cronCalendars } from '../../../services/base/cron-calendars.ts';
 
-/** Of each line, because they take a while. */
+/** Calendars cached by cron line, because they are slow to compute. */
 const known = new Map<string, CronCalendars>();
 
 function calendarsOf(cron: string): CronCalendars {

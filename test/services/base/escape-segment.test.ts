@@ -98,7 +98,7 @@ test('two paths have resources of which one covers the other just where one is t
   const pair = fc.oneof(
     fc.tuple(path, path),
     fc.tuple(path, path).map(([a, b]) => [a, `${a}${b}`] as const),
-    // The same letters in another form.
+    // The same characters in another form.
     path.map((a) => [a, a.normalize('NFD')] as const),
     path.map((a) => [a, a.normalize('NFC')] as const),
     path.map((a) => [a, encodeURI(a)] as const),

@@ -13,7 +13,7 @@ async function linesOf(registry: Registry): Promise<string[]> {
 }
 
 describe('metrics told when asked', () => {
-  test('are what is so at that moment', async () => {
+  test('show the current values', async () => {
     const registry = new Registry();
     let there = 1;
     collectOnScrape(createMetrics(SPECS, registry).there, () => [{ value: there }]);

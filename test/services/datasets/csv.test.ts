@@ -136,7 +136,7 @@ describe('the table', () => {
       /\/in\/0 is not UTF-8 text.*windows-1252/,
     ],
     ['UTF-8 with a wrong byte', Buffer.from('id,city\n1,K\xc3\xb6ln\n2,K\xf6ln\n', 'latin1') as unknown as string, /is not UTF-8 text/],
-  ])('with %s is refused, with its place', async (_, text, message) => {
+  ])('with %s is refused, with its position', async (_, text, message) => {
     await expect(readingOf([text])).rejects.toThrow(message);
   });
 });
@@ -198,7 +198,7 @@ describe('a column', () => {
   });
 });
 
-test('a file of any length is looked at in the same time, and its later parts too', async () => {
+test('a file of any length is sampled in the same time, and its later parts too', async () => {
   const rows = (n: number, value: string): string => `${value}\n`.repeat(n);
   const file = `id,city\n${rows(4_000_000, '1234567,Ulm')}${rows(2_000_000, '1.25,Bonn')}`;
   const { columns, sampled } = await readingOf([file]);

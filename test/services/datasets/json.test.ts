@@ -40,6 +40,6 @@ test('files whose objects are not on lines of their own are not cut', async () =
   ]);
 });
 
-test('what is no JSON is refused, with its place', async () => {
+test('what is no JSON is refused, with its position', async () => {
   await expect(readingOf(['{"a":1}\n', '{"a":1}\n{"a":x}\n'], json)).rejects.toThrow(/\/in\/1, object 2: .*x/);
 });

@@ -10,7 +10,7 @@ import { until } from '../rds/hosts.ts';
 /** Counts in a file, and prints each number once it is synced. */
 const COUNT = `perl -MIO::Handle -e '$| = 1; open F, ">", "/root/count"; system "sync -f /"; for (1 .. 1e9) { syswrite F, "$_\\n"; F->sync or die; print "$_\\n" }'`;
 
-/** `feitian ecs …` in a cluster, and ways to look at its machines. */
+/** `feitian ecs …` in a cluster, and ways to inspect its guests. */
 export function commandsOf(cluster: () => TestCluster) {
   const run = (args: string[]) => feitian(args, { FEITIAN_DIR: cluster().dir, npm_command: '' });
   /** Must succeed. @returns its output */
@@ -78,7 +78,7 @@ function processes(): Process[] {
   });
 }
 
-/** The keeper of a machine on a node, and all that it has started, by the start of their command lines. */
+/** The keeper of a guest on a node, and all that it has started, by the start of their command lines. */
 export function pidsOf({ id, node }: { id: string; node?: string | undefined }, command = /^/): number[] {
   const all = processes();
   const own = all.filter(

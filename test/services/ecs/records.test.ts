@@ -17,7 +17,7 @@ afterAll(() => cluster.stop());
 const add = (name: string) =>
   machines.admit((all) => [machineOf(name, { address: freeAddress(new Set(all.map(({ address }) => address))) })]);
 
-test('machines that are made at the same time get different addresses, and together keep the quota', async () => {
+test('guests that are made at the same time get different addresses, and together keep the quota', async () => {
   await machines.changeQuotas(() => ({ default: { machines: 5 } }));
   const ends = await Promise.allSettled([...'abcdefgh'].map(add));
   expect(ends.flatMap((end) => (end.status === 'rejected' ? [end.reason.code] : []))).toEqual(Array(3).fill('QuotaExceeded'));
@@ -37,7 +37,7 @@ test('a change keeps the fields of later versions', async () => {
   expect(await machines.get('dev')).toMatchObject({ gpu: 1, owner: 'x' });
 });
 
-test('the keeper of a removed machine cannot change a later one with its name', async () => {
+test('the keeper of a removed guest cannot change a later one with its name', async () => {
   await add('dev');
   const earlier = { name: 'dev', id: 'other' };
   await expect(machines.update(earlier, () => ({ owner: 'x' }))).rejects.toThrow('UnknownMachine');

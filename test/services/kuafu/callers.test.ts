@@ -119,13 +119,13 @@ test.each([
   callers.maybeWait(frame(request, 8, 'kept', 1));
   for (let i = 0; i < count; i++) callers.maybeFollow({ ...frame(data, 7, ''), attachment: Buffer.alloc(bytes) });
   expect(overloaded).toEqual([7]);
-  expect(callers.maybeFollow(frame(data, 8, 'm0'))).toBe(true); // there is room again
+  expect(callers.maybeFollow(frame(data, 8, 'm0'))).toBe(true); // there is capacity again
   open();
   await settled();
   expect(resumed).toEqual([`${request} 8 kept user/a`, `${data} 8 m0 nobody`]);
 });
 
-test('new credentials for a slot that is being looked at take over what waits', async () => {
+test('new credentials for a slot that is being verified take over what waits', async () => {
   identify(1, 'user/a');
   callers.maybeWait(frame(request, 7, 'x', 1));
   identify(1, 'user/b');
@@ -152,7 +152,7 @@ test('a connection that brings nothing but credentials that are refused is ended
   expect(show(2, 'user/late')).toMatch(/32 in a row/);
 });
 
-test('one that somebody uses is kept, and more of them are looked at once a second', () => {
+test('one that somebody uses is kept, and more of them are checked once a second', () => {
   guard.gate = undefined;
   expect(show(9, 'user/a')).toBeUndefined();
   for (let i = 0; i < 10 * REFUSED_IN_A_ROW_MAX; i++) expect(show(1, 'forged')).toBeUndefined();

@@ -29,7 +29,7 @@ test('a server holds many connections that do nothing, answers them all at once,
 
   const [late] = await connectMany(server.address, 1);
   expect(late!.refusal).toMatch(/too many connections/);
-  // Who was there is not harmed, and a place that is given up is there for the next.
+  // Who was there is not harmed, and a slot that is given up is there for the next.
   expect(await callers[0]!.call(2)).toBe(true);
   callers.pop()!.close();
   await expect.poll(async () => (await server.weigh()).connections).toBe(CONNECTIONS - 1);

@@ -133,7 +133,7 @@ export class EchoHandlers {
   }
 }
 
-/** What the server refuses one more call with, if it does. On a busy machine the time of a call may run out, which says neither: then another is made. */
+/** What the server refuses one more call with, if it does. On a busy host the time of a call may run out, which says neither: then another is made. */
 export async function refusalOf(echo: ServiceClient<typeof echoService>, { priority }: CallOptions = {}): Promise<KuafuError | undefined> {
   for (;;) {
     // Less than a refused call is told to wait, so that it fails at once.

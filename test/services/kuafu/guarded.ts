@@ -32,7 +32,7 @@ export const guardedService = defineService('guarded', {
     wait: method({ request: z.object({}), response: who, access: 'identified' }),
     /** Asks somebody else, who does not know this server. */
     forward: method({ request: z.object({}), response: who, access: 'open' }),
-    /** Its handler looks closer than the contract can. */
+    /** Its handler checks more than the contract can. */
     closer: method({ request: z.object({}), response: who, access: 'identified' }),
     broken: method({
       request: z.object({}),

@@ -78,7 +78,7 @@ test('five hundred connections that each announce 64 MiB cost the server next to
   expect(process.memoryUsage().rss - before.rss).toBeLessThan(200 * MIB);
 });
 
-test('frames that come in part share a bound: what finds no room is refused as Overloaded, and its connection goes on', async () => {
+test('frames that come in part share a bound: what finds no buffer space is refused as Overloaded, and its connection goes on', async () => {
   const server = await start({ limits: { halfReadBytesMax: 8 * MIB } });
   const holders = await Promise.all(Array.from({ length: 4 }, () => dial(server)));
   for (const { socket } of holders) {
@@ -94,7 +94,7 @@ test('frames that come in part share a bound: what finds no room is refused as O
     [FRAME_KINDS.error, expect.objectContaining({ code: 'Overloaded', details: { retryAfterMs: expect.any(Number) } })],
     [FRAME_KINDS.reply, { text: 'small' }],
   ]);
-  // Those who held the room go, and it is there again.
+  // Those who held the buffer space go, and it is there again.
   for (const holder of holders) holder.socket.destroy();
   const echo = echoOf(server);
   await expect(echo.mirror({ pieces: 1 }, { attachment: Buffer.alloc(3 * MIB) })).resolves.toMatchObject({ body: { length: 3 * MIB } });

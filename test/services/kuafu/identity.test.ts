@@ -106,7 +106,7 @@ describe('one connection', () => {
     expect(await as(first).me({})).toEqual({ who: 'user/first' });
     expect(first.presented).toBe(1);
     expect(await as(second).me({})).toEqual({ who: 'user/second' });
-    expect(second.presented).toBe(2); // its place had been taken
+    expect(second.presented).toBe(2); // its slot had been taken
   });
 });
 
@@ -158,7 +158,7 @@ describe('new credentials', () => {
   });
 });
 
-describe('while an identity is looked at', () => {
+describe('while an identity is verified', () => {
   test('its calls wait, in order, and those of others do not', async () => {
     const { kuafu, service } = world.client(new TestIdentity('user/slow'));
     const quick = kuafu.as(new TestIdentity('user/quick')).service(guardedService, 'mem://s');

@@ -49,7 +49,7 @@ describe('priorities', () => {
     async (bound) => {
       const { echo, handlers } = await start({ [bound]: 32 });
       let next = 0;
-      /** Fills up with calls of one priority until there is no more room for them; how many are under way then. */
+      /** Fills up with calls of one priority until there is no more capacity for them; how many are under way then. */
       const fill = async (priority: (typeof PRIORITIES)[number]): Promise<number> => {
         for (;;) {
           const { size } = handlers.waiting;
@@ -142,7 +142,7 @@ describe('a breaker', () => {
     const flaky = newClient({ resolve: async () => addresses, suspect: () => {} }).service(flakyService, 'nuwa://test/flaky/');
     const before = totals.breakersOpened;
     for (let i = 0; i < 100; i++) expect(await flaky.who({})).toEqual({ who: 'well' });
-    // Three that failed opened it, and a machine that is slow enough may have seen a probe.
+    // Three that failed opened it, and a host that is slow enough may have seen a probe.
     expect(asked.sick).toBeGreaterThanOrEqual(3);
     expect(asked.sick).toBeLessThan(10);
     expect(totals.breakersOpened - before).toBeGreaterThanOrEqual(1);

@@ -197,6 +197,6 @@ test.each(['close', 'leave'])('a process that has made its calls ends by itself 
   });
   const [code] = await once(child, 'close');
   expect({ code, output }).toEqual({ code: 0, output: 'hello' });
-  // Sooner than any timer of Kuafu's that might have held it: the watch for silent peers looks after 5 s.
+  // Sooner than any timer of Kuafu's that might have held it: the watch for silent peers checks after 5 s.
   expect(performance.now() - repliedAtMs).toBeLessThan(4_000);
 });

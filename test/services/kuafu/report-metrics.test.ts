@@ -16,7 +16,7 @@ let server: KuafuServer;
 let echo: ServiceClient<typeof echoService>;
 let before: Series[];
 
-/** Of one metric, since a process that ran other tests before has thousands of series. */
+/** Reads one metric only, since a process that ran other tests before has thousands of series. */
 async function rise(name: string, labels: Record<string, string> = {}): Promise<number> {
   const now = parseMetrics(await processRegistry.getSingleMetricAsString(name.replace(/_(count|bucket|sum)$/, '')));
   return (readingOf(now, name, labels) ?? 0) - (readingOf(before, name, labels) ?? 0);

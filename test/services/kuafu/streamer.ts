@@ -50,7 +50,7 @@ export const streamerService = defineService('streamer', {
       down: counted,
       access: 'open',
     }),
-    /** Reads nothing, sends nothing, looks at nothing, until released. */
+    /** Reads nothing, sends nothing, checks nothing, until released. */
     deaf: streamMethod({ request: z.object({ name: z.string() }), response: z.void(), up: counted, down: counted, access: 'open' }),
     /** Sends what does not fit its own contract. */
     wrong: streamMethod({ request: z.void(), response: z.void(), down: counted, access: 'open' }),

@@ -132,7 +132,7 @@ describe('a client', () => {
     const over = new Uint8Array(VALUE_BYTES_MAX + 1);
     await expect(nuwa.create('/over', over)).rejects.toMatchObject({ code: 'ValueTooLarge' });
     await expect(nuwa.set('/big', over)).rejects.toMatchObject({ code: 'ValueTooLarge' });
-    // Nor does a server take them from a client that does not look.
+    // Nor does a server take them from a client that does not check.
     const id = { session: nuwa.session.id, request: 100, settled: 1 };
     await expect(harness.rpc(address).create({ ...id, path: '/over', value: over })).rejects.toMatchObject({ code: 'ValueTooLarge' });
   });
@@ -165,7 +165,7 @@ describe('a client', () => {
     expect((await nuwa.list('/')).children.length).toBe(1);
   });
 
-  it('makes thousands of changes at once without losing its place', async () => {
+  it('makes thousands of changes at once without losing its position', async () => {
     const made = await Promise.all(Array.from({ length: 3_000 }, () => nuwa.create('/n-', bytes(''), { sequential: true })));
     expect(new Set(made.map(({ path }) => path)).size).toBe(3_000);
     expect((await nuwa.list('/')).children.length).toBe(3_000);

@@ -58,7 +58,7 @@ export class Harness {
     return places;
   }
 
-  /** One server of a group, within this process. `address`: where it is to answer, its place in `members` unless told otherwise. */
+  /** One server of a group, within this process. `address`: where it is to answer, its entry in `members` unless told otherwise. */
   async member(
     id: string,
     members: readonly Place[],

@@ -131,7 +131,7 @@ describe('a client process', () => {
     await client.kill();
     const killedAtMs = systemClock.monotonicMs();
     expect((await gone).map(({ kind, path }) => `${kind} ${path}`)).toEqual(['deleted /mine', 'deleted /services/demo/one']);
-    // Its last sign of life was at most a third of the TTL before; the looks of the expiry loop and a busy machine may add to it.
+    // Its last sign of life was at most a third of the TTL before; the polls of the expiry loop and a busy host may add to it.
     const tookMs = systemClock.monotonicMs() - killedAtMs;
     expect(tookMs).toBeGreaterThan(300);
     expect(tookMs).toBeLessThan(10_000);

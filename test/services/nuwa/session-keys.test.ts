@@ -100,7 +100,7 @@ test('a session that is older than the asking stays usable', async () => {
   await alice.create(create('/a', SESSION.session));
 });
 
-test("a session that came through the ZooKeeper door is nobody's at the other", async () => {
+test("a session that came through the ZooKeeper listener is nobody's at the other", async () => {
   const server = await started(new TestGuard());
   const alice = asSomebody(server, 'alice');
   const { zookeeper } = await alice.status({});

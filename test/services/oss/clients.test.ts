@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { lacks } from '../../helpers/requirements.ts';
 import { type OssUnderTest, REGION, startOss } from './oss-under-test.ts';
 
-/** Settings of the machine for AWS are not for this server. */
+/** The host's own AWS settings must not apply to this server. */
 const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('AWS_')));
 const run = (program: string, args: readonly string[], more: Record<string, string> = {}) =>
   promisify(execFile)(program, args, { env: { ...env, ...more } });

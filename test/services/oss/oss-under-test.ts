@@ -52,7 +52,7 @@ export async function startOss({ domains = [], log = silentLogger }: OssOptions 
     log,
   });
   const clients: S3Client[] = [];
-  /** The store knows buckets for a moment; a change lets it look again. */
+  /** The store caches buckets briefly; a change makes it read them again. */
   const forget = (bucket: string): Promise<void> => store.changeBucket(bucket, {}).catch(() => {});
   return {
     endpoint: server.endpoint,

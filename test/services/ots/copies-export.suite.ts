@@ -84,7 +84,7 @@ export function exportSuite(get: () => Copies): void {
     expect((await c.work('import', await c.startImport('empty-copy', 'empty/'))).message).toBe('empty-copy has 0 items from 1 file');
   });
 
-  test('shows the moment of the call while transactions move amounts, with steps that run twice on two fronts', async () => {
+  test('shows a snapshot from the time of the call while transactions move amounts, with steps that run twice on two frontends', async () => {
     await c.fill('bank', accounts(60));
     const change = (i: number, N: string) => ({
       Update: {
@@ -117,7 +117,7 @@ export function exportSuite(get: () => Copies): void {
     await untilReleased();
   });
 
-  test('begins again if the connection that holds its moment is cut, and says so', async () => {
+  test('begins again if the connection that holds its snapshot is cut, and says so', async () => {
     await c.fill('cut', accounts(20));
     const { task, describe } = await c.startExport('cut');
     const { cursor } = await c.step('export', task, 10);
@@ -128,7 +128,7 @@ export function exportSuite(get: () => Copies): void {
     expect(amountsOf(await exported(describe))).toEqual(Array(20).fill('7'));
   });
 
-  test('does not take another moment for its own because it has the same id, as after a restart of Postgres', async () => {
+  test('does not take another snapshot for its own because it has the same id, as after a restart of Postgres', async () => {
     await c.fill('reused', accounts(20));
     const first = await c.startExport('reused');
     await c.step('export', first.task, 10);
@@ -142,7 +142,7 @@ export function exportSuite(get: () => Copies): void {
     expect(amountsOf(await exported(first.describe))).toEqual(Array(20).fill('7'));
   });
 
-  test('that nobody continues releases its moment, and fails if the table is gone by then', async () => {
+  test('that nobody continues releases its snapshot, and fails if the table is gone by then', async () => {
     await untilReleased();
     await c.fill('idle', accounts(3));
     let aheadMs = 0;
@@ -156,7 +156,7 @@ export function exportSuite(get: () => Copies): void {
     await expect(c.work('export', started)).rejects.toThrow('WorkFailed: the table idle was deleted');
   });
 
-  test('waits if the front holds too many moments; a cancelled one leaves nothing', async () => {
+  test('waits if the frontend holds too many snapshots; a cancelled one leaves nothing', async () => {
     await c.fill('many', accounts(5));
     const running = [];
     for (let i = 0; i < SNAPSHOTS_MAX; i++) running.push(await c.startExport('many'));

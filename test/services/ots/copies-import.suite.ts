@@ -146,7 +146,7 @@ export function importSuite(get: () => Copies): void {
     expect(await imported(content, more)).toMatchObject(failed);
   });
 
-  test('gives the same table and counts when steps run twice, on other fronts, or break off', async () => {
+  test('gives the same table and counts when steps run twice, on other frontends, or break off', async () => {
     await c.put('again/1.gz', gzipSync(`${lines(40)}bad\n`));
     await c.put('again/2', `bad\n${line('i7', -1)}${line('last')}`);
     const { task, describe } = await c.startImport('again', 'again/');

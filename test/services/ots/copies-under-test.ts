@@ -27,7 +27,7 @@ export const definitionOf = (TableName: string, type: 'S' | 'N' = 'S'): ImportTa
 
 const idOf = (arn: string | undefined): string => arn!.split('/').at(-1)!;
 
-/** Fronts over a real Postgres, a real Pangu and the real store of objects, which they call without a network. */
+/** Frontends over a real Postgres, a real Pangu and the real store of objects, which they call without a network. */
 export async function withCopies() {
   const oss = await withStore();
   await oss.store.createBucket({ name: BUCKET, owner: 'test', settings: {} });

@@ -11,7 +11,7 @@ import { withPostgres } from '../../helpers/postgres.ts';
 import { type RoleProcess, startRoleProcess } from '../../helpers/role-process.ts';
 import { plainClient } from './plain-client.ts';
 
-/** What the role `ots` needs for calls on items: Postgres, Nuwa and an access key. Its fronts are processes that a test can kill. */
+/** What the role `ots` needs for calls on items: Postgres, Nuwa and an access key. Its frontends are processes that a test can kill. */
 export async function withFrontProcesses({ durable = false } = {}) {
   const [postgres, directory] = await Promise.all([withPostgres({ durable }), mkdtemp(join(tmpdir(), 'feitian-test-ots-'))]);
   const common = { cluster: 'local', listen: 'tcp://127.0.0.1:0', dataDir: directory, databaseUrl: postgres.url };

@@ -29,7 +29,7 @@ export function clientsOf(endpoint: string, accessKeyId = 'admin') {
   return { client: new DynamoDB(settings), streams: new DynamoDBStreams(settings) };
 }
 
-/** A front over a migrated database, without the rest of a cluster. `parts` adds other services, or another clock. */
+/** A frontend over a migrated database, without the rest of a cluster. `parts` adds other services, or another clock. */
 export async function openFront(url: string, parts: Partial<Frontend> = {}, listen?: string) {
   const database = await openItemsDatabase(url);
   const store = openStore(database.db);

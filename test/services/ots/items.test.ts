@@ -9,7 +9,7 @@ const { client } = first;
 const plain = plainClient(first.endpoint);
 afterAll(() => plain.close().then(second.close).then(first.close));
 
-/** Two fronts, so that Postgres decides and not one process. */
+/** Two frontends, so that Postgres decides and not one process. */
 const either = (i: number) => (i % 2 === 0 ? first : second).client;
 const [ONE, Key] = [{ ':one': { N: '1' } }, { id: { S: 'a' } }];
 const create = (...args: Parameters<typeof tableOf>) => client.createTable(tableOf(...args)).then(() => args[0]);
@@ -63,7 +63,7 @@ describe('many writers', () => {
     expect(seen.sort((a, b) => a - b)).toEqual(times(640, (i) => i + 1));
   });
 
-  it('a repeated ClientRequestToken runs once, also at the same time on two fronts (floci#799)', async () => {
+  it('a repeated ClientRequestToken runs once, also at the same time on two frontends (floci#799)', async () => {
     const TableName = await create('tokens');
     const adding = (N: string) => ({
       ClientRequestToken: 'once',

@@ -67,7 +67,7 @@ it.each([
   await first.start();
 });
 
-it('a front that hangs in a write does not keep its items locked', async () => {
+it('a frontend that hangs in a write does not keep its items locked', async () => {
   await first.call('CreateTable', tableOf('hung', undefined, INDEXED));
   const { stopped } = await first.process.stopAt('ots.write.items-stored');
   const hung = first.call('UpdateItem', adding('hung', 'a'));
@@ -78,7 +78,7 @@ it('a front that hangs in a write does not keep its items locked', async () => {
   expect(await counters('hung')).toEqual({ table: { a: n }, index: { a: n }, stream: { a: n } });
 });
 
-it('64 writers lose nothing that was acknowledged, and nothing counts twice, while fronts and Postgres are killed', async () => {
+it('64 writers lose nothing that was acknowledged, and nothing counts twice, while frontends and Postgres are killed', async () => {
   const TableName = 'killed';
   await first.call('CreateTable', tableOf(TableName, undefined, INDEXED));
   const [acknowledged, unknown] = [times(16, () => 0), times(16, () => 0)];

@@ -92,7 +92,7 @@ afterEach(async () => {
 });
 afterAll(() => harness.close());
 
-test('all fronts follow a switch, and one that has not noticed it neither creates a table nor misses one', async () => {
+test('all frontends follow a switch, and one that has not noticed it neither creates a table nor misses one', async () => {
   const limit = { kind: 'key', name: 'FTKEY', reads: 5, writes: null } as const;
   await parts.own.db.insert(limits).values(limit);
   const late = two.current;
@@ -107,7 +107,7 @@ test('all fronts follow a switch, and one that has not noticed it neither create
   await expect(use(null, true)).rejects.toThrow('the database shop has 1 table (carts)');
 });
 
-test('a front that gets no calls follows a switch too', async () => {
+test('a frontend that gets no calls follows a switch too', async () => {
   const atHome = two.current;
   await use('shop');
   await eventually(async () => expect(two.current).not.toBe(atHome));
@@ -136,7 +136,7 @@ test.each(['shop', null])('a switch that was interrupted is shown, and a switch 
   await call(one.current, 'CreateTable', CARTS);
 });
 
-test('while the database is away, fronts say so, also one that starts meanwhile', async () => {
+test('while the database is away, frontends say so, also one that starts meanwhile', async () => {
   await use('shop');
   await call(one.current, 'CreateTable', CARTS);
   await call(one.current, 'PutItem', ANN);

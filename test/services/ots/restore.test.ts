@@ -115,7 +115,7 @@ afterAll(async () => {
   await rm(dataDir, { recursive: true, force: true });
 });
 
-test('the new table has the items and indexes of the moment, and no stream, time to live or tags', async () => {
+test('the new table has the items and indexes of that point in time, and no stream, time to live or tags', async () => {
   const task = await begin('copy');
   expect((await one.client.describeTable({ TableName: 'copy' })).Table).toMatchObject({
     TableStatus: 'CREATING',
@@ -149,7 +149,7 @@ test('a deleted table is restored, with the overrides of the request', async () 
   expect(Table!.GlobalSecondaryIndexes).toBeUndefined();
 });
 
-test('the latest time has every write before the call and none after it, also if the replay is killed and another front takes over', async () => {
+test('the latest time has every write before the call and none after it, also if the replay is killed and another frontend takes over', async () => {
   await one.client.putItem({ TableName: 'carts', Item: { id: { N: '1000' } } });
   const latest = await scan('carts');
   const task = await begin('latest', { RestoreDateTime: undefined, UseLatestRestorableTime: true });
@@ -174,7 +174,7 @@ test('the latest time has every write before the call and none after it, also if
   expect(await scan('latest')).toEqual(latest);
 });
 
-test('a restore that another front abandons leaves no table, no Postgres and no files', async () => {
+test('a restore that another frontend abandons leaves no table, no Postgres and no files', async () => {
   const task = await begin('half');
   await firstItems(task);
   const other = await open();

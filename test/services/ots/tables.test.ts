@@ -195,7 +195,7 @@ describe('streams', () => {
     });
   });
 
-  it('a reader beside many writers on two fronts gets every change once, in the order of each item', async () => {
+  it('a reader beside many writers on two frontends gets every change once, in the order of each item', async () => {
     const TableName = await create('counted', undefined, WITH_STREAM);
     const stream = await followStream(first, TableName);
     const writers = times(16, async (i) => {

@@ -237,7 +237,7 @@ describe('a replica that went bad', () => {
       await writeFile((await found(node))!, image);
     }
     expect((await pangu.readFile('/each-bad')).equals(bytes)).toBe(true);
-    // Of those that are left each has all of it.
+    // Each remaining replica is complete.
     const whole = async (): Promise<number[]> => {
       const { nodes: left } = (await pangu.locate('/each-bad'))[0]!;
       const files = await Promise.all(left.map(found));

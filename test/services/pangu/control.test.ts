@@ -193,7 +193,7 @@ describe('a server that is missed', () => {
     for (const [path, bytes] of files) expect((await pangu.readFile(path)).equals(bytes)).toBe(true);
   });
 
-  it('is not copied by the control loop while somebody else says that it mends', async () => {
+  it('is not copied by the control loop while somebody else says that it repairs', async () => {
     await pangu.writeFile('/claimed', randomBytes(MIB), { replicas: 3 });
     expect((await master.claimRepair({ holder: 'w1', forMs: 60_000 })).claim).toMatchObject({ holder: 'w1' });
     expect((await master.claimRepair({ holder: 'w2', forMs: 60_000 })).claim).toMatchObject({ holder: 'w1' });

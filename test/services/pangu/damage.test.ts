@@ -81,7 +81,7 @@ describe('a replica that is left while the others are away', () => {
     for (const node of nodes) process.kill(cluster.pids.get(node)!, what);
   };
 
-  it('is damaged: what the others have is kept, and mends it', async () => {
+  it('is damaged: what the others have is kept, and repairs it', async () => {
     const { text, chunk, nodes } = await writeLog('/left', 20);
     const file = await pangu.open('/left-file', 'wx', { replicas: 4 });
     await file.write(Buffer.from(text));
@@ -138,7 +138,7 @@ describe('a replica that is left while the others are away', () => {
   it('was not the last: a log is not read short while all its servers restart', async () => {
     const { text, nodes } = await writeLog('/restarting', 20);
     await Promise.all(nodes.map((node) => cluster.killChunkServer(node)));
-    // A reader waits for the servers, but on a busy machine they can take longer.
+    // A reader waits for the servers, but on a busy host they can take longer.
     const reading = pangu.readFile('/restarting').catch(() => undefined);
     await Promise.all(nodes.map((node) => cluster.startChunkServer(node)));
     expect(((await reading) ?? (await pangu.readFile('/restarting'))).toString()).toBe(text);
@@ -222,7 +222,7 @@ describe('acknowledged bytes that no server has any more', () => {
     (await fsck(cluster.cluster.kuafu, 'test', { path })).problems.map(({ kind }) => kind);
   const patient = { patienceMs: 500 };
 
-  it('keep their place in the file: the rest is read, they are an error, and fsck tells of them', async () => {
+  it('keep their offset in the file: the rest is read, they are an error, and fsck tells of them', async () => {
     const writer = await startPanguWriter(cluster.nuwaAddress);
     const path = '/gone';
     await pangu.writeFile(path, Buffer.alloc(MIB, 'a'), { replicas: 1 });
@@ -240,7 +240,7 @@ describe('acknowledged bytes that no server has any more', () => {
     expect(await findings(path)).toContain('unavailable');
   });
 
-  it('keep their place in a log, which goes on after them', async () => {
+  it('keep their offset in a log, which goes on after them', async () => {
     const log = await pangu.openLog('/gone-log', { replicas: 1 });
     await log.append('one');
     await loseLastChunk('/gone-log');

@@ -60,7 +60,7 @@ describe.skipIf(lacksMounts())('a cluster whose servers have several disks', () 
     await readAll();
   });
 
-  it('has room for random files where their server keeps them, which is none of these disks', async () => {
+  it('has space for random files where their server keeps them, which is none of these disks', async () => {
     const file = await pangu.open('/random', 'wx', { kind: 'random', chunkBytes: 200 * MIB });
     await file.pwrite(150 * MIB, Buffer.from('there'));
     await file.close();
@@ -136,7 +136,7 @@ describe('a server with two disks, of which one is full', () => {
     disks = ['a', 'b'].map((name) => join(root, name));
     calls = new FaultyDisks();
     const nodes = [{ id: 'n1', rack: 'r1', dataDir: join(root, 'data'), disks }];
-    // Measured, the disk has room again.
+    // Measured, the disk has space again.
     cluster = await startPanguCluster({ nodes, reportMs: 3_600_000, chunkServer: { calls } });
     calls.fail(disks[0]!, 'pwrite', 'ENOSPC');
   });

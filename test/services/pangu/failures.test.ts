@@ -148,7 +148,7 @@ describe.skipIf(lacksMounts())('when disks are full', () => {
     await pangu.unlink('/fits');
   });
 
-  it('copies nothing to a disk that has no room, whatever the master believes, and leaves nothing of it there', async () => {
+  it('copies nothing to a disk that has no space, whatever the master believes, and leaves nothing of it there', async () => {
     const master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
     await expect.poll(async () => (await cluster.chunkFiles('small')).length).toBe(0);
     const bytes = randomBytes(8 * MIB);
@@ -166,7 +166,7 @@ describe.skipIf(lacksMounts())('when disks are full', () => {
     await Promise.all(['/fills', '/too-much'].map((path) => pangu.unlink(path)));
   });
 
-  it('fails with ENOSPC when no disk has room, shows nothing of the file, and has the space again soon', async () => {
+  it('fails with ENOSPC when no disk has space, shows nothing of the file, and has the space again soon', async () => {
     await expect(pangu.writeFile('/too-large', randomBytes(90 * MIB), { replicas: 2, chunkBytes: 2 * MIB })).rejects.toEqual(
       withCode('ENOSPC'),
     );

@@ -12,7 +12,7 @@ import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluste
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { parseMetrics } from '../../helpers/scrape.ts';
 
-/** Sweeps at once and without any grace: what would take an hour takes a moment. */
+/** Sweeps at once and without any grace: what would take an hour takes very little time. */
 const SHORT = { sweepMs: 20, orphanGraceMs: 0 };
 const CONTROL = { watchMs: 20, repairMs: 100, markMs: 50 };
 

@@ -64,7 +64,7 @@ describe('a random file below a quota', () => {
     expect(await usedBytes()).toBe(100);
   });
 
-  it('of mode w is refused where it goes over as well, and when others took the room meanwhile', async () => {
+  it('of mode w is refused where it goes over as well, and when others took the space meanwhile', async () => {
     await limited(10_000);
     const file = await pangu.open(`${directory}/w`, 'w', { kind: 'random' });
     await file.pwrite(0, Buffer.alloc(8_000));

@@ -36,7 +36,7 @@ describe('a random file', () => {
     ]);
   });
 
-  it('takes up the room of what it holds, not of whole chunks', async () => {
+  it('takes up the space of what it holds, not of whole chunks', async () => {
     const held = async () => (await pangu.space()).reduce((sum, { bytes }) => sum + bytes, 0);
     const before = await held();
     const file = await pangu.open('/held', 'wx', { kind: 'random', chunkBytes: 64 * KIB });

@@ -18,7 +18,7 @@ describe('scrubbing', () => {
   });
   afterAll(() => cluster?.stop());
 
-  /** Of a file of one chunk. */
+  /** Waits for the repair of a file with one chunk. */
   async function becomesWhole(path: string, bytes: Buffer): Promise<void> {
     const replicas = async () => (await cluster.pangu.locate(path))[0]!.nodes.length;
     const problems = async () => (await fsck(cluster.cluster.kuafu, 'test', { verify: true })).problems;
@@ -34,7 +34,7 @@ describe('scrubbing', () => {
     const master = cluster.cluster.kuafu.service(masterService, 'nuwa://test/pangu-master/');
     const ledger = async () => (await master.ledger({ chunk, limit: 10 })).entries.map(({ kind, node }) => [kind, node]);
     await expect.poll(async () => (await ledger()).length).toBe(2);
-    // Elsewhere, or in the room of the one that went.
+    // Elsewhere, or in the space of the one that went.
     const others = cluster.nodes.filter((node) => node !== nodes[0] && node !== nodes[2]);
     expect(await ledger()).toEqual([
       ['replicaMade', expect.toBeOneOf(others)],
@@ -44,7 +44,7 @@ describe('scrubbing', () => {
     expect((await cluster.pangu.readFile('/rots')).equals(bytes)).toBe(true);
   });
 
-  it.each(['append', 'log'])('finds it where a server had not looked since it started, in a file of kind %s', async (kind) => {
+  it.each(['append', 'log'])('finds it where a server had not scrubbed since it started, in a file of kind %s', async (kind) => {
     const path = `/rots-${kind}`;
     const pieces = [1, 2, 3].map(() => randomBytes(40_000));
     if (kind === 'log') {

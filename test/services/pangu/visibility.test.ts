@@ -14,7 +14,7 @@ afterAll(() => cluster?.stop());
 const text = async (path: string): Promise<string> => (await pangu.readFile(path)).toString();
 
 describe('a file that is being written', () => {
-  it('is seen as far as it was flushed, by who opens it then and by who has it open and looks again', async () => {
+  it('is seen as far as it was flushed, by who opens it then and by who has it open and checks again', async () => {
     const file = await pangu.open('/flushed', 'wx', { chunkBytes: BLOCK_BYTES * 2 });
     let all = '';
     let reader: Awaited<ReturnType<typeof pangu.open>> | undefined;

@@ -1,4 +1,4 @@
-/** A database of three instances on three machines, with writers, and everything that can happen to it. */
+/** A database of three instances on three hosts, with writers, and everything that can happen to it. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { DatabaseStatus } from '../../../infra/cli/rds/status.ts';
 import { databasePrograms } from '../../../infra/setup/database-programs.ts';
@@ -7,7 +7,7 @@ import { MACHINES, Machines, type Part, until } from './hosts.ts';
 import { query, Writers } from './writers.ts';
 
 export type Target = 'primary' | 'synchronous' | 'other';
-/** Begins a fault on a machine. @returns what ends it */
+/** Begins a fault on a host. @returns what ends it */
 export type Fault = (machines: Machines, machine: string) => () => void;
 
 const kill =
@@ -81,7 +81,7 @@ export class Victim {
   }
 
   static async start(): Promise<Victim> {
-    // The machines reach no package index, so they find what is installed from here.
+    // The hosts reach no package index, so they find what is installed from here.
     const programs = databasePrograms('this machine');
     await Promise.all([programs.patroni(), programs.postgres({ version: 18, tools: true })]);
     const machines = await Machines.start();
@@ -99,7 +99,7 @@ export class Victim {
     return this.machines.status('shop');
   }
 
-  /** Waits until nothing is wrong. @returns the machine of each role */
+  /** Waits until nothing is wrong. @returns the host of each role */
   whole(): Promise<Record<Target, string>> {
     return until('a whole database', async () => {
       const { state, primary, instances, problems } = await this.status();

@@ -1,5 +1,5 @@
 /**
- * A cluster of three machines, each a network namespace with a disk of its own. Nuwa, the masters, Pangu and the router run outside of them. So a machine can be
+ * A cluster of three hosts, each a network namespace with a disk of its own. Nuwa, the masters, Pangu and the router run outside of them. So a host can be
  * cut off, frozen or switched off alone, and its disk can hang. Needs root on Linux.
  */
 
@@ -35,7 +35,7 @@ const attempt = (...command: string[]): boolean => {
   }
 };
 
-/** Why there can be no such machines here, if so. */
+/** Why there can be no such hosts here, if so. */
 export function whyNoMachines(): string | undefined {
   if (process.platform !== 'linux' || process.getuid!() !== 0) return 'network namespaces need root on Linux';
   const name = `ftprobe${process.pid}`;
@@ -61,7 +61,7 @@ const PARTS: Record<Part, RegExp> = {
 
 export class Machines {
   readonly dir: string;
-  /** The first three numbers of the addresses. The fourth is 1 outside of the machines. */
+  /** The first three numbers of the addresses. The fourth is 1 outside of the hosts. */
   readonly #net = `10.${100 + (process.pid % 100)}.${Math.floor(process.pid / 100) % 256}`;
   readonly #bridge = `ftb${process.pid}`;
   readonly #processes = new Map<string, ChildProcess>();
@@ -102,7 +102,7 @@ export class Machines {
     return stdout;
   }
 
-  /** @default all processes of the machine */
+  /** @default all processes of the host */
   pidsOf(machine: string, part?: Part): number[] {
     const pids = run('ip', 'netns', 'pids', this.#space(machine)).split('\n').filter(Boolean).map(Number);
     const commandOf = (pid: number): string => {
@@ -121,7 +121,7 @@ export class Machines {
     return pids.filter((pid) => sendSignal(pid, signal));
   }
 
-  /** As at a loss of power: nothing leaves the machine any more, not even the end of a connection. */
+  /** As at a loss of power: nothing leaves the host any more, not even the end of a connection. */
   switchOff(machine: string): void {
     this.setLink(machine, 'down');
     while (this.signal(machine, 'SIGKILL').length > 0);
@@ -148,7 +148,7 @@ export class Machines {
     run('ip', 'link', 'set', this.#space(machine), state);
   }
 
-  /** Drops what a machine sends to the other machines, or to Nuwa. @returns a function that ends this */
+  /** Drops what a host sends to the other hosts, or to Nuwa. @returns a function that ends this */
   cut(machine: string, from: 'machines' | 'nuwa'): () => void {
     const others = MACHINES.filter((other) => other !== machine);
     const rules =
@@ -183,7 +183,7 @@ export class Machines {
     this.#spawn('nuwa', process.execPath, [...this.#role(['nuwa'], join(this.dir, 'nuwa')).slice(1), ...own], { FEITIAN_NUWA: '' });
   }
 
-  /** Where the Postgres of a machine has its socket, which can be reached also while the machine is cut off. */
+  /** Where the Postgres of a host has its socket, which can be reached also while the host is cut off. */
   socketOf(machine: string): { host: string; port: number } | undefined {
     for (const pid of this.pidsOf(machine, 'patroni'))
       try {

@@ -35,6 +35,6 @@ test('replication connections need PgBouncer 1.23, and other connections 1.21', 
     return await databasePrograms('n1').pgbouncer({ poolsReplication }).catch(String);
   };
   expect([await found('1.22.1', false), await found('1.23.1', true)]).toEqual([path, path]);
-  // This machine may have a newer one too.
+  // This host may have a newer one too.
   expect(await found('1.22.1', true)).toMatch(/n1 needs PgBouncer 1\.23 .*--access replication|^\/(?!.*feitian-test)/);
 });

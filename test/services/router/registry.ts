@@ -2,7 +2,7 @@ import type { Followed, NuwaClient, Presence } from '../../../services/nuwa/cont
 
 type News = Followed;
 
-/** A stand-in for Nuwa: what is registered, and who follows it. */
+/** A stub for Nuwa: what is registered, and who follows it. */
 export class Registry implements Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'> {
   readonly #values = new Map<string, Uint8Array>([['/services', new Uint8Array()]]);
   readonly #queues = new Set<(news: News) => void>();

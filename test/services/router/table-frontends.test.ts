@@ -38,7 +38,7 @@ const call = (host = 'router.example') =>
   ask(router.http, { host, method: 'POST', headers: { 'x-amz-target': 'DynamoDB_20120810.GetItem' }, body: '{}' });
 const answersOf = async (): Promise<string[]> => [(await call()).text, (await call()).text].sort();
 
-test('calls of DynamoDB go to all fronts, and past one that has died', async () => {
+test('calls of DynamoDB go to all frontends, and past one that has died', async () => {
   const first = await addFront('a');
   await addFront('b');
   await expect.poll(answersOf).toEqual(['a', 'b']);
@@ -48,7 +48,7 @@ test('calls of DynamoDB go to all fronts, and past one that has died', async () 
   await expect.poll(call).toMatchObject({ status: 503, text: 'No instance of tables (ots) can answer now. To see why: feitian status\n' });
 });
 
-test('a service keeps all requests to its name, and other requests reach no front', async () => {
+test('a service keeps all requests to its name, and other requests reach no frontend', async () => {
   await addFront('a');
   const own = await startInstance('own', (_request, response) => response.end('own'));
   open.push(own);
@@ -58,7 +58,7 @@ test('a service keeps all requests to its name, and other requests reach no fron
   expect(await sendRaw(router.http, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 404/);
 });
 
-test('fronts that the router cannot reach are left out', () => {
+test('frontends that the router cannot reach are left out', () => {
   const hostOf = (endpoint: object, host: string) => frontendIn(attributesOf(endpoint, host), 1, 'm1')?.host;
   expect(hostOf({ listen: '10.77.0.2:8001' }, 'm2')).toBe('10.77.0.2');
   expect(hostOf({ listen: '127.0.0.1:8001' }, 'm1')).toBe('127.0.0.1');
@@ -66,7 +66,7 @@ test('fronts that the router cannot reach are left out', () => {
   expect(hostOf({ listen: '10.77.0.2:8001', tls: {} }, 'm2')).toBeUndefined();
 });
 
-test('cluster.json names a router for tables only if there are several fronts, and it reaches all of them', () => {
+test('cluster.json names a router for tables only if there are several frontends, and it reaches all of them', () => {
   const at = (role: string, host: string, address: string, hasTls = false) => ({
     roles: [role],
     host,

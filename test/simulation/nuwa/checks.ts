@@ -6,7 +6,7 @@ import { mustHold } from './failure.ts';
 import type { SimServer } from './server.ts';
 
 /**
- * What must hold in every group at every moment (figure 3.2 of the dissertation), looked at from outside: leaders per term, disks, and what
+ * What must hold in every group at all times (figure 3.2 of the dissertation), checked from outside: leaders per term, disks, and what
  * each server's tree became at each index.
  */
 export class Checks {

@@ -41,7 +41,7 @@ export class SimClient {
   #server: ServerId | undefined;
   #request = 0;
   #waiting = 0;
-  /** Of each session that was kept alive: when the last sign of life that was answered had been sent. */
+  /** For each session that was kept alive: when its last answered keep-alive was sent. */
   readonly #heard = new Map<string, number>();
 
   constructor(name: string, around: ClientSurroundings) {
@@ -97,7 +97,7 @@ export class SimClient {
     this.#submit({ ...body, session: this.session, request, settled: request } as Write, then);
   }
 
-  /** Looks at a tree, linearizably. */
+  /** Reads a tree, linearizably. */
   read<T>(look: (state: TreeState) => T, then: (seen: T, tries: number) => void): void {
     this.#attempt<{ seen: T }>(
       (server, answer) => server.read((ok) => answer(ok && server.member ? { seen: look(server.member.state) } : undefined)),
@@ -105,7 +105,7 @@ export class SimClient {
     );
   }
 
-  /** Looks at the next server as it is. */
+  /** Reads the next server as it is. */
   peek<T>(look: (server: SimServer) => T | undefined, then: (seen: T) => void): void {
     this.#attempt<T>((server, answer) => answer(look(server)), then);
   }

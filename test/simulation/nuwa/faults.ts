@@ -23,9 +23,9 @@ export interface FaultPlan {
   /** A sync takes up to this long. */
   syncMsMax: number;
   clockDrift: number;
-  /** Of the partitions: this share cuts off the leader, with some of the clients, and slows its clock, so that it does not notice how long it has been alone. */
+  /** This share of the partitions cuts off the leader, with some of the clients, and slows its clock, so that it does not notice how long it has been alone. */
   lonelyLeaders: number;
-  /** This share of deaths is followed by another within moments. */
+  /** This share of deaths is followed by another at once. */
   secondDeaths: number;
   /** How long a dead server stays away at most. */
   awayMsMax: number;
@@ -35,7 +35,7 @@ export interface FaultPlan {
   lease: boolean;
   /** Events kept for watchers. */
   ringEvents: number;
-  /** Of entries kept behind a compaction, in bytes. */
+  /** Bytes of entries that are kept after a compaction. */
   keptBytesMax: number;
   inflightMax: number;
   appendBytesMax: number;

@@ -9,7 +9,7 @@ import type { simulate } from './simulate.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** The simulator over a core that is broken in one place. The sources stay as they are: the text is changed on its way into a bundle. */
+/** The simulator over a core that is broken by one mutation. The sources stay as they are: the text is changed on its way into a bundle. */
 export async function simulatorOf({ file, find, replace }: Mutation): Promise<typeof simulate> {
   const fromTsx = createRequire(createRequire(import.meta.url).resolve('tsx/package.json'));
   const esbuild = fromTsx('esbuild') as typeof import('esbuild');

@@ -14,12 +14,12 @@ export interface RacesOptions {
   trace?: ((line: string) => void) | undefined;
 }
 
-/** How often it is looked whether somebody else leads by now. */
+/** How often to check whether another server has become leader. */
 const LOOK_MS = 5;
 const LOOKS_MAX = 200;
 
 /**
- * Changes of the group at the worst of moments. By chance they hardly come so: what they need is a change that is in the log of one side of a cut
+ * Changes of the group at the worst possible times. By chance they hardly come so: what they need is a change that is in the log of one side of a cut
  * alone, and a group after it of which that side is a majority (dissertation, 4.1, and Ongaro's correction of 2015; core/raft/membership.ts).
  */
 export class MemberRaces {

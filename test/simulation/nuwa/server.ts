@@ -122,7 +122,7 @@ export class SimServer {
     this.#ask(answer, (id) => ({ kind: 'submit', firstId: id, commands: [command] }));
   }
 
-  /** `answer(true)`: the tree of this server may be looked at now. */
+  /** `answer(true)`: the tree of this server may be read now. */
   read(answer: (ok: true | undefined) => void): void {
     this.#ask(answer, (id) => ({ kind: 'read', ids: [id] }));
   }

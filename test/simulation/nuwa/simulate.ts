@@ -32,7 +32,7 @@ export interface SimulationReport {
   watched: number;
 }
 
-/** Of the shortest election timeout; clocks run apart by 15 % each way. */
+/** The lease as a share of the shortest election timeout; clocks run apart by 15 % each way. */
 const LEASE_SHARE = 0.6;
 /** How old what clients know of the group's members may be. */
 const LIST_MS = 50;

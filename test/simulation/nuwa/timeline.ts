@@ -1,4 +1,4 @@
-/** Virtual time: what is due next happens next; things due at the same moment happen in the order in which they were planned. */
+/** Virtual time: what is due next happens next; things due at the same time happen in the order in which they were planned. */
 export class Timeline {
   nowMs = 0;
   #order = 0;

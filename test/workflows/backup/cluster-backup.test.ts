@@ -124,7 +124,7 @@ describe('a backup', () => {
     });
   });
 
-  it('tells at once why it cannot go on, and goes on when that is mended', async () => {
+  it('tells at once why it cannot go on, and goes on when that is fixed', async () => {
     let isFull = true;
     const saveChunks: Activities['saveChunks'] = async ({ position }) => {
       if (isFull) throw ApplicationFailure.create({ nonRetryable: true, type: FIXABLE, message: 'the disk is full' });

@@ -266,7 +266,7 @@ describe('dayuRollout', () => {
     expect(deploys(trace)).toHaveLength(4);
   });
 
-  it('holds at a failed gate when told so, tries the node again on resume, and needs no more room for it', async () => {
+  it('holds at a failed gate when told so, tries the node again on resume, and needs no more capacity for it', async () => {
     let broken = true;
     const onOrder = ({ kind, node }: Order): void => {
       if (kind === 'deploy' && node === 'node-2' && broken) throw failing('Unhealthy', 'not yet');

@@ -22,7 +22,7 @@ it('waits for a running rollout with a history that does not grow, and says what
   const message = async () => (await handle.query<NodesProgress>('progress')).nodes[LEAVING]!.message;
   await expect.poll(message).toBe('waiting for a rollout to end: rollout-web has locked web');
   const events = async (): Promise<number> => (await handle.fetchHistory()).events!.length;
-  // The activity that waits looks every 2 s. It has started when somebody looks for the second time.
+  // The activity that waits polls every 2 s. It has started when it polls for the second time.
   await expect.poll(() => shrinking.looks).toBe(2);
   const before = await events();
   await expect.poll(() => shrinking.looks).toBe(3);

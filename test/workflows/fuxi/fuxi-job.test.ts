@@ -11,7 +11,7 @@ import { noProgress } from '../../../services/fuxi/core/progress.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { openStage, play, type RunBatch, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
 
-/** On a busy machine a backup would start now and then, and another attempt win. */
+/** On a busy host a backup would start now and then, and another attempt win. */
 const backup = { enabled: false };
 const wordCount = {
   name: 'wordcount',

@@ -49,7 +49,7 @@ describe('a real cluster and a real Temporal', () => {
     await stage?.close();
   });
 
-  it('much that is lacking is mended by a workflow that a worker starts, while the control loop copies nothing, and each byte once', async () => {
+  it('much that is lacking is repaired by a workflow that a worker starts, while the control loop copies nothing, and each byte once', async () => {
     const { client } = stage.environment;
     await Promise.all(Array.from({ length: 24 }, (_, i) => cluster.pangu.writeFile(`/file-${i}`, randomBytes(256 * KIB), { replicas: 3 })));
     const { bytes: lost } = (await master.servers({})).servers.find(({ node }) => node === 'n3')!;

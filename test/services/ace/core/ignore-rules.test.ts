@@ -22,7 +22,7 @@ function keptByGit(files: Record<string, string>): string[] {
   }
 }
 
-/** As `findSources` walks: the rules of each directory count below it, and nothing in an ignored directory is looked at. */
+/** As `findSources` walks: the rules of each directory count below it, and nothing in an ignored directory is read. */
 function keptByUs(files: Record<string, string>, paths: readonly string[]): string[] {
   return paths.filter((path) => {
     let rules = noRules();

@@ -104,7 +104,7 @@ test('columns may differ only in capitals, and their names may have commas', asy
   expect((await ask([file], 'select ("b, c").x from t', { columns })).rows).toEqual([[2]]);
 });
 
-test('rows tell their place in the table', async () => {
+test('rows tell their position in the table', async () => {
   const file = await written(40_000);
   const places: TableColumn[] = [
     { name: 'file', type: 'BIGINT', key: 'file_index', isVirtual: true },

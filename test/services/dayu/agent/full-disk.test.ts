@@ -27,7 +27,7 @@ describe.skipIf(lacks('the right to mount', mounted))('on a full disk', () => {
     await rm(disk, { recursive: true, force: true });
   });
 
-  test('a deployment is refused before anything is stopped, leaves nothing, and succeeds when there is room', async () => {
+  test('a deployment is refused before anything is stopped, leaves nothing, and succeeds when there is space', async () => {
     const [running] = await node.deploy(await node.version('1.0.0'));
     const filler = join(disk, 'filler');
     await writeFile(filler, Buffer.alloc(3 * 1024 * 1024));

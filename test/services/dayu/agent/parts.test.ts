@@ -52,7 +52,7 @@ describe('a log', () => {
 });
 
 describe('waiting', () => {
-  test('for something to hold looks again at each change, and gives up in time or when it is told to', async () => {
+  test('for something to hold checks again at each change, and gives up in time or when it is told to', async () => {
     const changes = new Changes();
     let value: number | undefined;
     const waiting = changes.until(() => value, { signal: never, withinMs: 60_000 });
@@ -68,7 +68,7 @@ describe('waiting', () => {
     await expect(changes.until(() => assertFails(), { signal: never, withinMs: 60_000 })).rejects.toThrow('it fails');
   });
 
-  test('takes less time from the moment when there is a hurry', async () => {
+  test('takes less time once there is a hurry', async () => {
     const forever = new Promise(() => {});
     const hurry = new AbortController();
     const startedMs = performance.now();
@@ -84,7 +84,7 @@ function assertFails(): undefined {
   throw new Error('it fails');
 }
 
-describe('a place in Nuwa', () => {
+describe('a registration in Nuwa', () => {
   /** A registrar that is away for the first calls. */
   function nuwaAwayFor(calls: number) {
     const stands: string[] = [];

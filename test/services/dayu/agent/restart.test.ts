@@ -109,7 +109,7 @@ test('a note of a process that is long gone adopts nobody, and what is wanted is
   expect([process.pid, running.pid]).not.toContain(seen!.pid);
 });
 
-test('what an instance left in its process group ends with it, also when it ended while no agent looked', async () => {
+test('what an instance left in its process group ends with it, also when it ended while no agent was watching', async () => {
   const file = join(node.directory, 'child');
   const role = { command: ['sh', '-c', `sleep 1000 & echo $! >${file}; wait`], ports: {}, health: { command: ['test', '-s', file] } };
   const { child, running } = await agentProcess(await node.version('1.0.0', { role }));
@@ -205,7 +205,7 @@ test('an agent that lets go leaves its instances running and registered, and the
   await expect.poll(() => seen.at(-1)?.kind).toBe('deleted');
   watching.abort();
   await watched;
-  // Until the service was removed, each entry was replaced in one transaction, so nobody who looked found none.
+  // Until the service was removed, each entry was replaced in one transaction, so no reader found it missing.
   const revisions = (kind: string): number[] => seen.filter((event) => event.kind === kind).map(({ revision }) => revision);
   expect(revisions('created')).toEqual(
     revisions('deleted')

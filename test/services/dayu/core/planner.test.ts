@@ -92,7 +92,7 @@ describe('plan', () => {
     });
     const returned = { ...counted, placements, assignment: { ...assignment, lost: { web: 1 } } };
     expect(plan(rollout(), returned)).not.toHaveProperty('lost');
-    // Those that have room start, unless all nodes are there.
+    // Those that have capacity start, unless all nodes are there.
     expect(plan(rollout(), { ...counted, placements, missing: { web: 1 } }).waves).toHaveLength(1);
     expect(() => plan(rollout(), { ...counted, missing: { web: 1 } })).toThrow('no node has capacity for 1 of web');
     expect(() => plan(rollout({ targets: { nodes: ['node-1'] } }), counted)).toThrow('leave out "targets"');

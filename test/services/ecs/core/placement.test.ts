@@ -41,7 +41,7 @@ describe('the engine', () => {
     expect(() => enginesFor('x', { isBootable: true }, 'container')).toThrow('x has no ext4 file system');
   });
 
-  test('of a machine can get better at a boot, but never worse', () => {
+  test('of a guest can get better at a boot, but never worse', () => {
     expect(ENGINES.map(enginesAfter)).toEqual([['kvm'], ['container'], ['kvm', 'emulation']]);
   });
 
@@ -72,7 +72,7 @@ describe('the nodes', () => {
     expect(placeGuests(nodes, wanted({ siblings })).nodes).toEqual(['c']);
   });
 
-  test('must have room for the whole group', () => {
+  test('must have capacity for the whole group', () => {
     expect(() => placeGuests([node('a', 'r', { room: 2 })], wanted({ count: 3 }))).toThrow('there is capacity for 2 of 3 guests');
   });
 

@@ -26,7 +26,7 @@ describe('rules', () => {
     expect(withoutNames(both.ports, ['web'])).toEqual([{ port: 80, from: [], routerPort: 8080 }]);
   });
 
-  test('name machines or groups, and a port at the router is not open to machines', () => {
+  test('name guests or groups, and a port at the router is not open to guests', () => {
     const ports = [
       { port: 22, from: [], routerPort: 10_000 },
       { port: 5432, from: ['web'] },
@@ -52,7 +52,7 @@ test('the end of a rule finds the others that keep its port open', () => {
   ]);
 });
 
-test('each machine gets a network of its own', () => {
+test('each guest gets a network of its own', () => {
   const taken = new Set<string>();
   for (let i = 0; i < 65; i++) taken.add(freeAddress(taken));
   expect([...taken].slice(-2).map((address) => [gatewayOf(address), address])).toEqual([
@@ -62,7 +62,7 @@ test('each machine gets a network of its own', () => {
 });
 
 describe('documents', () => {
-  test('refuse the address of a machine, which would lead into the network of the node', () => {
+  test('refuse the address of a guest, which would lead into the network of the node', () => {
     const isTaken = (to: string) => ruleSchema.safeParse({ machine: 'dev', allow: true, port: 80, to }).success;
     expect(['10.99.0.6', '10.99.3.0/24', '10.98.0.6', '10.0.0.0/8'].map(isTaken)).toEqual([false, false, true, true]);
   });

@@ -38,7 +38,7 @@ describe('the state', () => {
     ...more,
   });
 
-  test('is unknown while the keeper does not answer, also if the machine should stop', () => {
+  test('is unknown while the keeper does not answer, also if the guest should stop', () => {
     for (const wanted of ['running', 'stopped'] as const) expect(stateOf(machineOf('dev', { wanted }), undefined)).toBe('unknown');
     expect(problemsOf(machineOf('dev'), undefined, 0)).toEqual([expect.stringMatching(/^its keeper on n1 does not answer/)]);
   });
@@ -67,7 +67,7 @@ describe('a quota', () => {
     machineOf('c', { quotaGroup: 'labour' }),
   ];
 
-  test('counts the parts of a group, stopped machines and snapshots', () => {
+  test('counts the parts of a group, stopped guests and snapshots', () => {
     expect(quotaUsageOf('lab', all)).toEqual({ machines: 2, cpu: 0.3, memoryMiB: 2048, diskBytes: 21 * GIB });
     expect(() => assertQuotas({ lab: { cpu: 0.3 } }, [], all)).not.toThrow();
     expect(() => assertQuotas({ lab: { diskBytes: 20 * GIB } }, [], all)).toThrow(

@@ -89,7 +89,7 @@ test('requests wait while the only replica is away, longer than Pangu would, and
   expect([await start(), a.disk.wait]).toEqual(['new', undefined]);
 });
 
-test('growing waits at a quota until there is room, and never shrinks', async () => {
+test('growing waits at a quota until there is space, and never shrinks', async () => {
   await cluster.pangu.mkdir('/small');
   await cluster.pangu.setQuota('/small', { bytes: 2 * BYTES });
   const a = (await newDisk('/small/disk')).keeper('a');

@@ -27,7 +27,7 @@ function problems(change: (document: Anything) => void): string[] {
 }
 
 describe('parseJob', () => {
-  it('sends commands that must be separated from their node to nodes with a fence', () => {
+  it('sends commands that must be separated from their node to nodes with a sandbox', () => {
     const document = wordCount() as Anything;
     Object.assign(document.tasks.reduce, { network: false, labels: { disk: 'ssd' } });
     const parsed = parseJob(document) as Anything;

@@ -110,7 +110,7 @@ describe('TaskMaster', () => {
     });
   });
 
-  it('fails at once on what no attempt can mend', () => {
+  it('fails at once on what no attempt can fix', () => {
     const task = master();
     task.grant([container(1)]);
     const [batch] = task.decide(0).start;
@@ -157,7 +157,7 @@ describe('TaskMaster', () => {
     expect(task.decisions.map((decision) => decision.rule)).toEqual(['backup', 'first-wins']);
   });
 
-  it('asks for a container on another node when a straggler has no place for its backup', () => {
+  it('asks for a container on another node when a straggler has no container for its backup', () => {
     const task = master({ count: 2 });
     task.grant([container(1), container(2)]);
     const [a] = task.decide(0).start;
@@ -210,7 +210,7 @@ describe('TaskMaster', () => {
     expect(task.decide(4_000).exchange).toMatchObject({ want: 3 });
   });
 
-  it('begins an attempt again at once when the loss that it met was mended meanwhile', () => {
+  it('begins an attempt again at once when the loss that it met was repaired meanwhile', () => {
     const task = master({ count: 2 });
     task.grant([container(1), container(2)]);
     const [a, b] = task.decide(0).start;

@@ -45,7 +45,7 @@ function taskFrom({ int }: Random): TaskOptions {
   };
 }
 
-/** What must hold at every moment. */
+/** What must hold at all times. */
 function assertBooks({ pool }: SharedCluster): void {
   for (const { id, free } of pool.nodes.values())
     if (free.cpu < -1e-9 || free.memoryMiB < -1e-9) throw new Error(`${id} has too little: ${JSON.stringify(free)}`);
@@ -180,7 +180,7 @@ test('groups do not take back from each other for ever', () => {
   });
 });
 
-test('after a restart of FuxiMaster the books are the same', () => {
+test('after a restart of FuxiMaster the allocations are the same', () => {
   underSeed((seed) => {
     const cluster = run(seed, () => {});
     const booksOf = () => [...cluster.pool.containers.values()].map(({ id, node, requester }) => `${id} ${node} ${requester}`);

@@ -72,7 +72,7 @@ test('close drops what was not sent', async () => {
   expect({ taken: workflows.taken('a'), gone }).toEqual({ taken: [], gone: [] });
 });
 
-test('a signal that comes in the very moment in which the last one was taken is sent too', async () => {
+test('a signal that comes just as the last one is taken is sent too', async () => {
   for (let turns = 0; turns < 12; turns++) {
     const workflows = new MemoryWorkflows(['a']);
     const { outbox } = outboxOver(workflows);

@@ -46,7 +46,7 @@ describe('instances of a service', () => {
     expect(placed(drained, web(4), present)).toEqual({ a1: 1, b1: 1, b2: 1, c1: 1 });
   });
 
-  test('go first to nodes where no job has to make room', () => {
+  test('go first to nodes where no job has to make capacity', () => {
     const pool = cluster();
     ask(pool, 'job', { want: 5, resources: { cpu: 2, memoryMiB: 64, virtual: {} } });
     scheduled(pool);
@@ -55,7 +55,7 @@ describe('instances of a service', () => {
     expect(Object.keys(placed(pool, web(6, { cpu: 2 })))).toHaveLength(6);
   });
 
-  test('with a fixed port are alone on their node, and what has no room is counted', () => {
+  test('with a fixed port are alone on their node, and what has no capacity is counted', () => {
     expect(placeServices(cluster(), [web(8, { onePerNode: true })], {})).toMatchObject({ missing: { web: 2 } });
     expect(placeServices(cluster(), [web(13)], {}).missing).toEqual({ web: 1 });
     expect(placeServices(cluster(), [web(12)], {}).missing).toEqual({});

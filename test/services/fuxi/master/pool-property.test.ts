@@ -50,7 +50,7 @@ test('no node is over-committed and no container is in two hands, whatever is la
   expect(restarts).toBeGreaterThan(SEEDS);
 });
 
-test('once messages arrive, every equal is served, all work gets done and the books agree with what TaskMasters hold', () => {
+test('once messages arrive, every equal is served, all work gets done and the allocations agree with what TaskMasters hold', () => {
   for (let seed = 0; seed < SEEDS / 2; seed++)
     underSeed(seed, (world) => {
       for (let step = 0; step < STEPS; step++) world.step();
@@ -60,7 +60,7 @@ test('once messages arrive, every equal is served, all work gets done and the bo
     });
 });
 
-test('after a restart in the middle of work the books are again what TaskMasters hold', () => {
+test('after a restart in the middle of work the allocations are again what TaskMasters hold', () => {
   let held = 0;
   for (let seed = 0; seed < SEEDS / 2; seed++)
     underSeed(seed, (world) => {

@@ -32,7 +32,7 @@ interface TaskMaster {
 
 /**
  * One FuxiMaster, its nodes and its TaskMasters, with everything between them delayed, repeated and reordered by a seed.
- * `held` is the truth that the books must follow: what TaskMasters hold or are about to be told that they hold.
+ * `held` is the truth that the allocations must follow: what TaskMasters hold or are about to be told that they hold.
  */
 export class PoolWorld {
   pool: Pool;

@@ -120,7 +120,7 @@ describe('which node it gets', () => {
       return pool;
     };
 
-    test('it waits a moment, in which others can take what is free', () => {
+    test('it waits briefly, in which others can take what is free', () => {
       const pool = busyPool();
       ask(pool, 'waits', others);
       expect(schedule(pool, 0)).toEqual({ effects: [], wakeAtMs: LOCALITY_WAIT_MS });
@@ -271,7 +271,7 @@ describe('when a node goes', () => {
     expect(lost(effects).map((signal) => signal.containers)).toEqual([a!.map(({ id }) => id), b!.map(({ id }) => id)]);
   });
 
-  test('a Tubo that started anew has lost them too, and its node has room again', () => {
+  test('a Tubo that started anew has lost them too, and its node has capacity again', () => {
     const pool = poolOf({ 'node-1': 1 });
     ask(pool, 'a');
     scheduled(pool);
@@ -280,7 +280,7 @@ describe('when a node goes', () => {
     expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
   });
 
-  test('new figures of the same Tubo change the room only', () => {
+  test('new figures of the same Tubo change the capacity only', () => {
     const pool = poolOf({ 'node-1': 1 });
     ask(pool, 'a', { want: 2 });
     scheduled(pool);
@@ -387,7 +387,7 @@ describe('after a restart', () => {
 describe('why a request waits', () => {
   const why = (pool: ReturnType<typeof poolOf>) => waiting(pool).map((entry) => entry.why);
 
-  test('says what it needs, what nodes have, and its place', () => {
+  test('says what it needs, what nodes have, and its position in the queue', () => {
     const pool = poolOf({ 'node-1': 2, 'node-2': 3 });
     ask(pool, 'urgent', { want: 2, priority: 9 });
     scheduled(pool);

@@ -45,7 +45,7 @@ describe('what services take of a node', () => {
     expect(cluster.held('long')).toBe(4);
     cluster.runUntil(GRACE_MS + 1_000);
     expect([cluster.held('long'), cluster.tasks.get('long')!.killed]).toEqual([3, 1]);
-    // The room is the service's, and not that of the next job.
+    // The capacity is the service's, and not that of the next job.
     expect(cluster.pool.nodes.get('a')!.free.cpu).toBe(0);
   });
 

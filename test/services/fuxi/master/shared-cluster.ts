@@ -7,7 +7,7 @@ import { exchangeOf } from './pool-builders.ts';
 
 export interface TaskOptions extends Partial<Pick<FullExchange, 'quotaGroup' | 'priority' | 'resources' | 'gang' | 'labels'>> {
   instances: number;
-  /** Of each instance. */
+  /** Duration of each instance. */
   ms: number;
   /** Give each container back after one instance. */
   returns?: boolean;

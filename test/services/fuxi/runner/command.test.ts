@@ -302,7 +302,7 @@ describe('a package', () => {
     return `pangu://test/packages/${name}`;
   }
 
-  test('lies in the working directory, and its own files come before those of the machine', async () => {
+  test('lies in the working directory, and its own files come before those of the host', async () => {
     const path = await pack('one.tgz', { true: '#!/bin/sh\ncat words; echo "$@"\n', words: 'from the package\n' });
     const job = await node.job();
     const output = { kind: 'files', directory: await job.directory('t') } as const;

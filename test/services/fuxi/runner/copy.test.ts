@@ -10,7 +10,7 @@ let data: string;
 let shared: SharedFiles;
 let node: NodeUnderTest;
 let round = 0;
-/** Of the current test, in Pangu and outside. */
+/** The current test's own directory, in Pangu and outside. */
 let own: string;
 beforeAll(async () => {
   data = await mkdtemp(join(tmpdir(), 'feitian-test-copy-'));

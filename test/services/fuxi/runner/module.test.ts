@@ -167,7 +167,7 @@ describe('a module that is not there', () => {
     return `${failure.code}: ${failure.message}`;
   };
 
-  test('is told by name and place', async () => {
+  test('is told by name and location', async () => {
     expect(await message('nowhere.ts#map')).toMatch(/^ProgramNotFound: there is no nowhere\.ts in \/.*examples$/);
     expect(await message('pangu://test/nowhere.ts#map')).toMatch(/^ProgramNotFound: .*nowhere\.ts/);
   });

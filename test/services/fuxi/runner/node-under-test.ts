@@ -80,7 +80,7 @@ export async function startNodeUnderTest(
   process.env.FEITIAN_BUILD = dirname(await compile.compiledMain());
   const cluster = await startPanguCluster(options);
   const { sharedDirectories = [], fence = false } = options;
-  // Inside a fence, programs have a /tmp of their own.
+  // Inside a sandbox, programs have a /tmp of their own.
   const dataDir = await mkdtemp(join(fence ? '/var/tmp' : tmpdir(), 'feitian-test-tubo-'));
   if (fence) await chmod(dataDir, 0o755);
   const told: NodeUnderTest['told'] = [];

@@ -17,7 +17,7 @@ function keysOf(entries: Entry[]): Keys {
 
 const PARTITIONS = 3;
 
-/** Few letters and shared beginnings, so that keys are often equal or one the beginning of the other; zero bytes among them. */
+/** Few distinct characters and shared beginnings, so that keys are often equal or one the beginning of the other; zero bytes among them. */
 const key = fc.oneof(
   fc.array(fc.constantFrom(0, 1, 97, 255), { maxLength: 9 }),
   fc.array(fc.constantFrom(97, 98), { maxLength: 3 }).map((end) => [...Buffer.from('a long beginning'), ...end]),

@@ -186,7 +186,7 @@ test('a function that hangs ends with its query', async () => {
   await expect.poll(() => existsSync(`/proc/${pid}`)).toBe(false);
 });
 
-describe.skipIf(lacksRoot())('inside a fence', () => {
+describe.skipIf(lacksRoot())('inside a sandbox', () => {
   let fenced: NodeUnderTest;
   beforeAll(async () => {
     fenced = await startNodeUnderTest({ fence: true });

@@ -5,7 +5,7 @@ import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runn
 
 const hasGroups = process.getuid?.() === 0 && (await openControlGroups()) !== undefined;
 
-describe.skipIf(lacks('cgroup v2', hasGroups))('with control groups, inside a fence', () => {
+describe.skipIf(lacks('cgroup v2', hasGroups))('with control groups, inside a sandbox', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });

@@ -50,7 +50,7 @@ describe.each([
   });
 });
 
-describe.skipIf(lacksRoot())('with a fence, a program', () => {
+describe.skipIf(lacksRoot())('with a sandbox, a program', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });

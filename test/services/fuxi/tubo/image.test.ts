@@ -98,7 +98,7 @@ describe.skipIf(lacksRoot())('in an image', () => {
   });
 });
 
-test('without a fence, an image and a task without the network are refused with the reason', async () => {
+test('without a sandbox, an image and a task without the network are refused with the reason', async () => {
   const node = await startNodeUnderTest();
   const job = await node.job();
   const missing = 'of a task needs a node with a sandbox, and this node has none: start its Tubo as root with --sandbox';

@@ -9,7 +9,7 @@ import { claimUsers, openSandbox, UIDS_PER_NODE } from '../../../../services/fux
 import { lacksLinux, lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
-test.skipIf(lacksLinux())('Tubos of one machine claim different users, and claims end with their process', async () => {
+test.skipIf(lacksLinux())('Tubos of one host claim different users, and claims end with their process', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-users-'));
   // Other tests run programs as some of these users at the same time.
   const claim = () => claimUsers(directory, async () => false);
@@ -42,14 +42,14 @@ test.skipIf(lacksRoot())('ids that others use are not claimed: those of processe
   await rm(directory, { recursive: true });
 });
 
-test('a fence needs root, and directories that other users can reach', async () => {
+test('a sandbox needs root, and directories that other users can reach', async () => {
   if (lacksRoot()) return await expect(openSandbox('/')).rejects.toThrow('root');
   const closed = await mkdtemp(join(tmpdir(), 'feitian-closed-'));
   await expect(openSandbox(closed)).rejects.toThrow(`${closed} is closed to them`);
   await rm(closed, { recursive: true });
 });
 
-describe.skipIf(lacksRoot())('inside a fence', () => {
+describe.skipIf(lacksRoot())('inside a sandbox', () => {
   let node: NodeUnderTest;
   beforeAll(async () => {
     node = await startNodeUnderTest({ fence: true });

@@ -55,7 +55,7 @@ describe('a breaker', () => {
 
   test('opens when half of 20 tries within 10 s failed, though never three in a row', () => {
     const alternating = Array.from({ length: 20 }, (_, i): Step => [i * 400, i % 2 ? 'answered' : 'broke']);
-    expect(run(alternating).kind).toBe('closed'); // 10 of 20, and the last was an answer: failures are what is looked at
+    expect(run(alternating).kind).toBe('closed'); // 10 of 20, and the last was an answer: failures are what is counted
     expect(run([...alternating, [8_000, 'broke']]).kind).toBe('open');
     const slowly = alternating.map(([atMs, what]): Step => [atMs * 10, what]);
     expect(run([...slowly, [80_000, 'broke']]).kind).toBe('closed');

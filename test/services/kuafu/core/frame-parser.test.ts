@@ -93,7 +93,7 @@ test('a stream cut into any pieces gives the same frames', () => {
   );
 });
 
-test('an attachment under way can be read straight into its place', () => {
+test('an attachment under way can be read straight into its buffer', () => {
   const attachment = bytes(1_000, 2);
   const stream = Buffer.concat([
     encode(FRAME_KINDS.reply, 1, bytes(5, 1), attachment),

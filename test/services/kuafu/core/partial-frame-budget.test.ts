@@ -38,7 +38,7 @@ test('headers alone take half of the bound at most, and memory beyond grows with
   expect(account.bytes).toBe(0);
 });
 
-test('strangers, however many, take no room from those who were let in, nor from each other for good', () => {
+test('strangers, however many, take no buffer space from those who were let in, nor from each other for good', () => {
   const account = new PartialFrameBudget(8 * MIB);
   const fromStranger = () => new FrameParser(() => {}, { account, limits: UNAUTHENTICATED_LIMITS });
   const strangers = Array.from({ length: 100 }, fromStranger);
@@ -49,7 +49,7 @@ test('strangers, however many, take no room from those who were let in, nor from
   known.push(headerOf(0, 8 * MIB));
   expect(known.target(1)).toBeDefined();
   expect(account.bytes).toBeGreaterThan(MIB);
-  // One of them is let in: what it has sent counts with the others', or goes where there is no room for it.
+  // One of them is let in: what it has sent counts with the others', or goes where there is no buffer space for it.
   known.stop();
   strangers[0]!.limits = FRAME_LIMITS;
   for (const parser of strangers.slice(1)) parser.stop();
@@ -60,7 +60,7 @@ test('strangers, however many, take no room from those who were let in, nor from
   expect(account.bytes).toBe(0);
 });
 
-test('a frame that finds no room is read to its end, told, and the next one is whole', () => {
+test('a frame that finds no buffer space is read to its end, told, and the next one is whole', () => {
   const account = new PartialFrameBudget(2 * MIB);
   const frames: number[] = [];
   const dropped: [FrameHeader, string][] = [];
@@ -113,7 +113,7 @@ test('the bytes of a body never go where its attachment belongs', () => {
   expect(frames[0]!.attachment.equals(attachment)).toBe(true);
 });
 
-test('whatever the pieces and the room, each frame comes whole or is told as dropped, in order, and the account ends at 0', () => {
+test('whatever the pieces and the buffer space, each frame comes whole or is told as dropped, in order, and the account ends at 0', () => {
   fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(600_000), fc.nat(900_000)), { minLength: 1, maxLength: 5 }),

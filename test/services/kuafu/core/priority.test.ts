@@ -8,7 +8,7 @@ test.each([
   [16, 8, 15, 16],
   [2, 1, 2, 2],
   [1, 1, 1, 1],
-])('of a bound of %i low calls find room up to %i, normal ones to %i, high ones to %i', (bound, low, normal, high) => {
+])('of a bound of %i low calls find capacity up to %i, normal ones to %i, high ones to %i', (bound, low, normal, high) => {
   expect(PRIORITIES.map((priority) => limitForPriority(bound, priority))).toEqual([low, normal, high]);
 });
 

@@ -26,7 +26,7 @@ describe('a channel goes', () => {
   });
 });
 
-describe('for another machine a proxy opens', () => {
+describe('for another host a proxy opens', () => {
   const ports = [
     { from: 7000, to: 7999 },
     { from: 9000, to: 9000 },

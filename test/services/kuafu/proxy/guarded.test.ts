@@ -13,7 +13,7 @@ import { TestAuthority, TestMaterial } from '../certificates.ts';
 import { TestGuard, TestIdentity } from '../guard-under-test.ts';
 import { guardedService } from '../guarded.ts';
 
-/** Proxies of two machines that speak TLS to each other and ask each other who they are, and a server behind the far one that asks its callers. */
+/** Proxies of two hosts that speak TLS to each other and ask each other who they are, and a server behind the far one that asks its callers. */
 const HERE = '127.0.1.11';
 const THERE = '127.0.1.12';
 const CLUSTER = 'local';

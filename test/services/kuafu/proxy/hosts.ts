@@ -13,7 +13,7 @@ export type FromProxy =
   | { known: number }
   | { channels: number; clientConnections: number; serverConnections: number };
 
-/** Machines on one: each has a host of its own within 127.0.0.0/8, and a proxy in a process of its own. */
+/** Simulates several hosts on one: each has its own address within 127.0.0.0/8, and a proxy in its own process. */
 export class Machines {
   readonly #directory = mkdtempSync(join(tmpdir(), 'kuafu-proxy-'));
   readonly all: Machine[];
@@ -44,7 +44,7 @@ export class Machines {
 export class Machine {
   readonly name: string;
   readonly host: string;
-  /** What clients on this machine go through. */
+  /** What clients on this host go through. */
   readonly proxy: string;
   #child: ChildProcess | undefined;
   #address = '';

@@ -4,7 +4,7 @@ import { startProxy } from '../../../../services/kuafu/proxy/proxy.ts';
 import type { FromProxy, ToProxy } from './hosts.ts';
 
 /**
- * The proxy of a machine as a process: `proxy-process.ts <host> <local address> <listen>`. Its parent tells it which other machines there are, and may ask it
+ * The proxy of a host as a process: `proxy-process.ts <host> <local address> <listen>`. Its parent tells it which other hosts there are, and may ask it
  * what it counts; SIGTERM stops it.
  */
 const [host, local, listen] = process.argv.slice(2) as [string, string, string];

@@ -44,13 +44,13 @@ function newClient(options: KuafuClientOptions = {}) {
   return client;
 }
 
-/** A proxy hears of a channel's end a moment after its process does. */
+/** A proxy hears of a channel's end shortly after its process does. */
 async function untilChannels(machine: Machine, channels: number): Promise<void> {
   await expect.poll(async () => (await machine.count()).channels, { interval: 20 }).toBe(channels);
 }
 
 describe('the way through the proxies', () => {
-  test('is one connection between two machines, however many processes and servers there are', async () => {
+  test('is one connection between two hosts, however many processes and servers there are', async () => {
     const servers = await Promise.all([1, 2, 3].map((i) => startServer({}, `server ${i}`)));
     const clients = [1, 2, 3, 4].map(() => newClient());
     for (const client of clients)
@@ -67,7 +67,7 @@ describe('the way through the proxies', () => {
     expect(statSync(pathOf(here)).mode & 0o777).toBe(0o600);
   });
 
-  test('is not taken to what is on this machine', async () => {
+  test('is not taken to what is on this host', async () => {
     const { server } = await startServer({ address: 'tcp://127.0.0.1:0' });
     expect(await newClient().service(echoService, server.address).who({})).toEqual({ who: 'there' });
     expect((await here.count()).channels).toBe(0);
@@ -144,7 +144,7 @@ function openRaw(address: string): Socket {
   return socket;
 }
 
-/** Nothing tells that nothing more will happen, so it is looked at until several looks saw the same. */
+/** Nothing tells that nothing more will happen, so it is polled until several polls saw the same. */
 async function untilStill(look: () => number): Promise<void> {
   let seen = -1;
   let looks = 0;
@@ -160,7 +160,7 @@ async function untilStill(look: () => number): Promise<void> {
 const pathOf = ({ proxy }: Machine): string => proxy.slice('unix://'.length);
 
 describe('what a proxy does not open', () => {
-  test('for another machine: anything but its own hosts', async () => {
+  test('for another host: anything but its own addresses', async () => {
     const client = createKuafuClient();
     cleanups.push(() => client.close());
     const { server } = await startServer({ address: 'tcp://127.0.0.1:0' });

@@ -23,7 +23,7 @@ const queued = (path: string, count: number): Promise<void> =>
   expect.poll(async () => (await a.list(path).catch(() => ({ children: [] }))).children.length).toBe(count);
 
 describe('a lock', () => {
-  test('is not held by a process that stood still, from its first look on', async () => {
+  test('is not held by a process that stood still, from its first check on', async () => {
     const ttlMs = 1_000;
     const client = await group.client({ ttlMs });
     const held = await client.lock('/still');
@@ -89,7 +89,7 @@ describe('a lock', () => {
     await (await reader.promise).release();
   });
 
-  test('that is waited for no longer leaves no node, at whatever moment the caller gives up', async () => {
+  test('that is waited for no longer leaves no node, at whatever time the caller gives up', async () => {
     const first = await a.lock('/l');
     for (let turns = 0; turns < 25; turns++) {
       const stop = new AbortController();

@@ -29,7 +29,7 @@ beforeEach(async () => {
 });
 afterEach(() => group.close());
 
-describe('who may not look', () => {
+describe('who may not read', () => {
   test('for the instances of a service is told so at once, and finds them once it may', async () => {
     await nuwa.register('demo', 'one', { address: 'tcp://127.0.0.1:1' });
     deny(true);

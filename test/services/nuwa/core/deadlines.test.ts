@@ -41,7 +41,7 @@ describe('deadlines', () => {
     }
   });
 
-  it('are looked at about once per deadline, not once per look', () => {
+  it('are checked about once per deadline, not once per poll', () => {
     const deadlines = new Deadlines<number>(100);
     const at = new Map<number, number>();
     for (let key = 0; key < 1_000; key++) {
@@ -59,7 +59,7 @@ describe('deadlines', () => {
     expect(looks).toBeLessThanOrEqual(12 * 1_000);
   });
 
-  it('that are due and more than were asked for come at the next look', () => {
+  it('that are due and more than were asked for come at the next poll', () => {
     const deadlines = new Deadlines<number>(100);
     for (let key = 0; key < 10; key++) deadlines.schedule(key, key);
     const take = (): number[] => {
@@ -70,7 +70,7 @@ describe('deadlines', () => {
     expect([take(), take(), take(), take()]).toEqual([[0, 1, 2, 3], [4, 5, 6, 7], [8, 9], []]);
   });
 
-  it('that moved and are more than may be looked at wait, and keep none that is due from coming at last', () => {
+  it('that moved and are more than may be checked wait, and keep none that is due from coming at last', () => {
     const deadlines = new Deadlines<number>(100);
     for (let key = 0; key < 1_000; key++) deadlines.schedule(key, 0);
     const at = (key: number): number => (key === 900 ? 50 : 10_000);

@@ -3,7 +3,7 @@ import { SessionClock } from '../../../../services/nuwa/core/session-clock.ts';
 import type { Session } from '../../../../services/nuwa/core/tree/state.ts';
 import { TreeScript } from './tree/script.ts';
 
-/** Sessions s1 and s2 with a TTL of 5 s; the clock is looked at every 100 ms. */
+/** Sessions s1 and s2 with a TTL of 5 s; the clock is polled every 100 ms. */
 const { state } = new TreeScript();
 const EVERY_MS = 100;
 
@@ -85,7 +85,7 @@ describe('sessions in time', () => {
     expect(due).toEqual(['s2']);
   });
 
-  it('by the hundred thousand are looked at when they are due, not at each look', () => {
+  it('by the hundred thousand are checked when they are due, not at each poll', () => {
     const script = new TreeScript();
     for (let i = 0; i < 100_000; i++) script.apply({ kind: 'openSession', session: `many-${i}`, ttlMs: 10_000, creator: 'many' });
     for (const session of ['s1', 's2']) script.apply({ kind: 'closeSession', session, why: 'closed' });

@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 afterEach(() => harness.close());
 
-/** A disk that has no room for a snapshot until it is said to. */
+/** A disk that has no space for a snapshot until it is said to. */
 function narrowDisk() {
   const disk = { full: true, looks: 0 };
   const files = {
@@ -29,8 +29,8 @@ function narrowDisk() {
   return { disk, options };
 }
 
-describe('a server that lags behind what others keep, and has no room for a snapshot', () => {
-  it('says so, tries again ever more seldom, is named by check in bounded time, and catches up when there is room', async () => {
+describe('a server that lags behind what others keep, and has no space for a snapshot', () => {
+  it('says so, tries again ever more seldom, is named by check in bounded time, and catches up when there is space', async () => {
     const servers = await harness.group(3);
     const leader = await leaderOf(servers);
     const away = servers.find((server) => server !== leader)!;

@@ -12,7 +12,7 @@ import { ProcessGroup } from './process-group.ts';
  */
 const FLOODERS = 40;
 const MIB = 1_048_576;
-/** On a machine that does nothing else it is a tenth of this. */
+/** On a host that does nothing else it is a tenth of this. */
 const ANSWER_MS_MAX = 3_000;
 
 let harness: Harness;

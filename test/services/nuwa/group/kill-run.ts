@@ -31,7 +31,7 @@ const PROBE_TIMEOUT_MS = 150;
 const TTL_MS = 5_000;
 
 /**
- * Time as a process has it that does not get the processor whenever it wants: so many ticks, each of which came late on a machine that does much else. The servers of
+ * Time as a process has it that does not get the processor whenever it wants: so many ticks, each of which came late on a host that does much else. The servers of
  * the group have no more of it than this process, and it is by theirs that their timeouts are kept.
  */
 class OwnTime {

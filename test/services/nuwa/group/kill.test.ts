@@ -23,7 +23,7 @@ describe(`three servers of which one after the other is killed or stopped under 
     const report = await killRun(group, { seconds: SECONDS, faultsMin: 2, seed: RUN_SEED });
     console.log(`seed ${RUN_SEED}: ${tell(report)}`);
     expect(report.problems).toEqual([]);
-    // How many there are in this time is the machine's affair.
+    // How many there are in this time depends on the host's speed.
     expect(report.acknowledged).toBeGreaterThan(20);
     for (const { ownMs } of report.faults) expect(ownMs).toBeLessThan(2 * ELECTION_MS);
   });

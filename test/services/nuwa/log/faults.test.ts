@@ -253,7 +253,7 @@ describe('a sync that fails once', () => {
 });
 
 describe('a full disk', () => {
-  test('met at any step ends writes with word of it, or only what was to be made aside; with room again all goes on, after a restart where writes had ended', async () => {
+  test('met at any step ends writes with word of it, or only what was to be made aside; with space again all goes on, after a restart where writes had ended', async () => {
     const steps = (await wholeLife()).length;
     const outcomes = { ended: 0, wentOn: 0, neverStarted: 0 };
     for (let step = 1; step <= steps; step++) {
@@ -279,7 +279,7 @@ describe('a full disk', () => {
         if (ended) {
           outcomes.ended++;
           const { underWay } = ledger;
-          // Room alone is not enough: nobody knows what is on the disk behind the last that was acknowledged.
+          // Space alone is not enough: nobody knows what is on the disk behind the last that was acknowledged.
           await expect(write(), where).rejects.toThrow(/^the log could not be written/);
           ledger.underWay = underWay;
         } else {

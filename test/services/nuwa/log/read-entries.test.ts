@@ -121,7 +121,7 @@ test('zeros that a segment was filled with ahead of its end are its end, whateve
   }
 });
 
-test('a gap, a torn end and a changed byte are refused, and the place is named', async () => {
+test('a gap, a torn end and a changed byte are refused, and the offset is named', async () => {
   writeSegment(1, [[entry(1, 1)], [entry(3, 1)]]);
   await expect(read([1], 0, 3)).rejects.toThrow(/log-0000000001: entry 3 follows 1/);
   await expect(read([1], 1, 3)).rejects.toThrow(/entry 3 follows 1/);

@@ -149,7 +149,7 @@ describe('a snapshot file', () => {
   });
 });
 
-describe('a damaged snapshot file is refused, the place named, with', () => {
+describe('a damaged snapshot file is refused, the offset named, with', () => {
   let whole: Buffer;
   const refused = async (where: string): Promise<void> => {
     await expect(loadSnapshot(at('s')), where).rejects.toThrow(LogDamage);

@@ -14,7 +14,7 @@ function back(bytes: Uint8Array): NodeRow[] {
 
 const PLAIN: NodeRow = ['/a', 'v', 0, 7, 7, 1_795_588_248_372, 1_795_588_248_372, 'c', null, 0, 0, 7, false, null, 0, null];
 
-/** PLAIN with the field at that place changed. */
+/** PLAIN with the field at that index changed. */
 const withField = (place: number, value: unknown): NodeRow => PLAIN.with(place, value as never) as NodeRow;
 
 test.each([

@@ -174,7 +174,7 @@ describe('a snapshot that cannot be made leaves all files as they were', () => {
     expect(await order(from)).toMatchObject({ index: 500 });
   });
 
-  test('where it is killed, at whatever moment', async () => {
+  test('where it is killed, at whatever time', async () => {
     const from = await longLog();
     const before = filesOf();
     for (const moment of ['at once', 'while it writes', 'when all is written'] as const) {

@@ -9,7 +9,7 @@ import { lacks } from '../../../helpers/requirements.ts';
 import { Harness } from '../harness.ts';
 import { openDoors } from './listeners.ts';
 
-/** Clients that others wrote, unchanged. Those that this machine cannot have are left out, and the test says so. */
+/** Clients that others wrote, unchanged. Those that this host cannot have are left out, and the test says so. */
 async function kazoo(): Promise<string | undefined> {
   const directory = join(await cacheDirectory(), 'kazoo');
   if (existsSync(join(directory, 'kazoo'))) return directory;

@@ -6,7 +6,7 @@ import { openDoors } from './listeners.ts';
 import { startRealZookeeper, zookeeperClassPath } from './real-zookeeper.ts';
 
 /**
- * What ZooKeeper itself said in a conversation about everything (3.8.0-11+deb12u2) is kept in conversation.txt, and the door is asked the same. With
+ * What ZooKeeper itself said in a conversation about everything (3.8.0-11+deb12u2) is kept in conversation.txt, and the listener is asked the same. With
  * REWRITE=1 ZooKeeper is asked anew, where it is installed (apt install zookeeper), and its answers are to be read as a diff.
  */
 const STORED = new URL('conversation.txt', import.meta.url);
@@ -19,7 +19,7 @@ interface Difference {
   here: RegExp;
 }
 
-/** Everything in which the door answers otherwise. Each is said on the door's page, too. */
+/** Everything in which the listener answers otherwise. Each is said on the listener's page, too. */
 const DIFFERENCES: readonly Difference[] = [
   {
     why: 'counters of sequential nodes count those that were made, not all changes of the children',
@@ -66,7 +66,7 @@ describe('a conversation about everything', () => {
       writeFileSync(STORED, `${(await converse(zookeeper.address)).join('\n').trim()}\n`);
     });
 
-  test('goes with the door as it goes with ZooKeeper, but for what is listed here', async () => {
+  test('goes with the listener as it goes with ZooKeeper, but for what is listed here', async () => {
     const [door] = await openDoors(harness, 1);
     const here = (await converse(door!)).join('\n').trim().split('\n');
     const stored = readFileSync(STORED, 'utf8').trim().split('\n');

@@ -36,7 +36,7 @@ describe('what Feitian keeps in the tree', () => {
   const at = (path: string) => (writer: Writer) => writer.string(path);
   const PATHS = ['/services', '/services/pangu-master/one', '/services/none', '/zhongkui/revoked', '/nodes', '/dayu/shrink', '/fuxi/epoch'];
 
-  test.each(PATHS)('%s cannot be read through the ZooKeeper door, whether it is there or not', async (path) => {
+  test.each(PATHS)('%s cannot be read through the ZooKeeper listener, whether it is there or not', async (path) => {
     for (const op of [OPS.exists, OPS.getData, OPS.getChildren, OPS.getChildren2]) {
       const { error } = await zk.request(op, (writer) => {
         writer.string(path);

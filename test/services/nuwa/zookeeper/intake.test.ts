@@ -69,7 +69,7 @@ describe('a connection', () => {
     expect(flow.heldBytes).toBe(600);
   });
 
-  it('waits for room by turns, and who waits for its own answers is in nobody’s way', () => {
+  it('waits for buffer space by turns, and who waits for its own answers is in nobody’s way', () => {
     const { flow, all } = clients(4, { heldBytesMax: 1_000, heldBytesAllMax: 300 * KIB });
     const [a, b, c, d] = all as [Client, Client, Client, Client];
     a.asks(2_000);
@@ -88,7 +88,7 @@ describe('a connection', () => {
     expect(flow.heldBytes).toBe(0);
   });
 
-  it('goes on with a request that it was given room for, however full it is, and only so long', () => {
+  it('goes on with a request that it was given buffer space for, however full it is, and only so long', () => {
     const { flow, all } = clients(2, { heldBytesMax: 1_000 * KIB, heldBytesAllMax: 300 * KIB, requestMsMax: 1_000 });
     const [a, b] = all as [Client, Client];
     a.begins(200 * KIB);

@@ -11,7 +11,7 @@ const MIB = 1024 * KIB;
 /** What comes with one read from a socket, which is handled whole. */
 const ONE_READ = 64 * KIB + 1_024;
 
-describe('what a door holds for clients is bounded', () => {
+describe('what a listener holds for clients is bounded', () => {
   let harness: Harness;
   beforeEach(() => {
     harness = new Harness();
@@ -69,7 +69,7 @@ describe('what a door holds for clients is bounded', () => {
     expect(await heldBytes(address)).toBe(0);
   });
 
-  test('requests that are begun and not ended take room from nobody for long', async () => {
+  test('requests that are begun and not ended take buffer space from nobody for long', async () => {
     const { address } = await openHeldDoor(harness, { flow: { heldBytesAllMax: 5 * MIB, requestMsMax: 200 } });
     const patient = await client(address);
     const begun = await Promise.all(Array.from({ length: 4 }, () => client(address)));
@@ -77,7 +77,7 @@ describe('what a door holds for clients is bounded', () => {
     packet.writeInt32BE(2 * MIB, 0);
     for (const zk of begun) zk.raw(packet);
     await eventually(async () => expect(await heldBytes(address)).toBe(2 * (2 * MIB + 4)));
-    // Larger than a read from a socket, so that it needs room, and there is none until those are gone.
+    // Larger than a read from a socket, so that it needs buffer space, and there is none until those are gone.
     const reply = patient.create('/whole', 'x'.repeat(MIB));
     await Promise.all(begun.map((zk) => zk.closed));
     expect((await reply).error).toBe(0);
@@ -160,7 +160,7 @@ describe('what a door holds for clients is bounded', () => {
   });
 });
 
-describe('a door whose reads are local', () => {
+describe('a listener whose reads are local', () => {
   test('asks the group for sync, and reads after it on the same connection wait for that', async () => {
     const harness = new Harness();
     try {

@@ -7,7 +7,7 @@ import { Harness } from '../harness.ts';
 import { openDoors } from './listeners.ts';
 import { figure, fourLetters, ZkClient } from './zk-client.ts';
 
-describe('the ZooKeeper door of three servers', () => {
+describe('the ZooKeeper listener of three servers', () => {
   const harness = new Harness();
   let doors: string[];
 

@@ -3,7 +3,7 @@ import type { NuwaGroup } from '../../../../services/nuwa/group/port.ts';
 import { type ListenerOptions, startZookeeperListener } from '../../../../services/nuwa/zookeeper/listener.ts';
 import type { Harness } from '../harness.ts';
 
-/** A group with a ZooKeeper door at each of its servers. @returns where they are. */
+/** A group with a ZooKeeper listener at each of its servers. @returns where they are. */
 export async function openDoors(harness: Harness, servers: number, options: Partial<ListenerOptions> = {}): Promise<string[]> {
   const group = await harness.group(servers);
   return await Promise.all(group.map((server) => openDoor(harness, server.group, options)));
@@ -25,7 +25,7 @@ export interface Held {
   readsAsked: number;
 }
 
-/** A door at a group of one that can be held. */
+/** A listener at a group of one that can be held. */
 export async function openHeldDoor(harness: Harness, options: Partial<ListenerOptions> = {}): Promise<{ address: string; held: Held }> {
   const [server] = await harness.group(1);
   const { group } = server!;

@@ -13,7 +13,7 @@ const NEEDED =
   /^(zookeeper|zookeeper-jute|slf4j-api|slf4j-simple|netty[\w-]*|metrics-core|snappy-java|commons-cli|commons-io|jackson[\w-]*|jline2?)\.jar$/;
 const READY_MS_MAX = 30_000;
 
-/** The class path of ZooKeeper, if this machine has it and a Java to run it. */
+/** The class path of ZooKeeper, if this host has it and a Java to run it. */
 export function zookeeperClassPath(): string | undefined {
   if (spawnSync('java', ['-version']).status !== 0 || !existsSync(join(JARS, 'zookeeper.jar'))) return undefined;
   return readdirSync(JARS)

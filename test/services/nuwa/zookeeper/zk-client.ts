@@ -35,7 +35,7 @@ export async function figure(address: string, name: string): Promise<number> {
   return Number(line.split('\t')[1]);
 }
 
-/** The wire protocol and nothing else: for exact looks at what the door sends, and in which order. */
+/** The wire protocol and nothing else: for exact checks of what the listener sends, and in which order. */
 export class ZkClient {
   readonly #socket: Socket;
   readonly closed: Promise<void>;

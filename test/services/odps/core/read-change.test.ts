@@ -150,6 +150,6 @@ test.each([
   ['create function f() returns text volatile', 34, 'the same'],
   ['create function f() returns text language python', 49, 'as and a program'],
   ['drop function f(text)', 16, 'without its parameters'],
-])('%s is refused with its place', (sql, position, message) => {
+])('%s is refused with its position', (sql, position, message) => {
   expect(() => readChange(sql)).toThrow(expect.objectContaining({ details: { position }, message: expect.stringContaining(message) }));
 });

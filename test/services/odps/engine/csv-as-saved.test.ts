@@ -100,7 +100,7 @@ test('points are no decimals where the decimal separator is a comma', async () =
   );
 });
 
-test('a file that is wrongly said to be UTF-8 loses no letters', async () => {
+test('a file that is wrongly said to be UTF-8 loses no characters', async () => {
   expect((await ask(`from read_csv(${await saved(western)}, encoding = 'utf-8')`)).rows).toEqual(['Köln|5 €']);
 });
 

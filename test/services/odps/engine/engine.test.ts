@@ -138,7 +138,7 @@ describe('mistakes', () => {
     ['select * from nothing', 'UnknownTable', 15],
     ["select * from 'pangu://test/w/none.csv'", 'UnknownTable', 15],
     ["select * from '/etc/hosts.csv'", 'UnknownTable', 15],
-  ])('name their place: %s', async (sql, code, position) => {
+  ])('name their position: %s', async (sql, code, position) => {
     expect(await failure(sql)).toMatchObject({ code, position });
   });
 

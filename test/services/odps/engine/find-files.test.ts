@@ -32,7 +32,7 @@ test.each([
   expect(found).toEqual(keys.map((key) => ({ path: `oss://photos/${key}`, size: 1, version: `v ${key}`, isFixed: true })));
 });
 
-test('a path without files is an error with its place', async () => {
+test('a path without files is an error with its position', async () => {
   const missing = findFiles(services, { path: 'oss://photos/2027', position: 15 });
   await expect(missing).rejects.toMatchObject({ code: 'UnknownTable', details: { position: 15 } });
 });

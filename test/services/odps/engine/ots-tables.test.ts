@@ -30,7 +30,7 @@ let odps: EngineUnderTest;
 let server: KuafuServer;
 let ots: OtsRows | undefined;
 const kuafu = createKuafuClient({});
-/** Runs before the front sends a message with items. */
+/** Runs before the frontend sends a message with items. */
 let beforeItems: (() => Promise<unknown>) | undefined;
 let reads = 0;
 
@@ -273,7 +273,7 @@ describe('queries', () => {
     expect(await odps.stored()).toEqual([]);
   });
 
-  test('see all tables at one moment, and the next query sees the next', async () => {
+  test('see all tables in one snapshot, and the next query sees the next', async () => {
     await create('vault', [{ amount: { N: '0' } }]);
     const add = (TableName: string, id: number, N: string) => ({
       Update: { TableName, Key: { id: { N: `${id}` } }, UpdateExpression: 'add amount :n', ExpressionAttributeValues: { ':n': { N } } },
@@ -359,7 +359,7 @@ describe('failures', () => {
     await eventually(async () => expect(await readers()).toBe(0));
   });
 
-  test('only services can ask a front for whole tables', async () => {
+  test('only services can ask a frontend for whole tables', async () => {
     const refusal = (_: string, resource: string) => (resource.startsWith('zhongkui:') ? 'no right' : undefined);
     const ann = { name: 'user/ann', key: 'k', token: 't', refusal, ended: () => undefined };
     const guard = { admit: () => ann, refused: () => {}, allowed: () => {} };
@@ -372,7 +372,7 @@ describe('failures', () => {
     await guarded.close();
   });
 
-  test('a reader that takes nothing loses its place', async () => {
+  test('a reader that takes nothing loses its slot', async () => {
     await serveRows(200);
     halfWay(() => new Promise(() => {}));
     await expect(ask(COUNT)).rejects.toThrow('the reader has taken nothing');

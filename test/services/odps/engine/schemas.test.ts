@@ -34,7 +34,7 @@ test.each([
   expect((await rowsOf(sql)).flat()).toEqual(ids);
 });
 
-test('a mistake behind a schema is shown at its place', async () => {
+test('a mistake behind a schema is shown at its position', async () => {
   const sql = 'select id from sales.orders where idd = 1';
   await expect(odps.ask(sql)).rejects.toMatchObject({ details: { position: sql.indexOf('idd') + 1 } });
   await expect(odps.ask('from nowhere.orders')).rejects.toMatchObject({ code: 'UnknownTable', details: { position: 6 } });

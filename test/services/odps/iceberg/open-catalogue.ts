@@ -8,11 +8,11 @@ import { openStore } from '../../../../services/oss/store/open-store.ts';
 import { type EngineUnderTest, startEngine } from '../engine/engine-under-test.ts';
 
 export interface CatalogueUnderTest extends EngineUnderTest {
-  /** Of S3 clients. */
+  /** Endpoint for S3 clients. */
   endpoint: string;
-  /** Of the catalogue. */
+  /** URI of the catalogue. */
   uri: string;
-  /** Of the access keys `ann`, who may read all tables, and `bob`, who may read the table `small`. */
+  /** Secret of the access keys `ann`, who may read all tables, and `bob`, who may read the table `small`. */
   secretOf(name: string): string;
 }
 

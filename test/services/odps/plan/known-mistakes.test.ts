@@ -58,7 +58,7 @@ test('whole numbers in one file and decimals in the next keep their values (duck
   expect(await rowsOf('select x from measured where x > 1')).toEqual(['1.5', '9007199254740991']);
 });
 
-test('a filter on one day finds its first and last moment, and no other (trino 20530)', async () => {
+test('a filter on one day finds its first and last instant, and no other (trino 20530)', async () => {
   const ofDay = await rowsOf("select min(t), max(t), count(*) from visits where t::date = '2024-03-31'");
   expect(ofDay).toEqual(['2024-03-31 00:00:00 2024-03-31 23:00:00 24']);
   expect(await rowsOf("select min(t), max(t), count(*) from visits where t >= '2024-03-31' and t < date '2024-03-31' + 1")).toEqual(ofDay);

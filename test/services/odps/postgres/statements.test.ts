@@ -43,12 +43,12 @@ describe('several statements in one message', () => {
 });
 
 describe('an error', () => {
-  test('has a code, its place in characters and a hint', async () => {
+  test('has a code, its position in characters and a hint', async () => {
     const wrong = client.query("select '😀', pirce from games");
     await expect(wrong).rejects.toMatchObject({ code: '42703', position: '13', hint: expect.stringContaining('price') });
   });
 
-  test('shows the place in the text of the client, not in that of the engine', async () => {
+  test('shows the position in the text of the client, not in that of the engine', async () => {
     const sql = 'select pg_catalog.pg_table_is_visible(1), wrong from pg_catalog.pg_class';
     await expect(client.query(sql)).rejects.toMatchObject({ position: String(sql.indexOf('wrong') + 1) });
   });

@@ -13,7 +13,7 @@ const options: AuthenticateOptions = {
   nowMs: Date.UTC(2013, 4, 24),
 };
 
-/** Of a request that nobody signed. */
+/** Opens the body of an unsigned request. */
 const open = async (request: FakeRequest): Promise<Body> =>
   (await authenticate(fakeIncoming({ method: 'PUT', url: '/bucket/key', ...request }), options)).body;
 
@@ -28,7 +28,7 @@ const codeOf = async (request: FakeRequest): Promise<string> =>
     .then(read)
     .catch((error) => `${error.code}: ${error.message}`);
 
-/** Of `the object data`. */
+/** Checksums of `the object data`. */
 const CHECKSUMS: Record<ChecksumAlgorithm, string> = {
   CRC32: 'z3mWAA==',
   CRC32C: 'rxvjPA==',

@@ -10,7 +10,7 @@ export interface PeerCall {
 }
 
 const STRINGS = ['a', 'ab', 'abc', 'b', 'A', 'é', '飞天', '\u{1f600}', '\uffee', 'a b', 'a\u0001'];
-/** In plain notation, and far apart beyond 2^53: in some places, dynoxide compares numbers as text or rounded. items.test.ts has those cases. */
+/** In plain notation, and far apart beyond 2^53: in some cases, dynoxide compares numbers as text or rounded. items.test.ts has those cases. */
 const NUMBERS = ['0', '1', '-1', '2', '10', '-10', '0.5', '-0.55', '1000', '9007199254740993', '0.1', '-0.5'];
 const BINARIES = ['AA==', 'AAA=', 'AAE=', 'AQ==', '/w==', '//8=', 'YWI='];
 const SCALARS = { S: STRINGS, N: NUMBERS, B: BINARIES };

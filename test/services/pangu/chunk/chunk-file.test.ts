@@ -99,7 +99,7 @@ describe('a chunk file', () => {
     expect((await contentOf(file)).equals(bytes)).toBe(true);
   });
 
-  it('takes the same bytes at the same place twice, and no others', async () => {
+  it('takes the same bytes at the same offset twice, and no others', async () => {
     const file = await create();
     await append(file, 0, Buffer.from('abcdef'));
     await append(file, 6, Buffer.from('ghi'), 'seal');
@@ -194,7 +194,7 @@ async function readsOnlyRightBytes(at: string, bytes: Buffer): Promise<boolean> 
       try {
         const { bytes: read } = await file.read(offset, length);
         expect(read.equals(bytes.subarray(offset, offset + length))).toBe(true);
-        // Of three blocks, two only in part: what is wrong is refused, or does not fit what is sent along.
+        // The range covers three blocks, two only in part: what is wrong is refused, or does not fit what is sent along.
         const start = Math.max(0, offset - 100);
         const sent = await file.read(start, Math.min(BLOCK_BYTES + 300, bytes.length - start), true);
         const isRight = sent.bytes.equals(bytes.subarray(start, start + sent.bytes.length));

@@ -217,7 +217,7 @@ describe('a disk that returns errors', () => {
     expect(store.disks.space.freeBytes).toBeGreaterThan(0);
   });
 
-  it('keeps its place with one bad sector, and is out with the third', async () => {
+  it('stays in service with one bad sector, and is out with the third', async () => {
     const calls = new FaultyDisks();
     const store = await open([a, b], { calls });
     for (let i = 0; i < 16; i++) await write(store, `c-${i}`, randomBytes(3000));
@@ -335,7 +335,7 @@ describe.skipIf(lacksMounts())('a mounted disk', () => {
     await write(again, 'c-new', randomBytes(10));
   });
 
-  it('that is full takes no more and keeps what it has, and is used again when there is room', async () => {
+  it('that is full takes no more and keeps what it has, and is used again when there is space', async () => {
     const store = await open([a, b]);
     writeFileSync(join(dir(a!), 'ballast'), Buffer.alloc(7.5 * 1024 * 1024));
     await store.disks.measure();

@@ -77,7 +77,7 @@ describe('a chunk that moves to another disk of its server', () => {
     expect((await read(await open(), 'c-1')).equals(BYTES)).toBe(true);
   });
 
-  it('is in one place, whole, wherever a crash stops it', async () => {
+  it('is on one disk, whole, wherever a crash stops it', async () => {
     const calls = new FaultyDisks();
     const store = await open({ calls });
     await write(store, 'c-1', BYTES);

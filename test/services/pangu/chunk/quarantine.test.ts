@@ -53,7 +53,7 @@ describe('the quarantine of a disk', () => {
     expect(await waiting(quarantine)).toEqual(['2026-03-10/c-2']);
   });
 
-  it('makes room from the oldest files on, and no more than is needed', async () => {
+  it('frees space from the oldest files on, and no more than is needed', async () => {
     const quarantine = await Quarantine.open(directory);
     for (const [i, chunk] of ['c-3', 'c-2', 'c-1'].entries()) {
       put(chunk, 100_000);

@@ -81,7 +81,7 @@ function createReader() {
 
 describe('a reader of a random file', () => {
   describe('returns zeros only for chunks that do not exist', () => {
-    it('when the location is forgotten at any moment of a read', async () => {
+    it('when the location is forgotten at any point of a read', async () => {
       for (let ticks = 0; ticks < 30; ticks++) {
         const { reader, read } = createReader();
         const reading = read(0);

@@ -28,7 +28,7 @@ describe('a file that is put together from its chunks', () => {
     expect(chunksOf([replica('c1', 'n1', 0, 60), replica('c1', 'n3', 0, 20, { sealed: false })])).toEqual([['c1', 0, 60, 'n1']]);
   });
 
-  it('has one of the chunks that were tried at the same place: a sealed one, or the longest', () => {
+  it('has one of the chunks that were tried at the same position: a sealed one, or the longest', () => {
     const first = replica('c1', 'n1', 0, 90, { sealed: false });
     expect(chunksOf([first, replica('c2', 'n2', 0, 80)])).toEqual([['c2', 0, 80, 'n2']]);
     expect(chunksOf([first, replica('c2', 'n2', 0, 95, { sealed: false })])).toEqual([['c2', 0, 95, 'n2']]);
@@ -51,7 +51,7 @@ describe('a file that is put together from its chunks', () => {
   });
 });
 
-describe('the place where a file comes back', () => {
+describe('the path where a file comes back', () => {
   const madeAtMs = Date.parse('2026-11-23T20:31:07.123Z');
   const places = (path?: string, more = {}) =>
     restorePaths(['recovered'], { id: 'f-1', path, madeAtMs, ...more }).map((names) => names.join('/'));

@@ -44,7 +44,7 @@ describe('the chunk file format', () => {
     );
   });
 
-  it('keeps room for a checksum of every block before the data', () => {
+  it('keeps space for a checksum of every block before the data', () => {
     expect(dataOffset(BLOCK_BYTES)).toBe(8192);
     expect(dataOffset(64 * 1024 * 1024)).toBe(8192);
     expect(dataOffset(1024 * 1024 * 1024)).toBe(TABLE_OFFSET + 65536);

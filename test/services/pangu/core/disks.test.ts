@@ -38,7 +38,7 @@ describe('what an error means for a disk', () => {
 });
 
 describe('the lottery of disks', () => {
-  it.each([1, 2, 3])('gives a disk with twice the room twice the chunks, and a busy one fewer (seed %i)', (seed) => {
+  it.each([1, 2, 3])('gives a disk with twice the space twice the chunks, and a busy one fewer (seed %i)', (seed) => {
     const disks = [
       { id: 'small', freeBytes: 100 * GIB, busy: 0 },
       { id: 'large', freeBytes: 200 * GIB, busy: 0 },

@@ -30,7 +30,7 @@ it('waits for the rack where the copy belongs, and lets others go first meanwhil
   expect(pick([chunk('a', 'n1', 'n2')], { n4: 1 }, servers)).toMatchObject({ to: 'n4' });
 });
 
-it('moves one of two replicas that share a rack into one that has none, where there is such a rack with room', () => {
+it('moves one of two replicas that share a rack into one that has none, where there is such a rack with space', () => {
   const apart = (servers: typeof SERVERS, ...nodes: string[]) => pickMoveApart(chunk('a', ...nodes), servers, seededRandom(1));
   expect(apart(SERVERS, 'n1', 'n2')).toEqual({ from: expect.stringMatching(/n1|n2/), to: expect.stringMatching(/n3|n4/) });
   expect(apart(SERVERS, 'n1', 'n3')).toBeUndefined();
@@ -50,7 +50,7 @@ it('never copies to one that has it, is about to leave or is full', () => {
   expect(pick([chunk('a', 'n1')], {}, servers)).toMatchObject({ to: 'n2' });
 });
 
-it('keeps those for which no server has room out of the way of those that fit', () => {
+it('keeps those for which no server has space out of the way of those that fit', () => {
   const servers = SERVERS.map((server) => ({ ...server, freeBytes: server.id === 'n1' ? 1_000 : 20 }));
   const large = Array.from({ length: 200 }, (_, i) => ({ ...chunk(`large-${i}`, 'n1'), length: 50 }));
   const random = { ...chunk('random', 'n1'), roomBytes: 30 };

@@ -56,13 +56,13 @@ describe('the lottery of placement', () => {
     }
   });
 
-  it.each([1, 2, 3])('loses no chunk with any one machine of a rack that has two of them (seed %i)', (seed) => {
+  it.each([1, 2, 3])('loses no chunk with any one host of a rack that has two of them (seed %i)', (seed) => {
     const servers = ['m1', 'm1', 'm1', 'm2'].map((machine, i) => server(`n${i}`, 'r', { machine, freeBytes: (4 - i) * 100 * GIB }));
     const chunks = placeMany(servers, { replicas: 2 }, seed, 500);
     expect(chunks.filter(([one, other]) => one!.machine === other!.machine)).toEqual([]);
   });
 
-  it('puts two replicas on one machine rather than on none, and keeps apart from what is there', () => {
+  it('puts two replicas on one host rather than on none, and keeps apart from what is there', () => {
     const alone = ['n1', 'n2'].map((id) => server(id, 'r', { machine: 'm' }));
     expect(placeMany(alone, { replicas: 2 }, 1, 10).every((chunk) => chunk.length === 2)).toBe(true);
     const servers = [...alone, server('n3', 'r', { freeBytes: 64 * MIB })];
@@ -70,7 +70,7 @@ describe('the lottery of placement', () => {
     for (const chunk of placeMany(servers, { replicas: 1, beside }, 1, 50)) expect(chunk[0]!.id).toBe('n3');
   });
 
-  it('needs room for the whole chunk on one disk, not on all of them together', () => {
+  it('needs space for the whole chunk on one disk, not on all of them together', () => {
     const servers = [server('many-small', 'r1', { chunkRoomBytes: 60 * MIB }), server('one-large', 'r2', { freeBytes: 64 * MIB })];
     for (const chunk of placeMany(servers, {}, 1, 20)) expect(chunk.map(({ id }) => id)).toEqual(['one-large']);
   });

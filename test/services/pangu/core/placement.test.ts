@@ -14,7 +14,7 @@ function place(nodes: PlacementNode[], wish: Partial<PlacementRequest> = {}, see
 }
 
 describe('placement', () => {
-  it('takes distinct nodes with room, none excluded, in as many racks as there are', () => {
+  it('takes distinct nodes with space, none excluded, in as many racks as there are', () => {
     const arbitraryNodes = fc.uniqueArray(
       fc.record({
         id: fc.string({ minLength: 1 }),

@@ -65,7 +65,7 @@ describe('the end of a file whose writer is gone', () => {
     ]);
   });
 
-  it('takes of several attempts at the same place the one that was recorded, else the longest', () => {
+  it('takes of several attempts at the same position the one that was recorded, else the longest', () => {
     expect(kept(open('a', 0, 0, { n1: 90 }), open('b', 0, 10, { n2: 10 }))).toEqual([['b', 10, 'n2']]);
     expect(kept(open('a', 0, 0, { n1: 90 }), sealed('b', 0, 64))).toEqual([['b', 64, undefined]]);
     expect(kept(open('a', 0, 0, { n1: 3 }), open('b', 0, 0, { n2: 10, n3: 12 }))).toEqual([['b', 10, 'n2,n3']]);

@@ -13,7 +13,7 @@ it('asks the own node first, the others in an order that varies, and nodes that 
   expect(seen).toEqual(new Set(['b', 'd']));
 });
 
-it('asks the nearer ones first: of the same machine, of the same rack, then others', () => {
+it('asks the nearer ones first: of the same host, of the same rack, then others', () => {
   const places = [
     { id: 'far', rack: 'r2' },
     { id: 'rack', rack: 'r1', machine: 'm2' },

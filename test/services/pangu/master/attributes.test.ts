@@ -85,6 +85,6 @@ describe('extended attributes', () => {
     const refused = outcomes.filter((outcome) => outcome.status === 'rejected');
     expect(new Set(refused.map(({ reason }) => reason.code))).toEqual(new Set(['E2BIG']));
     expect(await names('/full')).toHaveLength(15);
-    await set((await names('/full'))[0]!, bytes(4000), '/full'); // what it replaces makes room
+    await set((await names('/full'))[0]!, bytes(4000), '/full'); // what it replaces frees space
   });
 });

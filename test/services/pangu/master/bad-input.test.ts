@@ -5,7 +5,7 @@ import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { masterHandlers } from '../../../../services/pangu/master/handlers.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
 
-/** What a master makes of names and orders that make no sense: a code of POSIX, and not a row changed. It believes no client to have looked before. */
+/** What a master makes of names and orders that make no sense: a code of POSIX, and not a row changed. It believes no client to have checked them. */
 let metadata: TestMetadata;
 const call = { caller: NOBODY } as CallContext;
 
@@ -124,7 +124,7 @@ describe('what cannot be done', () => {
     return work(await metadata.file(`/closed-${newId()}`, { length: 5 }));
   }
 
-  it('leaves no trace when no server has room, or none is there', async () => {
+  it('leaves no trace when no server has space, or none is there', async () => {
     const { servers } = metadata;
     const before = await rowCounts();
     metadata.servers = servers.map((server) => ({ ...server, freeBytes: 1000 }));

@@ -22,7 +22,7 @@ const as = (caller: Caller): CallContext => ({ caller }) as CallContext;
 function callerWho(...may: string[]): Caller & { asked: string[] } {
   const asked: string[] = [];
   const refusal = (operation: string, resource: string): string | undefined => {
-    // Who may do it anywhere is let through without a look at where the file stands, so that is asked first.
+    // Who may do it anywhere is let through without a check of where the file stands, so that is asked first.
     if (resource !== 'pangu://test/') asked.push(`${operation} ${resource}`);
     return may.includes(operation) && resource.startsWith('pangu://test/mine/') ? undefined : `not ${operation} ${resource}`;
   };

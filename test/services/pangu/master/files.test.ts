@@ -84,7 +84,7 @@ describe('create', () => {
     expect(outcomes.sort()).toEqual([...Array(7).fill('EEXIST'), 'ok']);
   });
 
-  it('makes nothing when no chunk server has room or is there', async () => {
+  it('makes nothing when no chunk server has space or is there', async () => {
     const servers = metadata.servers;
     try {
       metadata.servers = servers.map((server) => ({ ...server, freeBytes: 1 }));
@@ -187,7 +187,7 @@ describe('commit', () => {
     expect(await metadata.count('inodes', "name = 'last' and deleted_at is not null")).toBe(5);
   });
 
-  it('does not close a file whose directory is gone, or whose place a directory took', async () => {
+  it('does not close a file whose directory is gone, or whose path a directory took', async () => {
     await metadata.directory('/away');
     const gone = await doCreate('/away/f', 'w');
     const taken = await doCreate('/taken', 'w');

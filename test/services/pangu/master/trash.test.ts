@@ -92,7 +92,7 @@ describe('what is removed', () => {
     expect(await metadata.count('inodes', `id = '${id}' and name = 'f' and size = 10 and deleted_at is null`)).toBe(1);
   });
 
-  it('goes as a whole tree, beside what was removed from the same place before', async () => {
+  it('goes as a whole tree, beside what was removed from the same path before', async () => {
     await ownDirectory();
     for (let round = 0; round < 4; round++) {
       await metadata.directory(at('/d/e'));

@@ -160,7 +160,7 @@ describe('rename', () => {
     expect((await metadata.names(root)).filter((name) => !name.startsWith('to'))).toEqual(['one']);
   });
 
-  it('meets removal of its target directory without losing the file or finding it in both places', async () => {
+  it('meets removal of its target directory without losing the file or finding it in both directories', async () => {
     await ownDirectory();
     for (let i = 0; i < 10; i++) {
       await metadata.directory(at(`/d${i}`));

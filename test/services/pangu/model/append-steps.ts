@@ -4,7 +4,7 @@ import { GrowingContents, RandomContents, WrongAnswer } from './contents.ts';
 import { type Answer, tellAnswer } from './possible.ts';
 import type { TreeOp } from './tree.ts';
 
-/** Sessions of a file that grows at its end: opened, written, looked at meanwhile, and ended in one of four ways. */
+/** Sessions of a file that grows at its end: opened, written, read meanwhile, and ended in one of four ways. */
 const KIB = 1024;
 const CHUNK_BYTES = 128 * KIB;
 const PIECE_BYTES_MAX = 150 * KIB;
@@ -24,7 +24,7 @@ export async function writeFile(area: Area): Promise<void> {
     const opened = await area.attempt(`open ${mode}`, () => client.open(area.at(path), mode, { chunkBytes: CHUNK_BYTES, replicas }));
     area.tell(`open ${mode} ${path} as ${id}: ${tellAnswer(opened.answer)}`);
     if (mode === 'wx') area.possible.answered(op, opened.answer);
-    // Of mode w the quota speaks at the end; all else is known now.
+    // In mode w, a quota refuses only at the end; every other outcome is known now.
     else if (typeof opened.answer === 'object') area.possible.answered(op, opened.answer);
     if (opened.answer === 'unknown' && mode === 'wx') await forget(area, path);
     if (!opened.value) return;

@@ -7,7 +7,7 @@ import { type GrowingContents, type RandomContents, WrongAnswer } from './conten
 import { type Answer, Possible, tell, tellAnswer } from './possible.ts';
 import { nameOf, parentOf, type Tree, type TreeOp } from './tree.ts';
 
-/** Refusals that leave open whether something was done: answers were lost, servers were away or had no room. */
+/** Refusals that leave open whether something was done: answers were lost, servers were away or had no space. */
 const UNKNOWN: readonly string[] = [
   'EIO',
   'ENOSPC',
@@ -100,7 +100,7 @@ export class Area {
     return [...tree].flatMap(([path, { type }]) => (type === 'directory' ? [path] : []));
   }
 
-  /** Mostly a place where something may be made, or is; now and then one that makes no sense. */
+  /** Mostly a path where something may be made, or is; now and then one that makes no sense. */
   somePath(): string {
     const within = this.chance(0.1) ? this.pick([...this.possible.tree.keys()]) : this.pick(this.directories());
     const path = `${within}/${this.pick(NAMES)}`;

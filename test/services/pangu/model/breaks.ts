@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 /**
  * A model test that finds nothing may be one that cannot. So Pangu is broken on purpose, in a copy of the project, in ways that a tired engineer could: the model
- * test must find each (`npm run soak -- pangu-breaks`). A piece of source stands for the place; it must be there once (breaks.test.ts).
+ * test must find each (`npm run soak -- pangu-breaks`). A piece of source identifies each edit; it must be there once (breaks.test.ts).
  */
 export interface Break {
   name: string;

@@ -1,7 +1,7 @@
 import type { Random } from '../../../../services/base/random.ts';
 
 /**
- * What files hold, as far as anybody can know. Bytes of an `append` file follow from its seed and their place, so any byte that a reader gets is right or wrong without
+ * What files hold, as far as anybody can know. Bytes of an `append` file follow from its seed and their offset, so any byte that a reader gets is right or wrong without
  * a copy kept here; only the length may be unknown, between what was acknowledged and what was sent. A `random` file is a buffer, and beside it what may have
  * been done to it. A log is the records its writers were told of, and those that may be in.
  */
@@ -20,7 +20,7 @@ export function patternOf(seed: number, from: number, length: number): Buffer {
   return bytes.subarray(from - first * 4, from - first * 4 + length);
 }
 
-/** Of a file that grows at its end. */
+/** Contents of an append-only file. */
 export class GrowingContents {
   readonly seed: number;
   /** Invariant: acknowledged <= accepted. The file is as long as one of them, or between; both are the same once somebody was told. */
@@ -60,7 +60,7 @@ export class GrowingContents {
   }
 }
 
-/** What a write or a cut that may have been done makes of the byte at a place; undefined: nothing. */
+/** What a write or a cut that may have been done makes of the byte at an offset; undefined: nothing. */
 type Maybe = (position: number) => number | undefined;
 
 export class RandomContents {
@@ -94,7 +94,7 @@ export class RandomContents {
 
   check(found: Buffer, position: number, length: number): void {
     const lengths = [this.bytes.length, ...this.#lengths].map((whole) => Math.min(length, Math.max(0, whole - position)));
-    // Of a write of several pieces a part may be there.
+    // A write of several pieces may have been applied in part.
     const fits = this.isKnown
       ? lengths.includes(found.length)
       : found.length <= Math.max(...lengths) && found.length >= Math.min(...lengths);

@@ -7,7 +7,7 @@ import type { PanguCluster } from '../../../helpers/pangu-cluster.ts';
 import { mountSmallDisk, unmountDisk } from '../../../helpers/small-disks.ts';
 
 /**
- * What goes wrong. A round takes two things at most, one less than a file has replicas, holds them for a while, and mends them; bits that were flipped count until
+ * What goes wrong. A round takes two things at most, one less than a file has replicas, holds them for a while, and repairs them; bits that were flipped count until
  * everything was found whole again. So whatever is lost is lost by Pangu.
  */
 export type Fault =

@@ -3,7 +3,7 @@ import type { Area } from './area.ts';
 import { WrongAnswer } from './contents.ts';
 import { below } from './tree.ts';
 
-/** Steps that change or look at names. */
+/** Steps that change or read names. */
 const TRASH = '/.trash/nobody';
 
 export const NAME_STEPS: [weight: number, step: (area: Area) => Promise<void>][] = [

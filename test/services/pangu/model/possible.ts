@@ -4,7 +4,7 @@ import { apply, emptyTree, type Tree, type TreeOp } from './tree.ts';
 /** What came of an operation: done, refused, or nobody knows, since its answer was lost or it failed on the way. */
 export type Answer = 'done' | 'unknown' | { code: string };
 
-/** Trees beyond which the run looks before it goes on. */
+/** With more possible trees than this, the run reads the real one before it continues. */
 const POSSIBLE_MAX = 16;
 
 /** All trees that may be, given all answers so far. */
@@ -38,7 +38,7 @@ export class Possible {
     this.#trees = distinct(next);
   }
 
-  /** Somebody looked. */
+  /** Records an observation of the tree. */
   seen(what: string, fits: (tree: Tree) => boolean): void {
     const next = this.#trees.filter(fits);
     if (next.length === 0) throw new WrongAnswer(`${what} is not what any order of what was done makes; e.g. ${tellTree(this.tree)}`);

@@ -21,13 +21,13 @@ import { SharedLog, SharedNames } from './shared.ts';
 
 /**
  * Everything at once against a model: several areas with one operation after the other, logs and a directory that all of them use, and meanwhile servers that die, stand
- * still, have full disks or forget bits. At the end all faults are mended, and all that was acknowledged must be there, each replica of it whole.
+ * still, have full disks or forget bits. At the end all faults are repaired, and all that was acknowledged must be there, each replica of it whole.
  */
 export interface ModelOptions {
   seed: number;
   /** For how long steps begin. */
   seconds: number;
-  /** And so many at least, however slow the machine is. @default 0 */
+  /** And so many at least, however slow the host is. @default 0 */
   stepsMin?: number;
   /** @default 4 */
   areas?: number;

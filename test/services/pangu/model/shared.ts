@@ -16,7 +16,7 @@ export class SharedLog {
     this.contents = new LogContents(seed);
   }
 
-  /** `writer`: one for each that appends, so that its order can be looked at. */
+  /** `writer`: one for each that appends, so that its order can be checked. */
   async append(area: Area, writer: number): Promise<void> {
     let log = this.#writers.get(writer);
     if (!log) {
@@ -102,7 +102,7 @@ function stepNames(names: Names, input: NameInput): { next: Names; result: NameO
 }
 
 const NAMES = ['one', 'two', 'three'];
-/** A history of so many is looked through in milliseconds; then the next directory begins. */
+/** A history of so many is checked in milliseconds; then the next directory begins. */
 const OPERATIONS_MAX = 60;
 
 export class SharedNames {
@@ -134,7 +134,7 @@ export class SharedNames {
     }
   }
 
-  /** Looks at what was done since the last time. */
+  /** Checks what was done since the last time. */
   finish(): void {
     const history = this.#history;
     this.#history = [];
@@ -179,7 +179,7 @@ export class SharedNames {
     const calledAt = performance.now();
     const { answer, value } = await area.attempt(`shared ${input.what}`, work);
     const output = outputOf(answer, value, input);
-    // Of one that only looked nothing is left when nobody heard what it saw.
+    // A read whose reply was lost has no effect on the history.
     if (output === undefined && input.what === 'list') return;
     this.#history.push({ input, output, calledAt, returnedAt: output === undefined ? Number.POSITIVE_INFINITY : performance.now() });
   }

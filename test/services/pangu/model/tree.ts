@@ -4,10 +4,10 @@
  */
 export interface Entry {
   readonly type: 'file' | 'directory';
-  /** Of a file; what it holds is looked up by it. */
+  /** A file's key, by which its contents are looked up. */
   readonly id: number;
   readonly attributes: ReadonlyMap<string, string>;
-  /** Of a directory: how many files may be below it. */
+  /** A directory's quota: how many files may be below it. */
   readonly filesMax?: number;
 }
 
@@ -93,7 +93,7 @@ function noParent(tree: Tree, path: string): { code: string } | undefined {
   return { code: blocked(tree, path) ?? 'ENOENT' };
 }
 
-/** Growth that a quota forbids, whatever else is right. A place that holds more than it may already may refuse what replaces as much as it brings. */
+/** Growth that a quota forbids, whatever else is right. A directory that holds more than it may already may refuse what replaces as much as it brings. */
 function withinQuotas(before: Tree, after: Map<string, Entry>): Outcome {
   let full = false;
   for (const [path, { filesMax }] of after) {

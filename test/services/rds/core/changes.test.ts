@@ -51,7 +51,7 @@ describe('a user', () => {
 });
 
 describe('a restore', () => {
-  test('comes from the database that had the name at that moment', () => {
+  test('comes from the database that had the name at that time', () => {
     const all = [shop({ id: 'new', createdAtMs: 2_000 }), shop({ id: 'old' }), shop({ state: 'creating', createdAtMs: 2_200 })];
     expect([1_500, 2_500, 'latest' as const].map((moment) => sourceOf(all, 'shop', moment).id)).toEqual(['old', 'new', 'new']);
     expect(sourceOf(all, 'old', 'latest').id).toBe('old');

@@ -33,7 +33,7 @@ describe('a slow disk', () => {
     return [action.kind, risk !== undefined];
   };
 
-  test('is taken out by itself only if other good disks have room', () => {
+  test('is taken out by itself only if other good disks have space', () => {
     expect(plan([disk('/1', 70), disk('/2', 50)])).toEqual(['retireDisk', false]);
     expect(plan([disk('/1', 70), disk('/2', 49)])).toEqual(['retireDisk', true]);
     expect(plan([disk('/1', 70), disk('/2', 90, 'failed')])).toEqual(['drainFiles', true]);

@@ -9,7 +9,7 @@ describe('targets', () => {
     ]);
   });
 
-  test('of processes that belong to no machine have no node', () => {
+  test('of processes that belong to no host have no node', () => {
     expect(targetGroups([{ address: 'http://h:1', attributes: { role: 'worker' } }], [])[0]!.labels).toEqual({
       role: 'worker',
       instance: 'h:1',

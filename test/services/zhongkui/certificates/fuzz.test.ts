@@ -198,7 +198,7 @@ describe('a well-formed request that asks for what nobody gets', () => {
     }
   });
 
-  test('whatever the names, only machine and cluster fit each other', async () => {
+  test('whatever the names, only host and cluster fit each other', async () => {
     const key = newPrivateKeyPem();
     createPrivateKey(key);
     const labels = fc.oneof(fc.constantFrom('node-1', 'local', '*', ''), fc.string({ maxLength: 12 }), fc.domain());

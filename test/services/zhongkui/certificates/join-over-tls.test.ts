@@ -12,7 +12,7 @@ import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts
 import { joinService } from '../../../../services/zhongkui/join-contract.ts';
 import { type AuthorityStage, stageAuthority } from './stage.ts';
 
-/** The authority's server, as role `zhongkui` makes it, and one of a machine that serves something else. */
+/** The authority's server, as role `zhongkui` makes it, and one of a host that serves something else. */
 let stage: AuthorityStage;
 let address: string;
 let elsewhere: string;
@@ -58,7 +58,7 @@ const clientOf = (tls: TlsMaterial) => {
 };
 const pinnedTo = (token: string) => pinnedTls(parseJoinToken(token)!, Date.now);
 
-describe('a machine without a certificate', () => {
+describe('a host without a certificate', () => {
   test('gets one over TLS from the authority, knowing no more of it than the token says, and renews it there with it', async () => {
     const token = await stage.token();
     const ask = clientOf(pinnedTo(token)).service(joinService, address);

@@ -27,7 +27,7 @@ async function requestOf(text: string, machine: string, { key = newPrivateKeyPem
   return { ...request, proof: proveJoin('local', secret, request) };
 }
 
-describe('a new machine', () => {
+describe('a new host', () => {
   test('gets a certificate for its name and addresses, for a day, to speak both ways, and never to certify others', async () => {
     await stage.joined('node-1', { addresses: ['10.0.0.1', 'fe80::0:1'] });
     const machine = await loadHostCertificate(stage.filesOf('node-1'));
@@ -126,7 +126,7 @@ describe('a join token', () => {
     expect(await refusalOf(stage.ask.join({ ...overheard, csr: other }))).toMatch(/^JoinRefused/);
   });
 
-  test('that names a machine and addresses is for those alone', async () => {
+  test('that names a host and addresses is for those alone', async () => {
     const token = await stage.token({ machine: 'node-1', addresses: ['10.0.0.1'] });
     expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-2')))).toMatch(/the token is for node-1, not for node-2/);
     expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-1', { addresses: ['10.0.0.2'] })))).toMatch(
@@ -135,7 +135,7 @@ describe('a join token', () => {
     await stage.ask.join(await requestOf(token, 'node-1', { addresses: ['10.0.0.1', '127.0.0.1', '::1'] }));
   });
 
-  test('that names no machine takes nobody else’s name or address; one that does gives a machine a new beginning', async () => {
+  test('that names no host takes nobody else’s name or address; one that does gives a host a new beginning', async () => {
     await stage.joined('node-1', { addresses: ['10.0.0.1'] });
     const token = await stage.token();
     expect(await refusalOf(stage.ask.join(await requestOf(token, 'node-1')))).toMatch(/^JoinRefused: there is already a host node-1/);
@@ -148,7 +148,7 @@ describe('a join token', () => {
     await stage.ask.join(await requestOf(await stage.token({ addresses: ['10.0.0.2'] }), 'node-3', { addresses: ['10.0.0.2'] }));
   });
 
-  test('frees an address once the certificate of the machine that had it has expired', async () => {
+  test('frees an address once the certificate of the host that had it has expired', async () => {
     await stage.joined('node-1', { addresses: ['10.0.0.1'] });
     clock.advance(24 * 3_600_000 + 1);
     await stage.joined('node-2', { addresses: ['10.0.0.1'] });
@@ -189,7 +189,7 @@ describe('an answer', () => {
     await impostor.close();
   });
 
-  test('with a root added on the way, or a certificate of another machine, is not believed', async () => {
+  test('with a root added on the way, or a certificate of another host, is not believed', async () => {
     const impostor = await stageAuthority({ clock });
     const [strange] = await impostor.authority.trusted();
     const between = {
@@ -210,7 +210,7 @@ describe('an answer', () => {
     await impostor.close();
   });
 
-  test('to a machine whose clock is far off says so', async () => {
+  test('to a host whose clock is far off says so', async () => {
     const late = new ManualClock(clock.nowMs() - 3_600_000);
     expect(await refusalOf(stage.joined('node-1', { clock: late }))).toMatch(/set the clock right/);
   });

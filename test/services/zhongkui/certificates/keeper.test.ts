@@ -63,7 +63,7 @@ async function talk(socket: tls.TLSSocket, text: string): Promise<string> {
   return String((await heard)[0]);
 }
 
-/** Whichever end refuses: with TLS 1.3 a client has finished before the server has looked at its certificate. */
+/** Whichever end refuses: with TLS 1.3 a client has finished before the server has checked its certificate. */
 async function refusal(port: number, options: tls.ConnectionOptions): Promise<string> {
   try {
     return `it was not refused: ${await talk(await connect(port, options), 'hello')}`;
@@ -103,7 +103,7 @@ describe('a renewed certificate', () => {
     expect(keeper.current.keyPem).not.toBe(keyPem);
   });
 
-  test('is taken up by other processes of the machine', async () => {
+  test('is taken up by other processes of the host', async () => {
     const first = await keeperOf('node-1');
     const second = await openCertificateKeeper({ files: stage.filesOf('node-1') });
     closers.push(() => second.close());
@@ -113,7 +113,7 @@ describe('a renewed certificate', () => {
     expect(second.current.serial).toBe(first.current.serial);
   });
 
-  test('comes to all when many processes of a machine renew at once', async () => {
+  test('comes to all when many processes of a host renew at once', async () => {
     await stage.joined('node-1');
     const keepers = await Promise.all(
       Array.from({ length: 6 }, () => openCertificateKeeper({ files: stage.filesOf('node-1'), ask: stage.ask })),
@@ -205,7 +205,7 @@ describe('is refused', () => {
     await other.close();
   });
 
-  test('a server under another machine’s name or address', async () => {
+  test('a server under another host’s name or address', async () => {
     const [server, client] = [await keeperOf('node-1'), await keeperOf('node-2')];
     const { port } = await echo(server);
     for (const host of ['node-3', 'node-1.other', 'local', '127.0.0.2', '::1'])
@@ -253,7 +253,7 @@ describe('is refused', () => {
 });
 
 describe('an exchange of the authority’s key', () => {
-  test('is noticed by nobody: machines of either root speak with each other', async () => {
+  test('is noticed by nobody: hosts of either root speak with each other', async () => {
     const clock = new ManualClock(Date.now() - 26 * 3_600_000);
     const past = await stageAuthority({ clock });
     await past.joined('node-1');

@@ -62,7 +62,7 @@ describe('a renewal', () => {
     await other.close();
   });
 
-  test('is not for a machine that was barred, until a token names it', async () => {
+  test('is not for a host that was barred, until a token names it', async () => {
     const current = await stage.joined('node-1');
     const [record] = await stage.store.hosts();
     await stage.store.putHost({ ...record!, barred: 'it was stolen' });
@@ -73,7 +73,7 @@ describe('a renewal', () => {
   });
 });
 
-describe('a crash of the machine', () => {
+describe('a crash of the host', () => {
   const renew = async (current: HostCertificate) => renewHostCertificate(stage.filesOf('node-1'), current, stage.ask, () => clock.nowMs());
 
   test('before the answer leaves the old certificate with its key; the next try asks with the same new key', async () => {
@@ -158,7 +158,7 @@ describe('the authority', () => {
     await stage.joined('node-1');
   });
 
-  test('a token made before a hand-over lets a machine in after it', async () => {
+  test('a token made before a hand-over lets a host in after it', async () => {
     await stage.authority.rotate();
     clock.advance(24.5 * HOUR_MS);
     const token = await stage.token({ ttlMs: 2 * HOUR_MS });

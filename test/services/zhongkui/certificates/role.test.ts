@@ -52,7 +52,7 @@ async function key(...args: string[]): Promise<{ stdout: string; stderr: string;
 }
 
 describe('feitian key', () => {
-  test('join-token and join make a machine one of the cluster, which then renews its certificate', async () => {
+  test('join-token and join make a host one of the cluster, which then renews its certificate', async () => {
     const made = await key('join-token', '--machine', 'node-7', '--address', '10.77.0.7', '--ttl', '10m');
     expect(made).toMatchObject({ exitCode: 0, stderr: expect.stringContaining('for node-7, valid once, within 10 min') });
     expect(made.stdout).toMatch(/^feitian-join\.local\.\S+\n$/);
@@ -122,7 +122,7 @@ describe('feitian key', () => {
   });
 });
 
-/** Which every machine has on which these tests run; where not, the test says so by failing. */
+/** Which every host has on which these tests run; where not, the test says so by failing. */
 function openssl(args: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     execFile('openssl', [...args], (_, stdout, stderr) => resolve(stdout + stderr));

@@ -47,8 +47,8 @@ test('a root signs nothing that would outlive it', () => {
   expect(signingRoot([root], ROOT_LIFE_MS - CERTIFICATE_LIFE_MS)).toBeUndefined();
 });
 
-test('whenever roots are exchanged, no two machines with valid certificates are strangers to each other', () => {
-  // Each machine knows the roots that were trusted when it got its certificate, and has it from the one that signed then.
+test('whenever roots are exchanged, no two hosts with valid certificates are strangers to each other', () => {
+  // Each host knows the roots that were trusted when it got its certificate, and has it from the one that signed then.
   const gaps = fc.array(fc.integer({ min: 0, max: 200 * 24 * 3_600_000 }), { minLength: 1, maxLength: 5 });
   const share = fc.double({ min: 0, max: 1, noNaN: true });
   fc.assert(

@@ -120,7 +120,7 @@ test('what was narrowed never allows what its parent does not, over three genera
     }),
     { numRuns: seeds(800) },
   );
-  // Else the test would have looked at nothing.
+  // Else the test would have checked nothing.
   expect(narrowed).toBeGreaterThan(seeds(100));
 });
 

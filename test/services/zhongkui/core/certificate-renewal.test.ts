@@ -48,7 +48,7 @@ test('the first try is due in the twentieth of the life that ends with its secon
 test('however often it fails, tries go on until the end: each before it, and none too long after the other', () => {
   fc.assert(
     fc.property(lives, jitters, (life, jitter) => {
-      // Of a long life the last day is enough: before that a pause is as long as it may be.
+      // For a long lifetime, the last day is enough: before it, every pause has the maximum length.
       let nowMs = Math.max(renewalDueMs(life, jitter), life.notAfterMs - 24 * HOUR_MS);
       let tries = 0;
       while (life.notAfterMs - nowMs > 1_000) {

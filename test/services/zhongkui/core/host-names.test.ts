@@ -15,7 +15,7 @@ test.each([
   ['node-1.locals', undefined],
   ['node-1.xlocal', undefined],
   ['*.local', undefined],
-])('%s names the machine %s of the cluster', (name, machine) => expect(hostLabelOf(name, 'local')).toBe(machine));
+])('%s names the host %s of the cluster', (name, machine) => expect(hostLabelOf(name, 'local')).toBe(machine));
 
 test.each([
   ['node-1', 'node-1.local'],
@@ -29,7 +29,7 @@ test.each(['0.0.0.0', '::', '255.255.255.255', '224.0.0.1', '240.0.0.1', 'ff02::
   'nobody has %s',
   (address) => expect(addressProblem(address)).toBeDefined(),
 );
-test.each(['10.0.0.1', '127.0.0.1', '::1', 'fe80::1', '2001:db8::1', '223.1.2.3'])('a machine may have %s', (address) =>
+test.each(['10.0.0.1', '127.0.0.1', '::1', 'fe80::1', '2001:db8::1', '223.1.2.3'])('a host may have %s', (address) =>
   expect(addressProblem(address)).toBeUndefined(),
 );
 test('loopback is everybody’s', () =>

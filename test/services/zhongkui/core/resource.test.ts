@@ -19,7 +19,7 @@ describe('the name of a resource', () => {
     ['pangu://local/a?b#c', 'pangu', 'local', ['a?b#c']],
     ['pangu://local/\u{1f600}', 'pangu', 'local', ['\u{1f600}']],
     ['pangu://local/100%25', 'pangu', 'local', ['100%25']],
-    // Of a file whose name has these four letters: nothing is decoded twice.
+    // The file's name contains the escape itself: nothing is decoded twice.
     ['pangu://local/a%252fb', 'pangu', 'local', ['a%252fb']],
     ['pangu://local/a%5Cb', 'pangu', 'local', ['a%5Cb']],
     ['pangu://local/a%0A', 'pangu', 'local', ['a%0A']],

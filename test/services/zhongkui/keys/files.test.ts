@@ -67,7 +67,7 @@ describe('a key file', () => {
     await readKeyFile(path);
   });
 
-  test('that a link points to is looked at where it lies', async () => {
+  test('that a link points to is checked where it lies', async () => {
     await writeKeyFile(join(dir, 'real.pem'), { keyPair: createKeyPair() });
     await symlink(join(dir, 'real.pem'), join(dir, 'link.pem'));
     await readKeyFile(join(dir, 'link.pem'));

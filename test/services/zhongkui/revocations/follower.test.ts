@@ -158,7 +158,7 @@ describe('revocations in Nuwa', () => {
   });
   afterAll(() => harness.close());
 
-  test('end what a guard let in, within moments, and are kept as long as the token could live', async () => {
+  test('end what a guard let in, promptly, and are kept as long as the token could live', async () => {
     const stage = new Stage();
     const trustFile = `${harness.dir}/trust.json`;
     await writeTrustFile(trustFile, { cluster: 'local', keys: [stage.issuerKey], certificates: [] });

@@ -148,7 +148,7 @@ describe('what no honest holder makes', () => {
   });
 
   test.each<[string, (token: string) => string]>([
-    // Of the last character of 64 bytes four bits say nothing.
+    // The last character that encodes 64 bytes has four unused bits.
     ['bits left over', (token) => token.slice(0, -1) + String.fromCharCode(token.charCodeAt(token.length - 1) + 1)],
     ['padding', (token) => `${token}==`],
     ['white space', (token) => `${token}\n`],

@@ -12,7 +12,7 @@ export type Input =
   | { do: 'set'; value: string; version?: number }
   | { do: 'delete'; version?: number };
 export interface Output {
-  /** Of a change: whether it was made. */
+  /** For a change: whether it was made. */
   done?: boolean;
   value?: string;
   version?: number;

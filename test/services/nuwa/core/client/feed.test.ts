@@ -80,7 +80,7 @@ describe('a feed', () => {
 
 /**
  * Followers come at any revision, take at any speed and ask servers that lag: whatever happens, each is given every change after its first
- * place once, in order, and holds no more than its bounds or one batch.
+ * position once, in order, and holds no more than its bounds or one batch.
  */
 test('whoever joins when, asks whom and takes how fast: each follower is given all that it wants, once, in order', () => {
   for (let seed = 1; seed <= 300; seed++) {

@@ -295,7 +295,7 @@ describe('a session', () => {
 });
 
 describe('a leader', () => {
-  it('is found soon also where two run at the same moment and split the votes', () => {
+  it('is found soon also where two run at the same time and split the votes', () => {
     const group = started();
     group.crash('a');
     group.tick(ELECTION_TICKS / 2); // long enough for nobody to run by itself

@@ -57,7 +57,7 @@ class Alone {
 }
 
 describe('reads by lease (section 6.4.1)', () => {
-  test('are answered at once while a majority answered a round that was begun less than the lease ago, and not a moment longer', () => {
+  test('are answered at once while a majority answered a round that was begun less than the lease ago, and no longer', () => {
     const server = new Alone(LEASE_MS);
     server.lead();
     expect(server.read(1)).toBe(true);

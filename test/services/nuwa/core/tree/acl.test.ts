@@ -160,7 +160,7 @@ describe('an ACL', () => {
 });
 
 describe('changes of a node whose ACL is not open', () => {
-  it('carry it as it was then, for the door that asks, and not to those who watch without being asked', () => {
+  it('carry it as it was then, for the listener that asks, and not to those who watch without being asked', () => {
     const script = new TreeScript();
     const applied = [
       script.create('/open'),
@@ -174,7 +174,7 @@ describe('changes of a node whose ACL is not open', () => {
     for (const event of events) ring.push(event);
     expect(ring.after(0, '/', true, 1_000).events.map((each) => 'acl' in each)).toEqual([false, false, false, false]);
     expect(ring.after(0, '/', true, 1_000).events).toMatchObject(events.map(({ kind, path, revision }) => ({ kind, path, revision })));
-    // A snapshot keeps them whole: its tree goes on at another door.
+    // A snapshot keeps them whole: its tree goes on at another listener.
     expect(ring.newest(1_000)).toEqual(events);
   });
 });

@@ -7,7 +7,7 @@ describe('sorted names', () => {
   it('are those of a set that is sorted, whatever comes and goes', () => {
     for (let seed = 1; seed <= seeds(8); seed++) {
       const random = seededRandom(seed);
-      // Of some seeds names come in order, of some they gather in a few places.
+      // With some seeds the names come in order; with others they cluster in a few ranges.
       const draw = (step: number): string =>
         seed % 3 === 0 ? String(step).padStart(6, '0') : `${'abc'[random.int(3)]}${random.int(seed % 3 === 1 ? 4_000 : 400_000)}`;
       const names = new Set(Array.from({ length: 1_200 }, (_, i) => draw(i)));

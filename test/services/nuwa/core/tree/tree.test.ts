@@ -176,7 +176,7 @@ describe('a reply', () => {
     expect(script.write({ kind: 'set', path: '/dir', value: bytes('') }).reply).toEqual({ kind: 'done', revision: 7, version: 2 });
   });
 
-  it('that refuses tells the revision that it looked at', () => {
+  it('that refuses tells the revision that it read', () => {
     const script = sample();
     expect(script.create('/x/y').reply).toMatchObject({ kind: 'refused', code: 'NoNode', revision: 4 });
     expect(script.create('/x', {}, 'nobody').reply).toMatchObject({ kind: 'refused', code: 'NoSession', revision: 4 });

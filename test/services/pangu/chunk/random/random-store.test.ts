@@ -130,7 +130,7 @@ async function run(seed: number, crash: (directory: string, random: Random) => (
   forgetUnsynced(directory);
 }
 
-/** A copy of the directory as it is in this moment: what is left when the process is killed. */
+/** A copy of the directory as it is right now: what is left when the process is killed. */
 function snapshot(directory: string): string {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
@@ -222,7 +222,7 @@ describe('a store of chunks that are written anywhere', () => {
     await Promise.all([store.close(), copy.close()]);
   });
 
-  it('says of a flipped bit that the block is damaged, and mends it when all of it is written', async () => {
+  it('says of a flipped bit that the block is damaged, and repairs it when all of it is written', async () => {
     const directory = newDirectory();
     const store = await open(directory);
     await store.make('c-1', CAPACITY, 1);
