@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { readArchiveStatus } from '../../infra/backup/archive/status.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { newPlace } from '../helpers/cluster-directories.ts';
+import { newTestDirectory } from '../helpers/cluster-directories.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { feitian } from '../infra/feitian.ts';
 
@@ -16,7 +16,7 @@ export const archiveSuite = (original: () => TestCluster) =>
 
     beforeAll(async () => {
       const { cluster, pangu, stop } = original();
-      [dir, backups] = [cluster.dir, await newPlace()];
+      [dir, backups] = [cluster.dir, await newTestDirectory()];
       const started = await feitian(['archive', 'start', backups, '--dir', dir]);
       expect(started, started.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining('can restore 20') });
       await pangu.writeFile('/wanted', 'content');
@@ -32,7 +32,7 @@ export const archiveSuite = (original: () => TestCluster) =>
     });
 
     test('a new cluster has the database of any point in time, and all else from the backup before it', async () => {
-      const made = join(await newPlace(), 'made');
+      const made = join(await newTestDirectory(), 'made');
       const restored = await feitian(['restore', backups, '--to', before, '--dir', made]);
       expect(restored, restored.stderr).toMatchObject({ code: 0 });
       const { pangu, stop } = await openCluster({ dir: made, storageOnly: true });

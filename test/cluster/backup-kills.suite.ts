@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { DirectoryStore, findSets } from '../../services/backup/client.ts';
 import type { BackupProgress } from '../../services/backup/contract.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { newPlace } from '../helpers/cluster-directories.ts';
+import { newTestDirectory } from '../helpers/cluster-directories.ts';
 import { feitian, startFeitian } from '../infra/feitian.ts';
 
 const FILES = 40;
@@ -18,7 +18,7 @@ export const backupKillsSuite = (cluster: () => TestCluster) =>
     const files = Array.from({ length: FILES }, () => randomBytes(FILE_BYTES));
     beforeAll(async () => {
       original = cluster();
-      store = await newPlace();
+      store = await newTestDirectory();
       for (const [i, bytes] of files.entries()) await original.pangu.writeFile(`/files/${i}`, bytes, { parents: true });
     });
 

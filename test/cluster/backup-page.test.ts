@@ -2,7 +2,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
 import { S3Server } from '../helpers/s3-server.ts';
 import { feitian } from '../infra/feitian.ts';
@@ -19,7 +19,7 @@ beforeAll(async () => {
   vi.stubEnv('AWS_ENDPOINT_URL', await storage.start());
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
-  place = await newPlace();
+  place = await newTestDirectory();
   const dir = join(place, '.feitian');
   page = await Page.open(
     'backup.md',
@@ -45,7 +45,7 @@ beforeAll(async () => {
   expect(await feitian(['fs', 'attr', 'set', '/books/README.md', 'user.mark=one', '--dir', dir])).toMatchObject({ code: 0 });
 });
 afterAll(async () => {
-  await clearPlaces();
+  await clearTestDirectories();
   await storage.stop();
   vi.unstubAllEnvs();
 });

@@ -5,7 +5,7 @@ import { startCluster } from '../../infra/cluster/launch.ts';
 import { DirectoryStore, findSets } from '../../services/backup/client.ts';
 import { namesIn } from '../helpers/backup-store.ts';
 import { openCluster, outputLines, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { sortedLines } from '../helpers/word-count.ts';
 import { feitian } from '../infra/feitian.ts';
 import { archiveSuite } from './archive.suite.ts';
@@ -17,12 +17,12 @@ describe('a backup of a whole cluster', () => {
   let store: string;
   let copies: string;
   beforeAll(async () => {
-    original = await openCluster({ dir: await newPlace(), nodes: 1, nuwaServers: 3 });
-    [store, copies] = [await newPlace(), await newPlace()];
+    original = await openCluster({ dir: await newTestDirectory(), nodes: 1, nuwaServers: 3 });
+    [store, copies] = [await newTestDirectory(), await newTestDirectory()];
   });
   afterAll(async () => {
     await original?.stop();
-    await clearPlaces();
+    await clearTestDirectories();
   });
 
   it('that works hard is restored into an empty directory: files, a running job, locks; and both clusters run side by side', async () => {

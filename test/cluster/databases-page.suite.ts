@@ -8,9 +8,9 @@ import { databasePrograms } from '../../infra/setup/database-programs.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { Page } from '../helpers/page.ts';
 import { lacks } from '../helpers/requirements.ts';
-import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/hosts.ts';
+import { openMaintenanceRound } from '../services/rds/maintenance-round.ts';
 import { query } from '../services/rds/writers.ts';
 import { ask } from '../services/router/ask.ts';
 
@@ -118,7 +118,7 @@ export const databasesPageSuite = (cluster: () => TestCluster) =>
       expect(await query(url, 'select name from auth_group order by id')).toEqual([{ name: 'before' }, { name: 'after' }]);
       await expect(query(capture, `select * from pg_logical_slot_get_changes('changes', null, null)`)).rejects.toThrow('does not exist');
 
-      const { member, round } = await openCareRound(cluster());
+      const { member, round } = await openMaintenanceRound(cluster());
       for (const minutes of [0, 9]) await round(Date.now() + minutes * 60_000);
       expect((await status('shop')).state).toBe('troubled');
       await round(Date.now() + 11 * 60_000);

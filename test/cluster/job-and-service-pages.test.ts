@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { Page } from '../helpers/page.ts';
 
 /** Every command of docs/first-job.md, docs/services.md and the first job of README.md, typed as it stands there, and what the pages say one sees. */
 let place: string;
 let cluster: ClusterHandle;
 beforeAll(async () => {
-  place = await newPlace();
+  place = await newTestDirectory();
   // As where somebody has Feitian: the examples, and packages that a program of theirs can import.
   for (const name of ['infra', 'node_modules', 'README.md', 'docs'])
     await symlink(fileURLToPath(new URL(`../../${name}`, import.meta.url)), join(place, name));
@@ -18,7 +18,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await cluster.stop();
-  await clearPlaces();
+  await clearTestDirectories();
 });
 
 describe('docs/first-job.md', () => {

@@ -9,13 +9,13 @@ import { layoutOf } from '../../infra/cluster/layout.ts';
 import type { LauncherRecord } from '../../infra/cluster/record.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, isSameProcess, processStartTime, waitForExit } from '../../services/base/process.ts';
-import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, leftOf, newTestDirectory, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian, startFeitian } from '../infra/feitian.ts';
 
 /** One node each: what is tested here is the launcher. */
 const SMALL = ['--nodes', '1', '--nuwa-servers', '1', '--together', '--no-monitoring'];
 
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 async function killLauncher(dir: string): Promise<void> {
   const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
@@ -28,7 +28,7 @@ describe('two clusters side by side', () => {
   let clusters: ClusterHandle[];
 
   beforeAll(async () => {
-    dirs = [await newPlace(), await newPlace()];
+    dirs = [await newTestDirectory(), await newTestDirectory()];
     clusters = await Promise.all(
       dirs.map((dir, index) => startCluster({ dir, nodes: 1, nuwaServers: 1, together: true, name: `twin-${index}` })),
     );
@@ -96,7 +96,7 @@ describe('two clusters side by side', () => {
 
 describe('a start that comes to nothing', () => {
   test.each(['SIGINT', 'SIGKILL'] as const)('is taken back when `up` gets %s in the middle of it', async (signal) => {
-    const dir = await newPlace();
+    const dir = await newTestDirectory();
     const up = startFeitian(['up', '--dir', dir, ...SMALL]);
     await up.said(/temporal .*127\.0\.0\.1/);
     const record = await recordOf(dir);
@@ -111,7 +111,7 @@ describe('a start that comes to nothing', () => {
   });
 
   test('says that it was taken down, when that is so', async () => {
-    const dir = await newPlace();
+    const dir = await newTestDirectory();
     const up = startFeitian(['up', '--dir', dir, ...SMALL]);
     await up.said(/temporal .*127\.0\.0\.1/);
     expect((await feitian(['down', '--dir', dir])).code).toBe(0);
@@ -119,7 +119,7 @@ describe('a start that comes to nothing', () => {
   });
 
   test('says which step, why and where the log is, when a database does not answer', async () => {
-    const dir = await newPlace();
+    const dir = await newTestDirectory();
     const url = 'postgres://somebody:secret@127.0.0.1:1/none';
     const { code, stderr } = await feitian(['up', '--dir', dir, ...SMALL], { FEITIAN_DATABASE_URL: url });
     expect(code).toBe(1);
@@ -131,8 +131,8 @@ describe('a start that comes to nothing', () => {
   });
 
   test('shows the end of the log of the process that failed', async () => {
-    const dir = await newPlace();
-    const fake = await newPlace();
+    const dir = await newTestDirectory();
+    const fake = await newTestDirectory();
     await writeFile(join(fake, 'temporal'), FAKE_TEMPORAL, { mode: 0o755 });
     const { code, stderr } = await feitian(['up', '--dir', dir, ...SMALL], { PATH: `${fake}:${process.env.PATH}` });
     expect(code).toBe(1);
@@ -144,7 +144,7 @@ describe('a start that comes to nothing', () => {
 });
 
 test('an attached cluster goes down when the process that started it is killed', async () => {
-  const dir = await newPlace();
+  const dir = await newTestDirectory();
   const program = `
     import { startCluster } from ${JSON.stringify(new URL('../../infra/cluster/launch.ts', import.meta.url).href)};
     await startCluster({ dir: ${JSON.stringify(dir)}, nodes: 1, nuwaServers: 1, together: true, attached: true });
@@ -170,7 +170,7 @@ esac
 `;
 
 test('a launcher that hangs is named by status and health, and `down` ends it and its cluster', async () => {
-  const dir = await newPlace();
+  const dir = await newTestDirectory();
   expect(await feitian(['up', ...SMALL, '--dir', dir])).toMatchObject({ code: 0 });
   const record = await recordOf(dir);
   const { pid } = (await lockHolder(layoutOf(dir).lockFile))!;

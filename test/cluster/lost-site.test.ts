@@ -17,15 +17,15 @@ import { Records } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS, REMOVED_PATH } from '../../services/rds/contract.ts';
 import { lines } from '../fixtures/released/contents.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { feitian } from '../infra/feitian.ts';
-import { openCareRound } from '../services/rds/care-round.ts';
 import { until } from '../services/rds/hosts.ts';
+import { openMaintenanceRound } from '../services/rds/maintenance-round.ts';
 
 const noContainers = lacks('system containers (systemd-nspawn, as root)', !(await probeNode()).lacks.container);
-const hasMachine = !noContainers && !lacks('mmdebstrap');
+const hasGuest = !noContainers && !lacks('mmdebstrap');
 
 const SIZE = { monitoring: false, cpuPerNode: 4, memoryMiBPerNode: 4_096 };
 const FILE = { path: '/books/long', bytes: lines('book', 3_000_000) };
@@ -72,7 +72,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
     return tar;
   }
 
-  async function createMachine(): Promise<void> {
+  async function createGuest(): Promise<void> {
     await run('ecs', 'image', 'add', 'small', process.env.FEITIAN_TEST_IMAGE ?? (await buildImage()));
     await run('ecs', 'create', 'dev', '--image', 'small', '--container', '--disk', '1g');
   }
@@ -102,15 +102,15 @@ describe('a lost site', { timeout: 600_000 }, () => {
 
   beforeAll(async () => {
     outside = `http://${await listenAt(world, '127.0.0.1:0')}`;
-    place = await newPlace();
+    place = await newTestDirectory();
     dir = join(place, 'original');
     cluster = await openCluster({ dir, nodes: 2, ...SIZE, env: { TEMPORAL_NAMESPACE: 'production' } });
     const original = cluster;
     const createApp = async () => await run('app', 'push', await writeSmallApp(join(place, 'hello')));
-    await Promise.all([hasMachine && createMachine(), run('rds', 'create', 'shop'), createApp(), createTable(original)]);
+    await Promise.all([hasGuest && createGuest(), run('rds', 'create', 'shop'), createApp(), createTable(original)]);
     await createWork(original);
     await original.pangu.writeFile(FILE.path, FILE.bytes, { parents: true });
-    if (hasMachine) await run('ecs', 'ssh', 'dev', '--', 'echo not synced >note');
+    if (hasGuest) await run('ecs', 'ssh', 'dev', '--', 'echo not synced >note');
     await query(`create table items as select 'committed just before the backup' as name`);
     await run('backup', join(place, 'backups'));
 
@@ -127,7 +127,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
   afterAll(async () => {
     await cluster?.stop();
     if (cluster) await deleteClusterData(dir);
-    await clearPlaces();
+    await clearTestDirectories();
     world.close();
   });
 
@@ -140,7 +140,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
     for (const text of [told.up, status]) {
       expect(text).toContain('feitian dayu start hello');
       expect(text).toContain('it is a database');
-      if (hasMachine) expect(text).toContain('feitian ecs start dev');
+      if (hasGuest) expect(text).toContain('feitian ecs start dev');
     }
     expect(await run('app', 'cron', 'ls')).toContain('paused');
   });
@@ -148,7 +148,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
   it('runs nothing by itself, also while the node of a guest is down', async () => {
     const { temporal, cluster: handle } = cluster!;
     await run('ots', 'put', 'sessions', JSON.stringify({ id: 'expired', ends: Math.floor(Date.now() / 1_000) - 60 }));
-    const node = hasMachine ? (await new Guests(cluster!.nuwa).get('dev')).node! : 'node-1';
+    const node = hasGuest ? (await new Guests(cluster!.nuwa).get('dev')).node! : 'node-1';
     await handle.holdNode(node);
     // There is no event for what does not happen. This is time for the node's session to expire, and for a failover to begin.
     await delay(MAINTENANCE.failOver.afterMs + 25_000);
@@ -170,12 +170,12 @@ describe('a lost site', { timeout: 600_000 }, () => {
       await run('rds', 'remove', 'shop', '--force');
       await run('rds', 'restore', 'shop', '--to', 'latest');
     };
-    await Promise.all([restoreDatabase(), run('dayu', 'start', 'hello', '--wait'), hasMachine && run('ecs', 'start', 'dev')]);
+    await Promise.all([restoreDatabase(), run('dayu', 'start', 'hello', '--wait'), hasGuest && run('ecs', 'start', 'dev')]);
     expect(await query('select name from items')).toEqual([{ name: 'committed just before the backup' }]);
     expect(JSON.parse(await run('app', 'ls', '--json'))).toMatchObject([
       { app: 'hello', version: 'v1', processes: { web: { healthy: 1 } } },
     ]);
-    if (hasMachine) expect(await run('ecs', 'ssh', 'dev', '--', 'cat note')).toBe('not synced');
+    if (hasGuest) expect(await run('ecs', 'ssh', 'dev', '--', 'cat note')).toBe('not synced');
     expect(calls).toEqual([]);
   });
 
@@ -205,7 +205,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
   });
 
   it("never deletes the backups that the original's databases have outside", async () => {
-    const { member, round } = await openCareRound(cluster!);
+    const { member, round } = await openMaintenanceRound(cluster!);
     onTestFinished(() => member.leave());
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv('FEITIAN_DIR', dir);

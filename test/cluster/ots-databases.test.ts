@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { publicDirectory } from '../../infra/setup/postgres.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/hosts.ts';
@@ -25,7 +25,7 @@ describe('the database of the tables', () => {
   afterAll(async () => {
     client?.destroy();
     await opened?.stop();
-    await clearPlaces();
+    await clearTestDirectories();
   });
 
   const run = (...args: string[]) => feitian(args, { FEITIAN_DIR: opened.dir });
@@ -55,7 +55,7 @@ describe('the database of the tables', () => {
   }
 
   test("a table of the cluster's own database is restored, also if its frontend is killed", async () => {
-    await ran('archive', 'start', await newPlace());
+    await ran('archive', 'start', await newTestDirectory());
     const to = await writeAndDamage();
     const { pid } = opened.cluster.info.processes.find(({ role }) => role === 'ots')!;
     const scratch = async () => (await readdir(await publicDirectory())).filter((name) => name.startsWith(`past-${pid}-`));

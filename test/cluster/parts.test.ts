@@ -8,10 +8,10 @@ import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts'
 import { createPangu } from '../../services/pangu/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { joinAsAdmin } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 const up = (dir: string, more: object = {}): Promise<ClusterHandle> =>
   startCluster({ dir, nodes: 2, nuwaServers: 1, together: true, storageOnly: true, ...more });
@@ -78,7 +78,7 @@ describe('a cluster starts only with parts that belong together', () => {
   let older: string;
 
   beforeAll(async () => {
-    [dir, other, older] = [await newPlace(), await newPlace(), await newPlace()];
+    [dir, other, older] = [await newTestDirectory(), await newTestDirectory(), await newTestDirectory()];
     for (const [place, name] of [
       [dir, '/first'],
       [other, '/elsewhere'],
@@ -164,7 +164,7 @@ describe('a cluster starts only with parts that belong together', () => {
 
 describe('a copy of a cluster directory', () => {
   test('uses its own disks and database: the original loses nothing, also when it was moved meanwhile', async () => {
-    const base = await newPlace();
+    const base = await newTestDirectory();
     const [original, copied, moved] = ['x', 'y', 'z'].map((name) => join(base, name)) as [string, string, string];
     mkdirSync(original);
     const first = await up(original);

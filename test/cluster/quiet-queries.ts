@@ -10,8 +10,8 @@ export interface Quiet {
 const NO_FAILURE = 'nothing of this kind failed';
 const NO_STREAMS = 'no service of the cluster has streams';
 const NO_EXPIRY = 'no item expires; test/services/ots/metrics.test.ts has some that do';
-const NO_MACHINE = 'the cluster has no virtual machine or system container';
-const MACHINE_PANELS = [
+const NO_GUEST = 'the cluster has no virtual machine or system container';
+const GUEST_PANELS = [
   'Running',
   'Boots',
   'Processors',
@@ -46,7 +46,7 @@ export const QUIET_QUERIES: readonly Quiet[] = [
   { dashboard: 'Dayu', panel: 'Requests under way and retries', with: 'retries', reason: NO_FAILURE },
   { dashboard: 'OTS', panel: 'Age of expired items', reason: NO_EXPIRY },
   { dashboard: 'Databases', panel: 'Lag of standbys', reason: 'the database has one instance' },
-  ...MACHINE_PANELS.map((panel) => ({ dashboard: 'VMs and containers', panel, reason: NO_MACHINE })),
+  ...GUEST_PANELS.map((panel) => ({ dashboard: 'VMs and containers', panel, reason: NO_GUEST })),
   { dashboard: 'Temporal', panel: 'Failures', with: 'workflow_task', reason: 'no step of a workflow failed' },
   { dashboard: 'Temporal', panel: 'Errors', reason: NO_FAILURE },
 ];
@@ -54,10 +54,10 @@ export const QUIET_QUERIES: readonly Quiet[] = [
 /** Series that alerts go by, and that this cluster does not have, each with the reason. */
 export const QUIET_SERIES: Readonly<Record<string, string>> = {
   feitian_rds_lag_bytes: 'the database has one instance',
-  feitian_ecs_wanted: NO_MACHINE,
-  feitian_ecs_running: NO_MACHINE,
-  feitian_ecs_disk_wait_seconds: NO_MACHINE,
-  feitian_ecs_boots_total: NO_MACHINE,
+  feitian_ecs_wanted: NO_GUEST,
+  feitian_ecs_running: NO_GUEST,
+  feitian_ecs_disk_wait_seconds: NO_GUEST,
+  feitian_ecs_boots_total: NO_GUEST,
   feitian_ots_oldest_expired_timestamp_seconds: NO_EXPIRY,
   feitian_process_hangs: 'no process hangs; remedies.suite.ts has one that does',
   'feitian_router_requests_total{ status=~"5xx"}': NO_FAILURE,

@@ -19,7 +19,7 @@ import {
 } from '../fixtures/released/cluster/contents.ts';
 import { CHUNK_BYTES, lines } from '../fixtures/released/contents.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 
 /** The directory of a stopped cluster that a released version has written (test/fixtures/released), started by today's code. */
@@ -50,7 +50,7 @@ describe('a cluster of the released version', () => {
   };
 
   beforeAll(async () => {
-    const place = await newPlace();
+    const place = await newTestDirectory();
     await unpackCluster(place, await postgresUser());
     made = JSON.parse(await readFile(join(place, 'made.json'), 'utf8'));
     cluster = await openCluster({ dir: join(place, 'cluster'), monitoring: false, cpuPerNode: 2, memoryMiBPerNode: 2_048 });
@@ -58,7 +58,7 @@ describe('a cluster of the released version', () => {
   afterAll(async () => {
     await cluster?.stop();
     if (cluster) await deleteClusterData(cluster.dir);
-    await clearPlaces();
+    await clearTestDirectories();
   });
 
   it('has its files and their clones, with whole replicas', async () => {

@@ -10,7 +10,7 @@ import { findSchedule, lastRunMs, scheduleHandle, scheduleOptions } from '../../
 import type { UsageRow } from '../../services/shennong/jobs-contract.ts';
 import { certificateFor } from '../helpers/certificate.ts';
 import { failureOf, openCluster, outputLines, progressOf, type TestCluster } from '../helpers/cluster.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { eventually } from '../helpers/eventually.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { Page } from '../helpers/page.ts';
@@ -21,7 +21,7 @@ let place: string;
 let test: TestCluster;
 let mail: MailServer;
 beforeAll(async () => {
-  place = await newPlace();
+  place = await newTestDirectory();
   const certificate = await certificateFor('127.0.0.1');
   await writeFile(join(place, 'mail.pem'), certificate.cert);
   vi.stubEnv('NODE_EXTRA_CA_CERTS', join(place, 'mail.pem'));
@@ -32,7 +32,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await test?.stop();
   await mail?.close();
-  await clearPlaces();
+  await clearTestDirectories();
   vi.unstubAllEnvs();
 });
 

@@ -17,7 +17,7 @@ import { MASTER_SERVICE, masterService } from '../../services/pangu/master-contr
 import { delegate, identityOf, keyDirectory, openIdentity, parsePrivateKey, tokenIdOf } from '../../services/zhongkui/client.ts';
 import { REVOCATION_FRESH_MS, REVOCATIONS_PATH } from '../../services/zhongkui/contract.ts';
 import { outputLines, progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
-import { placesToSearch, secretsOf } from '../helpers/secrets.ts';
+import { secretsOf, textsToSearch } from '../helpers/secrets.ts';
 import { feitian } from '../infra/feitian.ts';
 
 /** Everything here is asked of the real processes of one cluster, with keys that `feitian up` and `feitian key` made. */
@@ -323,7 +323,7 @@ export const securitySuite = (cluster: () => TestCluster) =>
       it('no key, token or secret of tickets stands in a history, a log or a metric', async () => {
         const secrets = await secretsOf(test);
         expect(secrets.length).toBeGreaterThan(20);
-        const places = await placesToSearch(test);
+        const places = await textsToSearch(test);
         for (const kind of ['history', 'log', 'metrics'])
           expect(places.filter(({ where }) => where.startsWith(kind)).length, kind).toBeGreaterThan(1);
         const found = places.flatMap(({ where, text }) =>

@@ -11,9 +11,9 @@ import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { feitian } from '../infra/feitian.ts';
-import { openCareRound } from '../services/rds/care-round.ts';
 import { commandsOf } from '../services/rds/commands.ts';
 import { until } from '../services/rds/hosts.ts';
+import { openMaintenanceRound } from '../services/rds/maintenance-round.ts';
 import { query, Writers } from '../services/rds/writers.ts';
 
 export const singleDatabaseSuite = (cluster: () => TestCluster) =>
@@ -129,7 +129,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       expect(await query(copy, 'select count(*)::int from precious')).toEqual([{ count: 1001 }]);
 
       // As a removal leaves it that was terminated after the last backup.
-      const { member, round } = await openCareRound(cluster());
+      const { member, round } = await openMaintenanceRound(cluster());
       const records = new Records(member.nuwa);
       await records.change('solo-restored', { state: 'removing' });
       expect(await refused('restart', 'solo-restored')).toContain('finish it: feitian rds remove solo-restored');

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { clusterInfoSchema } from '../../infra/cluster/cluster-file.ts';
 import { attachCluster, type ClusterHandle, type Step, startCluster } from '../../infra/cluster/launch.ts';
 import { layoutOf } from '../../infra/cluster/layout.ts';
-import { clearPlaces, leftOf, newPlace, recordOf } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, leftOf, newTestDirectory, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 import { nodeChangesSuite } from './node-changes.suite.ts';
 import { nuwaRestartsSuite } from './nuwa-restarts.suite.ts';
@@ -17,14 +17,14 @@ let cluster: ClusterHandle;
 const steps: Step[] = [];
 
 beforeAll(async () => {
-  dir = await newPlace();
+  dir = await newTestDirectory();
   // As guides for safe servers ask for it.
   const umask = process.umask(0o077);
   cluster = await startCluster({ dir, nodes: 2, nuwaServers: 3, attached: true, env: OF_OTHERS, onStep: (step) => steps.push(step) });
   process.umask(umask);
 });
 
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 /** What people have in their environment for other servers. Nothing listens at these addresses. */
 const OF_OTHERS = {

@@ -9,14 +9,14 @@ import { isSameProcess } from '../../services/base/process.ts';
 
 const made: string[] = [];
 
-export async function newPlace(): Promise<string> {
+export async function newTestDirectory(): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'feitian-infra-'));
   made.push(dir);
   return dir;
 }
 
 /** For `afterAll`: whatever a test left running is stopped, and all directories are removed. */
-export async function clearPlaces(): Promise<void> {
+export async function clearTestDirectories(): Promise<void> {
   for (const dir of made.splice(0)) {
     await stopCluster(dir);
     await deleteClusterData(dir).catch(() => {}); // no cluster was ever started in it

@@ -37,7 +37,7 @@ export async function secretsOf({ dir, cluster }: TestCluster): Promise<{ what: 
   return secrets;
 }
 
-export async function placesToSearch(cluster: TestCluster): Promise<Text[]> {
+export async function textsToSearch(cluster: TestCluster): Promise<Text[]> {
   return (await Promise.all([historiesOf(cluster), logsOf(cluster), metricsOf(cluster)])).flat();
 }
 

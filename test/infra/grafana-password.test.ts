@@ -5,7 +5,7 @@ import { layoutOf } from '../../infra/cluster/layout.ts';
 import { prepareMonitoringProgram, startMonitoring } from '../../infra/cluster/monitoring.ts';
 import { type ProcessRun, type ProcessSpec, startRun } from '../../infra/cluster/process-run.ts';
 import type { StartContext } from '../../infra/cluster/start-context.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
 /**
  * Does with passwords what Grafana does (pkg/setting/expanders.go, pkg/api/user.go): the setting, in which `$__file{…}` stands for a file, counts when the
@@ -38,7 +38,7 @@ let notes: string[];
 const runs: ProcessRun[] = [];
 
 beforeEach(async () => {
-  dir = await newPlace();
+  dir = await newTestDirectory();
   notes = [];
   for (const [name, script] of Object.entries({ grafana: GRAFANA, prometheus: PROMETHEUS })) {
     await mkdir(join(dir, 'programs', 'bin'), { recursive: true });
@@ -51,7 +51,7 @@ beforeEach(async () => {
   await mkdir(join(dir, 'logs'));
 });
 afterEach(stop);
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 async function stop(): Promise<void> {
   for (const run of runs) run.signal('SIGKILL');

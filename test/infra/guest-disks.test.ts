@@ -5,7 +5,7 @@ import { silentLogger } from '../../services/base/log.ts';
 import { Guests } from '../../services/ecs/client.ts';
 import { DISKS_DIRECTORY, diskPath } from '../../services/ecs/contract.ts';
 import { type PanguCluster, startPanguCluster } from '../helpers/pangu-cluster.ts';
-import { machineOf } from '../services/ecs/core/records.ts';
+import { guestOf } from '../services/ecs/core/records.ts';
 
 let cluster: PanguCluster;
 beforeAll(async () => {
@@ -16,7 +16,7 @@ afterAll(() => cluster.stop());
 test('a restore has each disk as it was when the tables were read, and names those that could not be cloned', async () => {
   const { pangu } = cluster;
   const services = { ...cluster.cluster, pangu, log: silentLogger };
-  const [dev, busy] = [machineOf('dev'), machineOf('busy')];
+  const [dev, busy] = [guestOf('dev'), guestOf('busy')];
   await new Guests(services.nuwa).admit(() => [dev, busy]);
   await pangu.writeFile(diskPath(dev), 'before', { kind: 'random', parents: true });
   const open = await pangu.open(diskPath(busy), 'wx', { kind: 'random', parents: true });

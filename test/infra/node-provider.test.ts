@@ -2,12 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { afterAll, expect, test } from 'vitest';
 import { layoutOf } from '../../infra/cluster/layout.ts';
 import { createNodeProvider } from '../../infra/roles/node-provider.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 test('where there is no local cluster a person adds and removes nodes', async () => {
-  for (const dir of [undefined, await newPlace()]) {
+  for (const dir of [undefined, await newTestDirectory()]) {
     const provider = createNodeProvider(dir);
     expect(await provider.add({ id: 'node-5', rack: 'rack-a' })).toBe('manual');
     expect(await provider.remove('node-5')).toBe('manual');
@@ -16,7 +16,7 @@ test('where there is no local cluster a person adds and removes nodes', async ()
 });
 
 test('a launcher that died is waited for: nodes of its cluster come from nobody else', async () => {
-  const dir = await newPlace();
+  const dir = await newTestDirectory();
   await writeFile(layoutOf(dir).recordFile, JSON.stringify({ launchId: 'gone', processes: [], ports: [] }));
   await expect(createNodeProvider(dir).add({ id: 'node-5', rack: 'rack-a' })).rejects.toMatchObject({ code: 'NotRunning' });
 });

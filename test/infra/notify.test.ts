@@ -14,7 +14,7 @@ import { sendTestMessages, type TestMessage } from '../../infra/prometheus/test-
 import { findMonitoring } from '../../infra/setup/monitoring.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { certificateFor } from '../helpers/certificate.ts';
-import { clearPlaces, newPlace } from '../helpers/cluster-directories.ts';
+import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 import { type MailServer, startMailServer } from '../helpers/mail-server.ts';
 import { lacks } from '../helpers/requirements.ts';
 
@@ -22,7 +22,7 @@ const HOOK = 'https://example.org/hook?team=a&b';
 const places = { shennong: '127.0.0.1:21000', httpTokenFile: '/cluster/keys/http-token' };
 const alertmanager = await findMonitoring('alertmanager');
 
-afterAll(clearPlaces);
+afterAll(clearTestDirectories);
 
 test('alerts go to Shennong and, grouped, to people', async () => {
   const notify = parseNotify([HOOK, 'slack:https://hooks.example.org/x', 'mailto:ops@example.org'], { smtp: 'smtp://mail.example.org' });
@@ -48,7 +48,7 @@ test.each([
 });
 
 test.skipIf(lacks('amtool'))('Alertmanager takes the configuration', async () => {
-  const directory = await newPlace();
+  const directory = await newTestDirectory();
   const password = join(directory, 'password');
   await writeFile(password, 'secret');
   const to = [HOOK, 'slack:https://hooks.example.org/x', 'mailto:ops@example.org'];
@@ -59,7 +59,7 @@ test.skipIf(lacks('amtool'))('Alertmanager takes the configuration', async () =>
 });
 
 test('the password is copied without the newline at its end, again when it changes', async () => {
-  const directory = await newPlace();
+  const directory = await newTestDirectory();
   const smtpPasswordFile = join(directory, 'password');
   const notify = parseNotify(['mailto:ops@example.org'], { smtp: 'smtp://me@mail.example.org', smtpPasswordFile });
   const copy = withPasswordCopy(directory, notify).smtp!.passwordFile!;
@@ -79,7 +79,7 @@ describe.skipIf(lacks('amtool'))('a test message', () => {
 
   async function mailServer(options: Partial<Parameters<typeof startMailServer>[0]>): Promise<MailServer & { env: NodeJS.ProcessEnv }> {
     const certificate = await certificateFor(address);
-    const trusted = join(await newPlace(), 'trusted.pem');
+    const trusted = join(await newTestDirectory(), 'trusted.pem');
     await writeFile(trusted, certificate.cert);
     const server = await startMailServer({ address, certificate, tls: 'command', user: 'me', password: 'secret', ...options });
     closing.push(server.close);
@@ -92,7 +92,7 @@ describe.skipIf(lacks('amtool'))('a test message', () => {
     smtp: Parameters<typeof parseNotify>[1] & { password?: string },
     env = process.env,
   ): Promise<TestMessage[]> {
-    const directory = await newPlace();
+    const directory = await newTestDirectory();
     const smtpPasswordFile = join(directory, 'password');
     await writeFile(smtpPasswordFile, smtp.password ?? 'secret\n');
     const notify: Notify = parseNotify(to, { ...smtp, smtpPasswordFile });

@@ -11,7 +11,7 @@ import { type Ended, startFeitian } from './feitian.ts';
  * the foreground stays until the end; a file is brought to its host where the text says so. Everything else is as it stands there.
  */
 const PAGE = new URL('../../docs/operations.md', import.meta.url);
-const MACHINES = { '10.77.0.1': '127.0.0.1', '10.77.0.2': '127.0.0.2', '10.77.0.3': '127.0.0.3', '10.77.0.11': '127.0.0.11' };
+const HOSTS = { '10.77.0.1': '127.0.0.1', '10.77.0.2': '127.0.0.2', '10.77.0.3': '127.0.0.3', '10.77.0.11': '127.0.0.11' };
 const PORTS = ['20500', '20700', '2181'];
 
 /** The shell blocks from one heading to another, one list of commands each. */
@@ -78,7 +78,7 @@ describe.skipIf(lacksLinux())('many hosts, as docs/operations.md describes them'
     put = (text) => {
       let there = text.replaceAll(/\/(root\/feitian|etc\/feitian|var\/lib\/feitian)/g, (path) => `${dir}${path}`);
       // The longer one first: 10.77.0.1 begins 10.77.0.11.
-      for (const [machine, address] of Object.entries(MACHINES).reverse()) there = there.replaceAll(machine, address);
+      for (const [machine, address] of Object.entries(HOSTS).reverse()) there = there.replaceAll(machine, address);
       for (const [port, free] of ports) there = there.replaceAll(`:${port}`, `:${free}`);
       return there;
     };

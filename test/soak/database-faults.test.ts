@@ -1,13 +1,13 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { lacks } from '../helpers/requirements.ts';
 import { FAULTS, Victim } from '../services/rds/faults.ts';
-import { until, whyNoMachines } from '../services/rds/hosts.ts';
+import { until, whyNoHosts } from '../services/rds/hosts.ts';
 import { query } from '../services/rds/writers.ts';
 
 /** `npm run soak -- rds` holds writes to 30 s. These tests may run on a host that is much slower. */
 const GAP_MS_MAX = 60_000;
 
-describe.skipIf(lacks('network namespaces', !whyNoMachines()))('a database of three instances', () => {
+describe.skipIf(lacks('network namespaces', !whyNoHosts()))('a database of three instances', () => {
   let victim: Victim;
   beforeAll(async () => {
     victim = await Victim.start();

@@ -12,9 +12,9 @@ import { joinSockets } from '../../services/base/join-sockets.ts';
 import { withPostgres } from '../helpers/postgres.ts';
 import { writeSmallApp } from '../helpers/small-app.ts';
 import { SteadyRequests } from '../helpers/steady-requests.ts';
-import { until, whyNoMachines } from '../services/rds/hosts.ts';
+import { until, whyNoHosts } from '../services/rds/hosts.ts';
 import { ask } from '../services/router/ask.ts';
-import { ip, SystemdMachine } from './systemd-host.ts';
+import { ip, SystemdHost } from './systemd-host.ts';
 
 const SERVERS = '10.77.0.100';
 /** Short enough that the run ends only if the processes renew their tokens. */
@@ -45,11 +45,11 @@ async function startServers(place: string, bridge: string) {
 }
 
 export async function run({ say }: { say: (line: string) => void }): Promise<void> {
-  const whyNot = whyNoMachines();
+  const whyNot = whyNoHosts();
   if (whyNot) throw new Error(whyNot);
   const [place, bridge] = [await mkdtemp(join(tmpdir(), 'feitian-five-')), `ftb${process.pid}`];
   const servers = await startServers(place, bridge);
-  const machines = [1, 2, 3, 4, 5].map((number) => new SystemdMachine(number, place, bridge));
+  const machines = [1, 2, 3, 4, 5].map((number) => new SystemdHost(number, place, bridge));
   try {
     await Promise.all(machines.map((machine) => machine.boot()));
     await play(machines, place, servers.databaseUrl, say);
@@ -64,13 +64,13 @@ export async function run({ say }: { say: (line: string) => void }): Promise<voi
   }
 }
 
-async function play(machines: SystemdMachine[], place: string, databaseUrl: string, say: (line: string) => void): Promise<void> {
+async function play(machines: SystemdHost[], place: string, databaseUrl: string, say: (line: string) => void): Promise<void> {
   const startedMs = performance.now();
   const step = (what: string): void => say(`${((performance.now() - startedMs) / 1_000).toFixed(0).padStart(4)} s  ${what}`);
   const [variables, keys, zhongkui, nuwa, masters, node, use] = (await blocksOf('Five hosts')) as [string, ...string[]];
-  const type = (machine: SystemdMachine, ...blocks: (string | undefined)[]) =>
+  const type = (machine: SystemdHost, ...blocks: (string | undefined)[]) =>
     machine.type([variables.replace(/postgres:\S+/, `'${databaseUrl}'`), ...blocks].join('\n'));
-  const [first] = machines as [SystemdMachine];
+  const [first] = machines as [SystemdHost];
 
   step('the page');
   await type(first, keys!.replace('key roles', `key roles --ttl ${TOKEN_MINUTES}m`));
@@ -92,13 +92,13 @@ async function play(machines: SystemdMachine[], place: string, databaseUrl: stri
     `cp -a /var/lib/feitian/admin ${admin}; feitian key roles --dir ${admin} --out ${admin}/out; feitian cluster-file --dir ${admin}`,
   );
   await chmod(admin, 0o700);
-  const feitian = (at: SystemdMachine, args: string) => at.type(`feitian ${args} --dir ${admin}`);
+  const feitian = (at: SystemdHost, args: string) => at.type(`feitian ${args} --dir ${admin}`);
   // A host that is lost during a rollout holds that up for minutes.
   const isCalm = async () => JSON.parse(await feitian(first, 'dayu status hello --json')).rollout.state !== 'running';
   const untilWhole = () => until('a whole cluster', async () => isWhole(await feitian(first, 'status')) && (await isCalm()), 240_000);
-  const instances = async (at: SystemdMachine) =>
+  const instances = async (at: SystemdHost) =>
     JSON.parse(await feitian(at, 'dayu ps --json')) as { node: string; pid: number; state: string }[];
-  const healthy = async (at: SystemdMachine) => (await instances(at)).filter(({ state }) => state === 'healthy');
+  const healthy = async (at: SystemdHost) => (await instances(at)).filter(({ state }) => state === 'healthy');
 
   step('an app, and a file');
   await feitian(first, `app push ${await writeSmallApp(join(place, 'app'))}`);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describeRanges } from '../../services/archive/spans.ts';
 import { seededRandom } from '../../services/base/random.ts';
 import { FAULTS, type FaultName, type Target, Victim } from '../services/rds/faults.ts';
-import { until, whyNoMachines } from '../services/rds/hosts.ts';
+import { until, whyNoHosts } from '../services/rds/hosts.ts';
 
 const FAULTS_MIN = 100;
 const GAP_MS_MAX = 30_000;
@@ -20,7 +20,7 @@ export async function run({
   seed?: number;
   say: (line: string) => void;
 }) {
-  const whyNot = whyNoMachines();
+  const whyNot = whyNoHosts();
   if (whyNot) throw new Error(whyNot);
   say(`seed ${seed}`);
   const random = seededRandom(seed);

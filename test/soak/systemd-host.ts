@@ -26,7 +26,7 @@ mount -t tmpfs tmpfs /run
 mkdir -p /run/systemd/system /run/user/0
 exec /lib/systemd/systemd --user --unit=multi-user.target`;
 
-export class SystemdMachine {
+export class SystemdHost {
   readonly number: number;
   /** What it writes to `/etc` and `/var/lib` is below this directory. */
   readonly dir: string;

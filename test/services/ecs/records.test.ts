@@ -3,7 +3,7 @@ import { GUEST_RECORDS_PATH } from '../../../services/ecs/contract.ts';
 import { freeAddress } from '../../../services/ecs/core/addresses.ts';
 import { Guests } from '../../../services/ecs/records.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
-import { machineOf } from './core/records.ts';
+import { guestOf } from './core/records.ts';
 
 let cluster: PanguCluster;
 let machines: Guests;
@@ -15,7 +15,7 @@ beforeEach(() => cluster.cluster.nuwa.delete('/dayu/ecs', { recursive: true }).c
 afterAll(() => cluster.stop());
 
 const add = (name: string) =>
-  machines.admit((all) => [machineOf(name, { address: freeAddress(new Set(all.map(({ address }) => address))) })]);
+  machines.admit((all) => [guestOf(name, { address: freeAddress(new Set(all.map(({ address }) => address))) })]);
 
 test('guests that are made at the same time get different addresses, and together keep the quota', async () => {
   await machines.changeQuotas(() => ({ default: { machines: 5 } }));
@@ -31,7 +31,7 @@ test('changes at the same time are all kept', async () => {
 });
 
 test('a change keeps the fields of later versions', async () => {
-  const machine = { ...machineOf('dev'), gpu: 1 };
+  const machine = { ...guestOf('dev'), gpu: 1 };
   await cluster.cluster.nuwa.create(`${GUEST_RECORDS_PATH}/dev`, Buffer.from(JSON.stringify(machine)), { parents: true });
   await machines.update(machine, () => ({ owner: 'x' }));
   expect(await machines.get('dev')).toMatchObject({ gpu: 1, owner: 'x' });

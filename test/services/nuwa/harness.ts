@@ -15,7 +15,7 @@ import { eventually } from '../../helpers/eventually.ts';
 export const text = (value: Uint8Array): string => new TextDecoder().decode(value);
 
 export type NuwaServer = Awaited<ReturnType<typeof startNuwa>>;
-export interface Place {
+export interface MemberAddress {
   id: string;
   address: string;
 }
@@ -52,8 +52,8 @@ export class Harness {
   }
 
   /** Names and addresses for a group to come. */
-  async places(size: number): Promise<Place[]> {
-    const places: Place[] = [];
+  async places(size: number): Promise<MemberAddress[]> {
+    const places: MemberAddress[] = [];
     for (let i = 1; i <= size; i++) places.push({ id: `nuwa-${i}`, address: `tcp://127.0.0.1:${await freePort()}` });
     return places;
   }
@@ -61,7 +61,7 @@ export class Harness {
   /** One server of a group, within this process. `address`: where it is to answer, its entry in `members` unless told otherwise. */
   async member(
     id: string,
-    members: readonly Place[],
+    members: readonly MemberAddress[],
     options: { address?: string; zookeeper?: string } & NuwaOptions = {},
   ): Promise<NuwaServer> {
     const { address = members.find((place) => place.id === id)!.address, zookeeper, ...rest } = options;
@@ -72,7 +72,7 @@ export class Harness {
   }
 
   /** A group within this process, with a leader. */
-  async group(size: number, optionsOf: (place: Place) => NuwaOptions = () => ({})): Promise<NuwaServer[]> {
+  async group(size: number, optionsOf: (place: MemberAddress) => NuwaOptions = () => ({})): Promise<NuwaServer[]> {
     const places = await this.places(size);
     const servers = await Promise.all(places.map((place) => this.member(place.id, places, optionsOf(place))));
     await leaderOf(servers);

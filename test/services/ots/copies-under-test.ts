@@ -12,7 +12,7 @@ import { workHandlers } from '../../../services/ots/work/handlers.ts';
 import { importTable } from '../../../services/ots/work/import.ts';
 import { parseCapability } from '../../../services/zhongkui/client.ts';
 import { withStore } from '../oss/store/store-under-test.ts';
-import { clientsOf, openFront, SECRET } from './frontend-under-test.ts';
+import { clientsOf, openFrontend, SECRET } from './frontend-under-test.ts';
 import { plainClient } from './plain-client.ts';
 
 export type Row = Record<string, AttributeValue>;
@@ -37,7 +37,7 @@ export async function withCopies() {
   const capabilities = ['ots', 'oss'].map((scheme) => parseCapability(`${scheme}://local/:read,write,admin`));
   /** Its client has rights on objects too. */
   async function anotherFront(more: Partial<Frontend> = {}) {
-    const { front, work, close } = await openFront(databaseUrl, { ...parts, ...more });
+    const { front, work, close } = await openFrontend(databaseUrl, { ...parts, ...more });
     const served = await serveTables({
       frontend: front,
       findKey: async (accessKeyId) => ({ accessKeyId, name: 'test', secret: SECRET, capabilities }),

@@ -30,7 +30,7 @@ export function clientsOf(endpoint: string, accessKeyId = 'admin') {
 }
 
 /** A frontend over a migrated database, without the rest of a cluster. `parts` adds other services, or another clock. */
-export async function openFront(url: string, parts: Partial<Frontend> = {}, listen?: string) {
+export async function openFrontend(url: string, parts: Partial<Frontend> = {}, listen?: string) {
   const database = await openItemsDatabase(url);
   const store = openStore(database.db);
   const limits = new RequestLimits(store.db, systemClock, () => {});
@@ -63,7 +63,7 @@ export async function openFront(url: string, parts: Partial<Frontend> = {}, list
 export async function withFront(parts: Partial<Frontend> = {}) {
   const postgres = await withPostgres();
   await migrateDatabase(postgres.url);
-  const opened = await openFront(postgres.url, parts);
+  const opened = await openFrontend(postgres.url, parts);
   return { ...opened, postgres, close: () => opened.close().finally(postgres.stop) };
 }
-export type FrontUnderTest = Awaited<ReturnType<typeof withFront>>;
+export type FrontendUnderTest = Awaited<ReturnType<typeof withFront>>;

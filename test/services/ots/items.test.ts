@@ -1,10 +1,10 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { clientsOf, openFront, withFront } from './frontend-under-test.ts';
+import { clientsOf, openFrontend, withFront } from './frontend-under-test.ts';
 import { type Json, plainClient } from './plain-client.ts';
 import { allItems, allPages, indexOf, putAll, tableOf, times } from './tables-for-tests.ts';
 
 const first = await withFront();
-const second = await openFront(first.postgres.url);
+const second = await openFrontend(first.postgres.url);
 const { client } = first;
 const plain = plainClient(first.endpoint);
 afterAll(() => plain.close().then(second.close).then(first.close));
@@ -73,7 +73,7 @@ describe('many writers', () => {
     await expect(client.transactWriteItems(adding('2'))).rejects.toMatchObject({ name: 'IdempotentParameterMismatchException' });
     expect((await client.getItem({ TableName, Key })).Item!.n).toEqual({ N: '1' });
 
-    const later = await openFront(first.postgres.url, { nowMs: () => Date.now() + 601_000 });
+    const later = await openFrontend(first.postgres.url, { nowMs: () => Date.now() + 601_000 });
     await later.client.transactWriteItems(adding('2')).finally(later.close);
     expect((await client.getItem({ TableName, Key })).Item!.n).toEqual({ N: '3' });
   });

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
 import { type FrontendMetrics, reportMetrics } from '../../../services/ots/report-metrics.ts';
 import { insertTask } from '../../../services/ots/store/tasks.ts';
-import { type FrontUnderTest, withFront } from './frontend-under-test.ts';
+import { type FrontendUnderTest, withFront } from './frontend-under-test.ts';
 
 const registry = new Registry();
-let ots: FrontUnderTest;
+let ots: FrontendUnderTest;
 let watched: FrontendMetrics;
 
 const TableName = 'carts';

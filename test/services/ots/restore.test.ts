@@ -17,7 +17,7 @@ import { Replays } from '../../../services/ots/restore/replays.ts';
 import { workHandlers } from '../../../services/ots/work/handlers.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { ArchivedDatabase } from '../../infra/archive/archived-database.ts';
-import { clientsOf, openFront } from './frontend-under-test.ts';
+import { clientsOf, openFrontend } from './frontend-under-test.ts';
 
 type Opened = Awaited<ReturnType<typeof open>>;
 let database: ArchivedDatabase;
@@ -33,7 +33,7 @@ async function open(nowMs = Date.now) {
   const replays = new Replays(machine, silentLogger);
   const archive = async () =>
     isArchived ? ownArchive(machine, { cluster: 'local', url: database.url, db: opened.front.store.db }) : undefined;
-  const opened: Awaited<ReturnType<typeof openFront>> = await openFront(database.url, { replays, archive, nowMs });
+  const opened: Awaited<ReturnType<typeof openFrontend>> = await openFrontend(database.url, { replays, archive, nowMs });
   return { ...opened, close: () => replays.close().then(opened.close) };
 }
 

@@ -9,13 +9,13 @@ import { RequestLimits } from '../../../services/ots/request-limits.ts';
 import { sweep } from '../../../services/ots/store/sweep.ts';
 import { insertTask, listTasks, updateTask } from '../../../services/ots/store/tasks.ts';
 import { eventually } from '../../helpers/eventually.ts';
-import { clientsOf, openFront, withFront } from './frontend-under-test.ts';
+import { clientsOf, openFrontend, withFront } from './frontend-under-test.ts';
 import { typesOf } from './peer/random-calls.ts';
 import type { Json } from './plain-client.ts';
 import { allItems, followStream, indexOf, putAll, tableOf, times, WITH_STREAM } from './tables-for-tests.ts';
 
 const first = await withFront();
-const second = await openFront(first.postgres.url);
+const second = await openFrontend(first.postgres.url);
 const { client, streams } = first;
 const { db } = first.front.store;
 afterAll(() => second.close().then(first.close));
@@ -262,7 +262,7 @@ describe('streams', () => {
 
 it('limits refuse what goes beyond them, by table and by key, until time has passed', async () => {
   const clock = new ManualClock();
-  const limited = await openFront(first.postgres.url, { limits: new RequestLimits(db, clock, () => {}) });
+  const limited = await openFrontend(first.postgres.url, { limits: new RequestLimits(db, clock, () => {}) });
   const TableName = await create('limited');
   const call = { ...limited.front, action: 'SetLimit', caller: { name: 'test', may: () => true } };
   await setLimit(call, { kind: 'table', name: TableName, reads: null, writes: 2 });

@@ -3,12 +3,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { DatabaseStatus } from '../../../infra/cli/rds/status.ts';
 import { databasePrograms } from '../../../infra/setup/database-programs.ts';
 import { sendSignal } from '../../../services/base/process.ts';
-import { MACHINES, Machines, type Part, until } from './hosts.ts';
+import { HOSTS, Hosts, type Part, until } from './hosts.ts';
 import { query, Writers } from './writers.ts';
 
 export type Target = 'primary' | 'synchronous' | 'other';
 /** Begins a fault on a host. @returns what ends it */
-export type Fault = (machines: Machines, machine: string) => () => void;
+export type Fault = (machines: Hosts, machine: string) => () => void;
 
 const kill =
   (part: Part): Fault =>
@@ -66,14 +66,14 @@ const LASTING: readonly FaultName[] = [
 const LASTING_MS = 22_000;
 
 export class Victim {
-  readonly machines: Machines;
+  readonly machines: Hosts;
   readonly url: string;
   readonly writers: Writers;
 
-  private constructor(machines: Machines, url: string) {
+  private constructor(machines: Hosts, url: string) {
     this.machines = machines;
     this.url = url;
-    const direct = MACHINES.map((machine) => () => {
+    const direct = HOSTS.map((machine) => () => {
       const socket = machines.socketOf(machine);
       return socket && { ...socket, user: 'postgres', database: 'shop' };
     });
@@ -84,7 +84,7 @@ export class Victim {
     // The hosts reach no package index, so they find what is installed from here.
     const programs = databasePrograms('this machine');
     await Promise.all([programs.patroni(), programs.postgres({ version: 18, tools: true })]);
-    const machines = await Machines.start();
+    const machines = await Hosts.start();
     try {
       const url = (await machines.feitian('rds', 'create', 'shop', '--instances', '3', '--disk', '2GiB')).trim();
       await query(url, 'create table rows (id int primary key)');

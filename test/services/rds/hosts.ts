@@ -22,7 +22,7 @@ import { eventually } from '../../helpers/eventually.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
 
-export const MACHINES = ['m1', 'm2', 'm3'];
+export const HOSTS = ['m1', 'm2', 'm3'];
 const DISK_MIB = 3_000;
 
 const run = (...[command, ...args]: string[]): string => execFileSync(command!, args, { encoding: 'utf8', stdio: 'pipe' });
@@ -36,7 +36,7 @@ const attempt = (...command: string[]): boolean => {
 };
 
 /** Why there can be no such hosts here, if so. */
-export function whyNoMachines(): string | undefined {
+export function whyNoHosts(): string | undefined {
   if (process.platform !== 'linux' || process.getuid!() !== 0) return 'network namespaces need root on Linux';
   const name = `ftprobe${process.pid}`;
   if (!attempt('ip', 'netns', 'add', name)) return '"ip netns add" fails';
@@ -59,7 +59,7 @@ const PARTS: Record<Part, RegExp> = {
   postgres: /^(\S*\/)?postgres[:\0]/,
 };
 
-export class Machines {
+export class Hosts {
   readonly dir: string;
   /** The first three numbers of the addresses. The fourth is 1 outside of the hosts. */
   readonly #net = `10.${100 + (process.pid % 100)}.${Math.floor(process.pid / 100) % 256}`;
@@ -75,8 +75,8 @@ export class Machines {
     this.dir = dir;
   }
 
-  static async start(): Promise<Machines> {
-    const machines = new Machines(await mkdtemp(join(tmpdir(), 'feitian-machines-')));
+  static async start(): Promise<Hosts> {
+    const machines = new Hosts(await mkdtemp(join(tmpdir(), 'feitian-machines-')));
     await machines.#start().catch(async (error) => {
       await machines.stop();
       throw error;
@@ -150,7 +150,7 @@ export class Machines {
 
   /** Drops what a host sends to the other hosts, or to Nuwa. @returns a function that ends this */
   cut(machine: string, from: 'machines' | 'nuwa'): () => void {
-    const others = MACHINES.filter((other) => other !== machine);
+    const others = HOSTS.filter((other) => other !== machine);
     const rules =
       from === 'machines'
         ? others.map((other) => ['to', this.#address(other)])
@@ -201,7 +201,7 @@ export class Machines {
   async stop(): Promise<void> {
     await (await this.#member)?.leave();
     for (const child of this.#processes.values()) child.kill('SIGKILL');
-    for (const machine of MACHINES) {
+    for (const machine of HOSTS) {
       attempt('fsfreeze', '--unfreeze', this.diskOf(machine));
       if (attempt('ip', 'netns', 'pids', this.#space(machine))) this.switchOff(machine);
       attempt('ip', 'netns', 'del', this.#space(machine));
@@ -258,18 +258,18 @@ export class Machines {
       '--router',
       info.router.http,
     ]);
-    for (const machine of MACHINES) {
+    for (const machine of HOSTS) {
       await this.#mountDisk(machine);
       this.switchOn(machine);
     }
-    await until('the nodes', async () => JSON.parse(await this.feitian('fuxi', 'nodes', '--json')).length === MACHINES.length);
+    await until('the nodes', async () => JSON.parse(await this.feitian('fuxi', 'nodes', '--json')).length === HOSTS.length);
   }
 
   #connect(): void {
     run('ip', 'link', 'add', this.#bridge, 'type', 'bridge');
     run('ip', 'address', 'add', `${this.host}/24`, 'dev', this.#bridge);
     run('ip', 'link', 'set', this.#bridge, 'up');
-    for (const machine of MACHINES) {
+    for (const machine of HOSTS) {
       const space = this.#space(machine);
       run('ip', 'netns', 'add', space);
       run('ip', 'link', 'add', space, 'master', this.#bridge, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', space);
@@ -303,6 +303,6 @@ export class Machines {
   }
 
   #address(machine: string): string {
-    return `${this.#net}.${11 + MACHINES.indexOf(machine)}`;
+    return `${this.#net}.${11 + HOSTS.indexOf(machine)}`;
   }
 }

@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import type { Guest } from '../../../../services/ecs/contract.ts';
 import { containerScriptOf, seedOf } from '../../../../services/ecs/core/first-boot.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
-import { machineOf } from './records.ts';
+import { guestOf } from './records.ts';
 
 const ODD_KEY = `ssh-ed25519 AAAAown it's "$(touch /etc/run)" \`x\` %s \\n #: 飞天`;
 const keysOf = (name: string) => ({
@@ -16,7 +16,7 @@ const keysOf = (name: string) => ({
 });
 
 test('the seed has the keys as they were given, and not the private login key', () => {
-  const seed = seedOf(machineOf('dev', { keys: [ODD_KEY] }), keysOf('dev'));
+  const seed = seedOf(guestOf('dev', { keys: [ODD_KEY] }), keysOf('dev'));
   expect(parse(seed['user-data']!).users[0].ssh_authorized_keys).toEqual([keysOf('dev').login.public, ODD_KEY]);
   expect(JSON.stringify(seed)).not.toContain('secret');
 });
@@ -32,13 +32,13 @@ test.skipIf(lacksLinux())("a container is set up once, and its clone anew, witho
   const read = (path: string): Promise<string> => readFile(join(root, path), 'utf8');
   const logins = async () => (await read('root/.ssh/authorized_keys')).split('\n').filter(Boolean);
 
-  boot(machineOf('dev', { keys: [ODD_KEY] }));
-  boot(machineOf('dev', { keys: [ODD_KEY] }));
+  boot(guestOf('dev', { keys: [ODD_KEY] }));
+  boot(guestOf('dev', { keys: [ODD_KEY] }));
   expect(await logins()).toEqual([keysOf('dev').login.public, ODD_KEY]);
   const id = await read('etc/machine-id');
   expect(id).toMatch(/^[0-9a-f]{32}\n$/);
 
-  boot(machineOf('copy'));
+  boot(guestOf('copy'));
   expect(await logins()).toEqual([ODD_KEY, keysOf('copy').login.public]);
   expect(await read('etc/ssh/ssh_host_ed25519_key')).toBe(keysOf('copy').host.private);
   expect(await read('etc/hosts')).toBe('127.0.0.1 localhost\n127.0.1.1 copy\n');

@@ -1,6 +1,6 @@
 import { GIB, type Guest } from '../../../../services/ecs/contract.ts';
 
-export function machineOf(name: string, more: Partial<Guest> = {}): Guest {
+export function guestOf(name: string, more: Partial<Guest> = {}): Guest {
   return {
     ...{
       name,

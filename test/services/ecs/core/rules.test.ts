@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { freeAddress, gatewayOf, isNetwork } from '../../../../services/ecs/core/addresses.ts';
 import { hasRule, linkName, linksOf, overlappingRules, withoutNames, withRule } from '../../../../services/ecs/core/rules.ts';
 import { createSchema, ruleSchema } from '../../../../services/ecs/work-contract.ts';
-import { machineOf } from './records.ts';
+import { guestOf } from './records.ts';
 
 const none = { ports: [], reaches: [] };
 
@@ -31,15 +31,15 @@ describe('rules', () => {
       { port: 22, from: [], routerPort: 10_000 },
       { port: 5432, from: ['web'] },
     ];
-    const all = [machineOf('db', { ports }), machineOf('web-1', { group: 'web' }), machineOf('web-x')];
+    const all = [guestOf('db', { ports }), guestOf('web-1', { group: 'web' }), guestOf('web-x')];
     expect(all.map((each) => linksOf(each, all).map(linkName))).toEqual([[], ['db:5432'], []]);
   });
 });
 
 test('the end of a rule finds the others that keep its port open', () => {
   const reaches = ['10.1.0.0/16', '10.1.2.3', '10.2.0.0/16'].map((network) => ({ network, port: 80 }));
-  const db = machineOf('db', { ports: [{ port: 80, from: ['web', 'web-1', 'app'] }], reaches });
-  const all = [machineOf('web-1', { group: 'web' }), machineOf('app')];
+  const db = guestOf('db', { ports: [{ port: 80, from: ['web', 'web-1', 'app'] }], reaches });
+  const all = [guestOf('web-1', { group: 'web' }), guestOf('app')];
   expect(['web', 'web-1', 'app'].map((from) => overlappingRules(db, { port: 80, from }, all))).toEqual([
     ['web-1 db:80'],
     ['web db:80'],

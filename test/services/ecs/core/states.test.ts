@@ -4,7 +4,7 @@ import { problemsOf, stateOf } from '../../../../services/ecs/core/findings.ts';
 import { FAILOVER_FAILED, type MaintenanceFacts, maintenanceFor } from '../../../../services/ecs/core/maintenance.ts';
 import { assertQuotas, quotaUsageOf } from '../../../../services/ecs/core/quota.ts';
 import type { KeeperStatus } from '../../../../services/ecs/keeper-contract.ts';
-import { machineOf } from './records.ts';
+import { guestOf } from './records.ts';
 
 describe('care', () => {
   const cases: [string, Partial<Guest>, Partial<MaintenanceFacts>, string | undefined][] = [
@@ -24,7 +24,7 @@ describe('care', () => {
     ['it was stuck on a node that is no longer drained', { stuck: 'no room' }, {}, 'settle'],
   ];
   test.each(cases)('when %s', (_name, record, facts, care) => {
-    expect(maintenanceFor(machineOf('dev', record), { up: ['n1', 'n2'], drained: [], keepers: ['n1'], ...facts })).toBe(care);
+    expect(maintenanceFor(guestOf('dev', record), { up: ['n1', 'n2'], drained: [], keepers: ['n1'], ...facts })).toBe(care);
   });
 });
 
@@ -39,32 +39,32 @@ describe('the state', () => {
   });
 
   test('is unknown while the keeper does not answer, also if the guest should stop', () => {
-    for (const wanted of ['running', 'stopped'] as const) expect(stateOf(machineOf('dev', { wanted }), undefined)).toBe('unknown');
-    expect(problemsOf(machineOf('dev'), undefined, 0)).toEqual([expect.stringMatching(/^its keeper on n1 does not answer/)]);
+    for (const wanted of ['running', 'stopped'] as const) expect(stateOf(guestOf('dev', { wanted }), undefined)).toBe('unknown');
+    expect(problemsOf(guestOf('dev'), undefined, 0)).toEqual([expect.stringMatching(/^its keeper on n1 does not answer/)]);
   });
 
   test('is stopped only when the guest has ended', () => {
-    const machine = machineOf('dev', { wanted: 'stopped' });
+    const machine = guestOf('dev', { wanted: 'stopped' });
     expect([stateOf(machine, keeper({})), stateOf(machine, keeper({ state: 'stopped' }))]).toEqual(['stopping', 'stopped']);
   });
 
   test('is failed between two boots that fail', () => {
-    expect(stateOf(machineOf('dev'), keeper({ state: 'stopped', failures: 1 }))).toBe('failed');
+    expect(stateOf(guestOf('dev'), keeper({ state: 'stopped', failures: 1 }))).toBe('failed');
   });
 
   test('has a disk that waits as a problem, after some seconds', () => {
     const waiting = keeper({ diskWait: { sinceMs: 0, why: 'ENOSPC' } });
-    expect(problemsOf(machineOf('dev'), waiting, 1_000)).toEqual([]);
-    expect(problemsOf(machineOf('dev'), waiting, 9_000)).toEqual(['its disk has waited for Pangu for 9 s: ENOSPC']);
+    expect(problemsOf(guestOf('dev'), waiting, 1_000)).toEqual([]);
+    expect(problemsOf(guestOf('dev'), waiting, 9_000)).toEqual(['its disk has waited for Pangu for 9 s: ENOSPC']);
   });
 });
 
 describe('a quota', () => {
   const snapshots = [{ name: 's', bytes: GIB, atMs: 0 }];
   const all = [
-    machineOf('a', { quotaGroup: 'lab', cpu: 0.1, snapshots }),
-    machineOf('b', { quotaGroup: 'lab/east', cpu: 0.2, wanted: 'stopped' }),
-    machineOf('c', { quotaGroup: 'labour' }),
+    guestOf('a', { quotaGroup: 'lab', cpu: 0.1, snapshots }),
+    guestOf('b', { quotaGroup: 'lab/east', cpu: 0.2, wanted: 'stopped' }),
+    guestOf('c', { quotaGroup: 'labour' }),
   ];
 
   test('counts the parts of a group, stopped guests and snapshots', () => {

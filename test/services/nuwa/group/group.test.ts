@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { StorageOptions } from '../../../../services/nuwa/log/port.ts';
 import { bytes } from '../core/tree/script.ts';
-import { Harness, leaderOf, type NuwaServer, type Place } from '../harness.ts';
+import { Harness, leaderOf, type MemberAddress, type NuwaServer } from '../harness.ts';
 import { MemoryStorage } from './memory-storage.ts';
 
 let harness: Harness;
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 afterEach(() => harness.close());
 
-const inMemory = ({ id }: Pick<Place, 'id'>) => ({
+const inMemory = ({ id }: Pick<MemberAddress, 'id'>) => ({
   open: async ({ initialConfig }: StorageOptions) => {
     const disk = disks.get(id) ?? new MemoryStorage(initialConfig);
     disks.set(id, disk);

@@ -2,18 +2,18 @@ import { join } from 'node:path';
 import { systemClock } from '../../../../services/base/clock.ts';
 import type { NuwaRpc } from '../../../../services/nuwa/client/rpc.ts';
 import type { ServerStatus } from '../../../../services/nuwa/contract.ts';
-import type { Harness, Place, Process } from '../harness.ts';
+import type { Harness, MemberAddress, Process } from '../harness.ts';
 
 const POLL_MS = 10;
 
 /** A group of server processes, each of which can be killed, stopped and started again. */
 export class ProcessGroup {
-  readonly places: readonly Place[];
+  readonly places: readonly MemberAddress[];
   readonly #harness: Harness;
   readonly #processes = new Map<string, Process>();
   readonly #rpcs = new Map<string, NuwaRpc>();
 
-  private constructor(harness: Harness, places: readonly Place[]) {
+  private constructor(harness: Harness, places: readonly MemberAddress[]) {
     this.#harness = harness;
     this.places = places;
     for (const { id, address } of places) this.#rpcs.set(id, harness.rpc(address));

@@ -7,7 +7,7 @@ import { cacheDirectory } from '../../../../infra/setup/cache-directory.ts';
 import { runProgram } from '../../../../services/base/run-program.ts';
 import { lacks } from '../../../helpers/requirements.ts';
 import { Harness } from '../harness.ts';
-import { openDoors } from './listeners.ts';
+import { openListeners } from './listeners.ts';
 
 /** Clients that others wrote, unchanged. Those that this host cannot have are left out, and the test says so. */
 async function kazoo(): Promise<string | undefined> {
@@ -40,7 +40,7 @@ describe('unchanged ZooKeeper clients', () => {
   let hosts: string;
 
   beforeAll(async () => {
-    hosts = (await openDoors(harness, 3)).join(',');
+    hosts = (await openListeners(harness, 3)).join(',');
   });
   afterAll(() => harness.close());
 

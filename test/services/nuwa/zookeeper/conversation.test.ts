@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { Harness } from '../harness.ts';
 import { converse } from './conversation.ts';
-import { openDoors } from './listeners.ts';
+import { openListeners } from './listeners.ts';
 import { startRealZookeeper, zookeeperClassPath } from './real-zookeeper.ts';
 
 /**
@@ -67,7 +67,7 @@ describe('a conversation about everything', () => {
     });
 
   test('goes with the listener as it goes with ZooKeeper, but for what is listed here', async () => {
-    const [door] = await openDoors(harness, 1);
+    const [door] = await openListeners(harness, 1);
     const here = (await converse(door!)).join('\n').trim().split('\n');
     const stored = readFileSync(STORED, 'utf8').trim().split('\n');
     const unused = new Set(DIFFERENCES);

@@ -3,7 +3,7 @@ import { ERRORS, OPS } from '../../../../services/nuwa/zookeeper/protocol.ts';
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
 import { eventually } from '../../../helpers/eventually.ts';
 import { Harness } from '../harness.ts';
-import { openDoors, openHeldDoor } from './listeners.ts';
+import { openHeldListener, openListeners } from './listeners.ts';
 import { figure, ZkClient } from './zk-client.ts';
 
 const KIB = 1024;
@@ -28,7 +28,7 @@ describe('what a listener holds for clients is bounded', () => {
   const connections = (address: string): Promise<number> => figure(address, 'zk_num_alive_connections');
 
   test('a client that asks faster than it is answered is not read from past its bytes, and all of it is done in the end', async () => {
-    const { address, held } = await openHeldDoor(harness, { flow: { heldBytesMax: MIB } });
+    const { address, held } = await openHeldListener(harness, { flow: { heldBytesMax: MIB } });
     const zk = await client(address);
     await zk.create('/n', '');
     held.hold({ changes: true });
@@ -42,7 +42,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('a client that is not read from keeps its session', async () => {
-    const { address, held } = await openHeldDoor(harness, { flow: { heldBytesMax: 10 * KIB } });
+    const { address, held } = await openHeldListener(harness, { flow: { heldBytesMax: 10 * KIB } });
     const silent = await client(address, { timeoutMs: 1_800 });
     const zk = await client(address, { timeoutMs: 1_000 });
     await zk.create('/mine', '', 1);
@@ -56,7 +56,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('all clients together are not read from past the bytes of all, nobody starves, and a small request of another waits its turn', async () => {
-    const { address, held } = await openHeldDoor(harness, { flow: { heldBytesMax: MIB, heldBytesAllMax: 2 * MIB } });
+    const { address, held } = await openHeldListener(harness, { flow: { heldBytesMax: MIB, heldBytesAllMax: 2 * MIB } });
     const clients = await Promise.all(Array.from({ length: 10 }, () => client(address)));
     await clients[0]!.create('/n', '');
     held.hold({ changes: true });
@@ -70,7 +70,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('requests that are begun and not ended take buffer space from nobody for long', async () => {
-    const { address } = await openHeldDoor(harness, { flow: { heldBytesAllMax: 5 * MIB, requestMsMax: 200 } });
+    const { address } = await openHeldListener(harness, { flow: { heldBytesAllMax: 5 * MIB, requestMsMax: 200 } });
     const patient = await client(address);
     const begun = await Promise.all(Array.from({ length: 4 }, () => client(address)));
     const packet = Buffer.alloc(MIB);
@@ -85,7 +85,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('a client that reads gets all that it asked for, however much', async () => {
-    const [address] = await openDoors(harness, 1);
+    const [address] = await openListeners(harness, 1);
     const zk = await client(address!);
     await zk.create('/large', 'x'.repeat(MIB));
     const replies = await Promise.all(Array.from({ length: 40 }, () => zk.get('/large')));
@@ -94,7 +94,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('a client that reads nothing is given a few MiB of answers and no more, and is not kept for ever', async () => {
-    const [address] = await openDoors(harness, 1, { flow: { unreadMsMax: 700 } });
+    const [address] = await openListeners(harness, 1, { flow: { unreadMsMax: 700 } });
     const zk = await client(address!);
     await zk.create('/large', 'x'.repeat(MIB));
     zk.pause();
@@ -109,7 +109,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('a client that is told of changes and does not read them is not kept either', async () => {
-    const [address] = await openDoors(harness, 1, { flow: { eventBytesMax: 20 * KIB } });
+    const [address] = await openListeners(harness, 1, { flow: { eventBytesMax: 20 * KIB } });
     const [zk, other] = [await client(address!), await client(address!)];
     await zk.create('/large', 'x'.repeat(MIB));
     await zk.request(OPS.addWatch, (writer) => {
@@ -125,7 +125,7 @@ describe('what a listener holds for clients is bounded', () => {
   });
 
   test('watches past the most there may be are refused with a code, and those of a client that is back end its connection', async () => {
-    const [address] = await openDoors(harness, 1, { watches: { watchesMax: 3, pathBytesMax: 400 } });
+    const [address] = await openListeners(harness, 1, { watches: { watchesMax: 3, pathBytesMax: 400 } });
     const zk = await client(address!);
     await zk.create('/n', '');
     const watch = (op: number, path: string) =>
@@ -164,7 +164,7 @@ describe('a listener whose reads are local', () => {
   test('asks the group for sync, and reads after it on the same connection wait for that', async () => {
     const harness = new Harness();
     try {
-      const { address, held } = await openHeldDoor(harness, { reads: 'local' });
+      const { address, held } = await openHeldListener(harness, { reads: 'local' });
       const zk = new ZkClient(address);
       await zk.connect();
       await zk.create('/n', '0');

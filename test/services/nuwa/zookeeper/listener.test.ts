@@ -4,7 +4,7 @@ import { ERRORS, EVENTS, OPS } from '../../../../services/nuwa/zookeeper/protoco
 import type { Writer } from '../../../../services/nuwa/zookeeper/wire.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 import { Harness } from '../harness.ts';
-import { openDoors } from './listeners.ts';
+import { openListeners } from './listeners.ts';
 import { figure, fourLetters, ZkClient } from './zk-client.ts';
 
 describe('the ZooKeeper listener of three servers', () => {
@@ -12,7 +12,7 @@ describe('the ZooKeeper listener of three servers', () => {
   let doors: string[];
 
   beforeAll(async () => {
-    doors = await openDoors(harness, 3);
+    doors = await openListeners(harness, 3);
   });
   afterAll(() => harness.close());
 
@@ -222,7 +222,7 @@ describe('the ZooKeeper listener of three servers', () => {
   test('a flood of connections is bounded, and those that are open go on', async () => {
     const alone = new Harness();
     onTestFinished(() => alone.close());
-    const [limited] = await openDoors(alone, 1, { connectionsMax: 50 });
+    const [limited] = await openListeners(alone, 1, { connectionsMax: 50 });
     const clients = Array.from({ length: 200 }, () => new ZkClient(limited!));
     const open = await Promise.all(clients.map((each) => each.connect()));
     const count = open.filter(Boolean).length;

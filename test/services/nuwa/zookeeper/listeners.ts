@@ -4,7 +4,7 @@ import { type ListenerOptions, startZookeeperListener } from '../../../../servic
 import type { Harness } from '../harness.ts';
 
 /** A group with a ZooKeeper listener at each of its servers. @returns where they are. */
-export async function openDoors(harness: Harness, servers: number, options: Partial<ListenerOptions> = {}): Promise<string[]> {
+export async function openListeners(harness: Harness, servers: number, options: Partial<ListenerOptions> = {}): Promise<string[]> {
   const group = await harness.group(servers);
   return await Promise.all(group.map((server) => openDoor(harness, server.group, options)));
 }
@@ -26,7 +26,7 @@ export interface Held {
 }
 
 /** A listener at a group of one that can be held. */
-export async function openHeldDoor(harness: Harness, options: Partial<ListenerOptions> = {}): Promise<{ address: string; held: Held }> {
+export async function openHeldListener(harness: Harness, options: Partial<ListenerOptions> = {}): Promise<{ address: string; held: Held }> {
   const [server] = await harness.group(1);
   const { group } = server!;
   let holding: { changes?: boolean; reads?: boolean } = {};

@@ -14,7 +14,7 @@ import type { SqlUser } from '../../../../services/odps/session-contract.ts';
 import { otsRowsService } from '../../../../services/ots/rows-contract.ts';
 import { rowsHandlers } from '../../../../services/ots/rows-handlers.ts';
 import { eventually } from '../../../helpers/eventually.ts';
-import { type FrontUnderTest, withFront } from '../../ots/frontend-under-test.ts';
+import { type FrontendUnderTest, withFront } from '../../ots/frontend-under-test.ts';
 import { type EngineUnderTest, startEngine } from './engine-under-test.ts';
 
 type Item = Record<string, AttributeValue>;
@@ -25,7 +25,7 @@ const userWith = (...resources: string[]): SqlUser => ({
 });
 const ANN = userWith('ots://test/', 'odps://test/', 'pangu://test/');
 
-let front: FrontUnderTest;
+let front: FrontendUnderTest;
 let odps: EngineUnderTest;
 let server: KuafuServer;
 let ots: OtsRows | undefined;
