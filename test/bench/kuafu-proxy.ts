@@ -4,7 +4,7 @@ import { createKuafuClient } from '../../services/kuafu/client.ts';
 import type { KuafuClient, KuafuServer, ServiceClient } from '../../services/kuafu/contract.ts';
 import { serve } from '../../services/kuafu/server.ts';
 import { EchoHandlers, echoService } from '../services/kuafu/echo.ts';
-import { Machines } from '../services/kuafu/proxy/hosts.ts';
+import { Hosts } from '../services/kuafu/proxy/hosts.ts';
 import { streamerService } from '../services/kuafu/streamer.ts';
 import type { BenchOptions, Row } from './main.ts';
 
@@ -18,7 +18,7 @@ const TEXT = 'x'.repeat(100);
 const MIB = 1024 * 1024;
 
 export async function run({ quick, say, rounds = quick ? 2 : 5 }: BenchOptions): Promise<Row[]> {
-  const machines = await new Machines(MACHINES).start();
+  const machines = await new Hosts(MACHINES).start();
   try {
     return [await countConnections(machines, say), ...(await compare(machines, quick ? 500 : 2_000, rounds, say))];
   } finally {
@@ -27,7 +27,7 @@ export async function run({ quick, say, rounds = quick ? 2 : 5 }: BenchOptions):
 }
 
 /** Each process is a server and a client of its own, as far as connections go. */
-async function countConnections(machines: Machines, say: (line: string) => void): Promise<Row> {
+async function countConnections(machines: Hosts, say: (line: string) => void): Promise<Row> {
   say(`${MACHINES} hosts with ${PROCESSES} processes each …`);
   const servers: KuafuServer[] = [];
   const clients: KuafuClient[] = [];
@@ -58,7 +58,7 @@ async function countConnections(machines: Machines, say: (line: string) => void)
   }
 }
 
-async function compare(machines: Machines, forMs: number, rounds: number, say: (line: string) => void): Promise<Row[]> {
+async function compare(machines: Hosts, forMs: number, rounds: number, say: (line: string) => void): Promise<Row[]> {
   const [here, there] = machines.all;
   const child: ChildProcess = fork(new URL('kuafu-proxy-server.ts', import.meta.url), [`tcp://${there!.host}:0`], {
     execArgv: ['--import', 'tsx'],

@@ -1,4 +1,4 @@
-import { withFront } from '../services/ots/frontend-under-test.ts';
+import { withFrontend } from '../services/ots/frontend-under-test.ts';
 import { answersOf, differences, STORED_CALLS, store } from '../services/ots/peer/answers.ts';
 import { startDynoxide } from '../services/ots/peer/dynoxide.ts';
 import { randomCalls } from '../services/ots/peer/random-calls.ts';
@@ -8,7 +8,7 @@ import type { BenchOptions, Row } from './main.ts';
 /** Sends the same calls to an OTS frontend and to dynoxide, and compares the answers. `scale`: so many more seeds. `--only record` stores dynoxide's answers for `npm test`. */
 export async function run({ say, quick, only, scale = quick ? 3 : 30 }: BenchOptions): Promise<Row[]> {
   const dynoxide = await startDynoxide();
-  const front = await withFront();
+  const front = await withFrontend();
   const [ours, theirs] = [plainClient(front.endpoint), plainClient(dynoxide.endpoint)];
   const more = Array.from({ length: only === 'record' ? 0 : scale }, (_, i) => [`seed ${100 + i}`, randomCalls(100 + i, 1_000)] as const);
   const recorded: Record<string, Json[]> = {};

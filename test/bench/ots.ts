@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { withFrontProcesses } from '../services/ots/frontend-processes.ts';
+import { withFrontendProcesses } from '../services/ots/frontend-processes.ts';
 import { startDynoxide } from '../services/ots/peer/dynoxide.ts';
 import { type Json, type PlainClient, plainClient } from '../services/ots/plain-client.ts';
 import { indexOf, tableOf, times } from '../services/ots/tables-for-tests.ts';
@@ -28,7 +28,7 @@ async function checked(client: PlainClient, action: string, request: Json): Prom
 }
 
 export async function run({ quick, say, rounds = quick ? 1 : 3, only = 'items,pages' }: BenchOptions): Promise<Row[]> {
-  const stage = await withFrontProcesses({ durable: true });
+  const stage = await withFrontendProcesses({ durable: true });
   try {
     const ours = await stage.startFront();
     const rows: Row[] = [];

@@ -12,7 +12,7 @@ import { type RoleProcess, startRoleProcess } from '../../helpers/role-process.t
 import { plainClient } from './plain-client.ts';
 
 /** What the role `ots` needs for calls on items: Postgres, Nuwa and an access key. Its frontends are processes that a test can kill. */
-export async function withFrontProcesses({ durable = false } = {}) {
+export async function withFrontendProcesses({ durable = false } = {}) {
   const [postgres, directory] = await Promise.all([withPostgres({ durable }), mkdtemp(join(tmpdir(), 'feitian-test-ots-'))]);
   const common = { cluster: 'local', listen: 'tcp://127.0.0.1:0', dataDir: directory, databaseUrl: postgres.url };
   const [nuwa] = await Promise.all([startRoleProcess('nuwa', { ...common, nuwa: [] }), migrateDatabase(postgres.url)]);

@@ -60,10 +60,10 @@ export async function openFrontend(url: string, parts: Partial<Frontend> = {}, l
 }
 
 /** The same with a Postgres of its own. */
-export async function withFront(parts: Partial<Frontend> = {}) {
+export async function withFrontend(parts: Partial<Frontend> = {}) {
   const postgres = await withPostgres();
   await migrateDatabase(postgres.url);
   const opened = await openFrontend(postgres.url, parts);
   return { ...opened, postgres, close: () => opened.close().finally(postgres.stop) };
 }
-export type FrontendUnderTest = Awaited<ReturnType<typeof withFront>>;
+export type FrontendUnderTest = Awaited<ReturnType<typeof withFrontend>>;

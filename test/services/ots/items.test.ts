@@ -1,9 +1,9 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { clientsOf, openFrontend, withFront } from './frontend-under-test.ts';
+import { clientsOf, openFrontend, withFrontend } from './frontend-under-test.ts';
 import { type Json, plainClient } from './plain-client.ts';
 import { allItems, allPages, indexOf, putAll, tableOf, times } from './tables-for-tests.ts';
 
-const first = await withFront();
+const first = await withFrontend();
 const second = await openFrontend(first.postgres.url);
 const { client } = first;
 const plain = plainClient(first.endpoint);

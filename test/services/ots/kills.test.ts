@@ -1,10 +1,10 @@
 import { afterAll, expect, it } from 'vitest';
 import { eventually } from '../../helpers/eventually.ts';
-import { withFrontProcesses } from './frontend-processes.ts';
+import { withFrontendProcesses } from './frontend-processes.ts';
 import type { Json } from './plain-client.ts';
 import { allItems, indexOf, tableOf, times, WITH_STREAM } from './tables-for-tests.ts';
 
-const stage = await withFrontProcesses();
+const stage = await withFrontendProcesses();
 const [first, second] = await Promise.all([stage.startFront(), stage.startFront()]);
 afterAll(stage.stop);
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLogger } from '../../../services/base/log.ts';
 import { type FrontendMetrics, reportMetrics } from '../../../services/ots/report-metrics.ts';
 import { insertTask } from '../../../services/ots/store/tasks.ts';
-import { type FrontendUnderTest, withFront } from './frontend-under-test.ts';
+import { type FrontendUnderTest, withFrontend } from './frontend-under-test.ts';
 
 const registry = new Registry();
 let ots: FrontendUnderTest;
@@ -15,7 +15,7 @@ const nowS = Math.floor(Date.now() / 1_000);
 const scrape = async (): Promise<string[]> => (await registry.metrics()).split('\n').filter((line) => line.startsWith('feitian_ots_'));
 
 beforeAll(async () => {
-  ots = await withFront();
+  ots = await withFrontend();
   watched = reportMetrics(ots.front.store, silentLogger, registry);
   for (const name of [TableName, 'empty'])
     await ots.client.createTable({

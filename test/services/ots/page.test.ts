@@ -4,10 +4,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, it } from 'vitest';
 import { lacks } from '../../helpers/requirements.ts';
-import { SECRET, withFront } from './frontend-under-test.ts';
+import { SECRET, withFrontend } from './frontend-under-test.ts';
 import { tableOf } from './tables-for-tests.ts';
 
-const front = await withFront();
+const front = await withFrontend();
 afterAll(front.close);
 await front.client.createTable(tableOf('carts'));
 

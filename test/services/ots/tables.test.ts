@@ -9,12 +9,12 @@ import { RequestLimits } from '../../../services/ots/request-limits.ts';
 import { sweep } from '../../../services/ots/store/sweep.ts';
 import { insertTask, listTasks, updateTask } from '../../../services/ots/store/tasks.ts';
 import { eventually } from '../../helpers/eventually.ts';
-import { clientsOf, openFrontend, withFront } from './frontend-under-test.ts';
+import { clientsOf, openFrontend, withFrontend } from './frontend-under-test.ts';
 import { typesOf } from './peer/random-calls.ts';
 import type { Json } from './plain-client.ts';
 import { allItems, followStream, indexOf, putAll, tableOf, times, WITH_STREAM } from './tables-for-tests.ts';
 
-const first = await withFront();
+const first = await withFrontend();
 const second = await openFrontend(first.postgres.url);
 const { client, streams } = first;
 const { db } = first.front.store;

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll } from 'vitest';
 import { describeTransport } from '../transport.suite.ts';
-import { Machines } from './hosts.ts';
+import { Hosts } from './hosts.ts';
 
-const machines = new Machines(2);
-const [here, there] = machines.all as [Machines['all'][0], Machines['all'][0]];
+const machines = new Hosts(2);
+const [here, there] = machines.all as [Hosts['all'][0], Hosts['all'][0]];
 beforeAll(() => machines.start().then(() => {}));
 afterAll(() => machines.close());
 

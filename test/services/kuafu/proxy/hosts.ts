@@ -14,12 +14,12 @@ export type FromProxy =
   | { channels: number; clientConnections: number; serverConnections: number };
 
 /** Simulates several hosts on one: each has its own address within 127.0.0.0/8, and a proxy in its own process. */
-export class Machines {
+export class Hosts {
   readonly #directory = mkdtempSync(join(tmpdir(), 'kuafu-proxy-'));
-  readonly all: Machine[];
+  readonly all: Host[];
 
   constructor(count: number) {
-    this.all = Array.from({ length: count }, (_, i) => new Machine(`m${i}`, `127.0.1.${i + 1}`, join(this.#directory, `m${i}.sock`)));
+    this.all = Array.from({ length: count }, (_, i) => new Host(`m${i}`, `127.0.1.${i + 1}`, join(this.#directory, `m${i}.sock`)));
   }
 
   async start(): Promise<this> {
@@ -29,7 +29,7 @@ export class Machines {
   }
 
   /** Tells all proxies of each other. */
-  async introduce(registered: readonly Machine[] = this.all): Promise<void> {
+  async introduce(registered: readonly Host[] = this.all): Promise<void> {
     const running = this.all.filter((machine) => machine.running);
     const proxies = registered.map((machine) => machine.asRemote());
     await Promise.all(running.map((machine) => machine.ask({ others: proxies.filter(({ node: name }) => name !== machine.name) })));
@@ -41,7 +41,7 @@ export class Machines {
   }
 }
 
-export class Machine {
+export class Host {
   readonly name: string;
   readonly host: string;
   /** What clients on this host go through. */

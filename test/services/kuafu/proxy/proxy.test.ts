@@ -16,11 +16,11 @@ import { TestAuthority, TestMaterial } from '../certificates.ts';
 import { EchoHandlers, echoService } from '../echo.ts';
 import { TestGuard, TestIdentity } from '../guard-under-test.ts';
 import { guardedService } from '../guarded.ts';
-import { type Machine, Machines } from './hosts.ts';
+import { type Host, Hosts } from './hosts.ts';
 
 /** What a proxy does beside carrying calls (calls.test.ts): with real processes that are stopped and killed. */
-const machines = new Machines(2);
-const [here, there] = machines.all as [Machine, Machine];
+const machines = new Hosts(2);
+const [here, there] = machines.all as [Host, Host];
 const cleanups: (() => unknown)[] = [];
 beforeAll(async () => {
   await machines.start();
@@ -45,7 +45,7 @@ function newClient(options: KuafuClientOptions = {}) {
 }
 
 /** A proxy hears of a channel's end shortly after its process does. */
-async function untilChannels(machine: Machine, channels: number): Promise<void> {
+async function untilChannels(machine: Host, channels: number): Promise<void> {
   await expect.poll(async () => (await machine.count()).channels, { interval: 20 }).toBe(channels);
 }
 
@@ -157,7 +157,7 @@ async function untilStill(look: () => number): Promise<void> {
   await expect.poll(still).toBeGreaterThan(10);
 }
 
-const pathOf = ({ proxy }: Machine): string => proxy.slice('unix://'.length);
+const pathOf = ({ proxy }: Host): string => proxy.slice('unix://'.length);
 
 describe('what a proxy does not open', () => {
   test('for another host: anything but its own addresses', async () => {

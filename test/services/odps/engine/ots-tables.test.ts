@@ -14,7 +14,7 @@ import type { SqlUser } from '../../../../services/odps/session-contract.ts';
 import { otsRowsService } from '../../../../services/ots/rows-contract.ts';
 import { rowsHandlers } from '../../../../services/ots/rows-handlers.ts';
 import { eventually } from '../../../helpers/eventually.ts';
-import { type FrontendUnderTest, withFront } from '../../ots/frontend-under-test.ts';
+import { type FrontendUnderTest, withFrontend } from '../../ots/frontend-under-test.ts';
 import { type EngineUnderTest, startEngine } from './engine-under-test.ts';
 
 type Item = Record<string, AttributeValue>;
@@ -91,7 +91,7 @@ const hinting = (code: string, hint: string) => ({ code, details: { hint: expect
 const ACCOUNTS = 3_500;
 
 beforeAll(async () => {
-  [front, odps] = await Promise.all([withFront(), startEngine({ ots: async () => ots, inputBytesMax: 4 << 20 })]);
+  [front, odps] = await Promise.all([withFrontend(), startEngine({ ots: async () => ots, inputBytesMax: 4 << 20 })]);
   await serveRows();
   const carts = [
     { user: { S: 'ann' }, at: { N: '1' }, total: { N: '10.25' }, paid: { BOOL: true } },

@@ -1,9 +1,9 @@
 import { afterAll, expect, it } from 'vitest';
-import { withFront } from '../frontend-under-test.ts';
+import { withFrontend } from '../frontend-under-test.ts';
 import { plainClient } from '../plain-client.ts';
 import { answersOf, differences, readStored, STORED_CALLS } from './answers.ts';
 
-const front = await withFront();
+const front = await withFrontend();
 const client = plainClient(front.endpoint);
 afterAll(() => client.close().then(front.close));
 
