@@ -8,7 +8,6 @@ import type { Submitters } from '../fuxi/check-submitter.ts';
 /** Dependencies of the activities for web apps. */
 export interface AceServices extends Pick<DayuServices, 'dayuMaster'> {
   pangu: PanguClient;
-  /** The agent of a node. */
   dayuAgent(node: string): Pick<ServiceClient<typeof dayuAgentService>, 'instances' | 'exec'>;
   /** Verifies the signatures of pushes. Absent in clusters without keys. */
   pushers?: Submitters;

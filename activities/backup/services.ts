@@ -4,7 +4,6 @@ import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.t
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { MasterContract } from '../../services/pangu/master-contract.ts';
 
-/** Dependencies of the backup activities. */
 export interface BackupServices {
   backupSources: BackupSources;
   kuafu: KuafuClient;
@@ -14,13 +13,11 @@ export interface BackupServices {
   flushDatabaseLogs(): Promise<void>;
   /** Runs `readTables` while the disks of ECS guests have frozen clones. */
   withClonedDisks<T>(set: string, readTables: () => Promise<T>): Promise<T>;
-  /** Whether a workflow run is still running. */
   isRunning(workflowId: string, runId: string): Promise<boolean>;
 }
 
 /** The cluster-specific functions that a backup reads its parts through. */
 export interface BackupSources {
-  /** The cluster's name. */
   readonly cluster: string;
   /** The id of the cluster's storage. */
   storage(): Promise<string>;

@@ -1,4 +1,4 @@
-import { hasCode } from '../../services/base/errors.ts';
+import { hasCode, tryOr } from '../../services/base/errors.ts';
 import type { ClusterFacts } from '../../services/dayu/core/nodes-checks.ts';
 import { NODES_PATH } from '../../services/fuxi/contract.ts';
 import type { ChunkServerState } from '../../services/pangu/master-contract.ts';
@@ -24,9 +24,5 @@ export async function readClusterFacts({
 }
 
 function rackIn(value: Uint8Array): string {
-  try {
-    return String((JSON.parse(Buffer.from(value).toString()) as { rack?: unknown }).rack ?? '');
-  } catch {
-    return '';
-  }
+  return tryOr(() => String((JSON.parse(Buffer.from(value).toString()) as { rack?: unknown }).rack ?? ''), '');
 }

@@ -8,7 +8,6 @@ export interface NodeServices {
   panguMaster: ServiceClient<MasterContract>;
   nuwa: NuwaClient;
   nodeProvider: NodeProvider;
-  /** Whether a workflow run is still running. */
   isRunning(workflowId: string, runId: string): Promise<boolean>;
 }
 

@@ -4,6 +4,5 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 /** Dependencies of Dayu's activities on the task queue `feitian`. */
 export interface DayuServices {
   dayuMaster: ServiceClient<typeof dayuMasterService>;
-  /** The agent of a node. */
   dayuAgent(node: string): Pick<ServiceClient<typeof dayuAgentService>, 'instances'>;
 }

@@ -8,24 +8,20 @@ import type { FuxiServices } from './services.ts';
 /** Timeout for recording the job, because a job must end even while Shennong is down. */
 const RECORD_MS_MAX = 1_000;
 
+interface Cleanup {
+  runId: string;
+  copies?: string[];
+  failed?: true;
+  finished?: FinishedTasks;
+  record?: JobRecord;
+}
+
 /**
  * Deletes the private files of a job run and sends its record to Shennong. If the run has failed, its finished tasks are kept for a retry.
  * Idempotent. `copies`: destination directories outside Pangu.
  */
 export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
-  return async function cleanupJob({
-    runId,
-    copies = [],
-    failed,
-    finished,
-    record,
-  }: {
-    runId: string;
-    copies?: string[];
-    failed?: true;
-    finished?: FinishedTasks;
-    record?: JobRecord;
-  }): Promise<{ isUnrecorded: true } | undefined> {
+  return async function cleanupJob({ runId, copies = [], failed, finished, record }: Cleanup): Promise<{ isUnrecorded: true } | undefined> {
     const recording =
       record &&
       shennong.recordJob(record, { timeoutMs: RECORD_MS_MAX }).then(

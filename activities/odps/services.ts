@@ -2,7 +2,6 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { odpsService } from '../../services/odps/contract.ts';
 import type { Submitters } from '../fuxi/check-submitter.ts';
 
-/** Dependencies of the ODPS activities. */
 export interface OdpsServices {
   odps: Pick<ServiceClient<typeof odpsService>, 'plan'>;
   /** Set if the cluster requires signed jobs. */

@@ -1,14 +1,6 @@
-import type { OssStep, OssWork, OssWorkKind } from '../../services/oss/work-contract.ts';
+import type { OssStep, StepRequest } from '../../services/oss/work-contract.ts';
 import { stepInPieces } from '../step-in-pieces.ts';
 import type { OssServices } from './services.ts';
-
-interface StepRequest {
-  kind: OssWorkKind;
-  work: OssWork;
-  cursor?: string;
-  stepMs: number;
-  objectsPerSecond?: number;
-}
 
 /** Runs one step of long-running work (lifecycle, compaction, emptying, import) in an OSS process. Failures: NoSuchBucket, WorkFailed. */
 export function createOssStep({ ossWork }: OssServices) {

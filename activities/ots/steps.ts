@@ -4,7 +4,6 @@ import type { OtsStepRequest, otsWorkService } from '../../services/ots/work-con
 import { withHeartbeats } from '../heartbeats.ts';
 import { stepInPieces } from '../step-in-pieces.ts';
 
-/** Dependencies of the OTS activities. */
 export interface OtsServices {
   otsWork: ServiceClient<typeof otsWorkService>;
 }

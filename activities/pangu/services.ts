@@ -1,7 +1,6 @@
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { MasterContract } from '../../services/pangu/master-contract.ts';
 
-/** Dependencies of Pangu's activities. */
 export interface PanguServices {
   panguMaster: ServiceClient<MasterContract>;
 }

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { unlessErrno } from '../../services/base/errno.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { ClusterError } from '../errors.ts';
 
@@ -31,10 +32,7 @@ export function writeRestored(dir: string, restored: Restored): void {
 /** Undefined if the cluster was not restored. Only a local cluster has a directory. */
 export async function readRestored(dir: string | undefined): Promise<Restored | undefined> {
   if (!dir) return undefined;
-  const text = await readFile(join(dir, RESTORED), 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+  const text = await readFile(join(dir, RESTORED), 'utf8').catch(unlessErrno('ENOENT'));
   return text === undefined ? undefined : restoredSchema.parse(JSON.parse(text));
 }
 

@@ -9,7 +9,6 @@ export type LauncherEvent =
 
 export type Step = Extract<LauncherEvent, { kind: 'step' }>;
 
-/** Status of one process. */
 export interface ProcessStatus {
   role: string;
   node?: string;

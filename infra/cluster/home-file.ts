@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { tryOr } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
 import type { Layout } from './layout.ts';
 import { writePrivateFile } from './private-file.ts';
@@ -24,9 +25,5 @@ export function recordHome(layout: Layout): void {
 }
 
 function read(path: string): z.infer<typeof homeSchema> | undefined {
-  try {
-    return homeSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return undefined; // the file does not exist yet
-  }
+  return tryOr(() => homeSchema.parse(JSON.parse(readFileSync(path, 'utf8'))), undefined); // the file does not exist yet
 }

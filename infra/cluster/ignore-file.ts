@@ -1,5 +1,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessErrno } from '../../services/base/errno.ts';
 
 /** Keeps the cluster's directory, which contains keys, out of the git repository around it. */
 const CONTENT = '# Written by feitian: this directory has keys and data of a cluster.\n*\n';
@@ -9,9 +10,7 @@ export const IGNORE_FILE = '.gitignore';
 /** Writes the file unless it exists. */
 export async function keepOutOfGit(dir: string): Promise<void> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  await writeFile(join(dir, IGNORE_FILE), CONTENT, { flag: 'wx' }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EEXIST') throw error;
-  });
+  await writeFile(join(dir, IGNORE_FILE), CONTENT, { flag: 'wx' }).catch(unlessErrno('EEXIST'));
 }
 
 /** Whether the `.gitignore` in `dir` is the one that we wrote. */

@@ -43,7 +43,6 @@ export interface Layout {
   dataOf(role: string, node?: string): string;
   /** Disks of a node's chunk server: a number of directories, or one below each given directory. */
   disksOf(node: string, disks: number | readonly string[]): string[];
-  /** Data directory of one Nuwa server. */
   dataOfNuwa(server: string): string;
 }
 

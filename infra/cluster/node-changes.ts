@@ -13,7 +13,6 @@ export interface NodeChangesOptions {
   layout: Layout;
   cluster: StartedCluster;
   supervisor: Supervisor;
-  /** All ports of the cluster. */
   ports: Set<number>;
   /** Aborts when the cluster goes down. */
   stopping: AbortSignal;

@@ -2,7 +2,6 @@ import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { writePrivateFile } from './private-file.ts';
 
-/** The current nodes of a cluster. */
 const nodesSchema = z.array(z.object({ id: z.string(), rack: z.string() })).min(1);
 export type ClusterNodes = z.infer<typeof nodesSchema>;
 

@@ -116,7 +116,6 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
   };
 }
 
-/** The process of one Nuwa server. */
 export function nuwaSpec(input: PlanInput, { id, port, zookeeperPort }: NuwaServer): ProcessSpec {
   const { layout, nuwaServers } = input;
   return {

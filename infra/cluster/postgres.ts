@@ -41,7 +41,6 @@ const SETTINGS: Record<string, string> = {
 
 export interface PostgresHome {
   programs: PostgresPrograms;
-  /** Directory of the cluster. */
   directory: string;
   dataDir: string;
   password: string;

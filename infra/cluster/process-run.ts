@@ -19,7 +19,6 @@ export interface ProcessSpec {
   log: string;
   /** Readiness check: the process sends an IPC message, or this function resolves. */
   ready: 'message' | ((signal: AbortSignal) => Promise<void>);
-  /** The signal for a clean stop. */
   stopSignal: 'SIGTERM' | 'SIGINT';
   /** The signal for a stop that a restart follows at once. @default stopSignal */
   restartSignal?: 'SIGTERM' | 'SIGINT';

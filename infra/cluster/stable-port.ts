@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
+import { tryOr } from '../../services/base/errors.ts';
 import type { ClusterShape } from './options.ts';
 import { reusePort, wantedPort } from './ports.ts';
 import { writePrivateFile } from './private-file.ts';
@@ -21,9 +22,5 @@ export async function stablePort(file: string, ports: ClusterShape['ports'], ser
 }
 
 function readPorts(file: string): Record<string, number | undefined> {
-  try {
-    return portsSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
-  } catch {
-    return {}; // the first start, or an edited file: any port will do
-  }
+  return tryOr(() => portsSchema.parse(JSON.parse(readFileSync(file, 'utf8'))), {}); // the first start, or an edited file: any port will do
 }

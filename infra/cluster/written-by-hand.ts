@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { tryOr } from '../../services/base/errors.ts';
 import { layoutOf } from './layout.ts';
 
 /**
@@ -15,9 +16,5 @@ export function isWrittenByHand(directory: string): boolean {
 }
 
 function namesNoProcess(clusterFile: string): boolean {
-  try {
-    return JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0;
-  } catch {
-    return false; // a damaged file next to a launcher's record is the launcher's
-  }
+  return tryOr(() => JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0, false); // a damaged file next to a launcher's record is the launcher's
 }

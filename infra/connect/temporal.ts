@@ -32,7 +32,6 @@ export function workflowsAddress({ temporal: { ui, namespace } }: ClusterInfo): 
   return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;
 }
 
-/** Address of one workflow run in Temporal's Web UI. */
 export function webAddress(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
   const base = workflowsAddress(cluster);
   return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;

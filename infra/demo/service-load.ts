@@ -5,7 +5,6 @@ import type { Resolver } from '../../services/kuafu/contract.ts';
 export interface LoadCounts {
   requests: number;
   failures: string[];
-  /** Number of replies by version. */
   byVersion: Record<string, number>;
 }
 

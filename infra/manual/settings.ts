@@ -1,6 +1,5 @@
 import { table } from './commands.ts';
 
-/** A setting of a process. */
 export interface Setting {
   /** Such as `--rack`. */
   flag: string;

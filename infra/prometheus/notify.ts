@@ -1,6 +1,7 @@
 /** The recipients of alerts besides Shennong, which become receivers in Alertmanager's configuration. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
+import { unlessErrno } from '../../services/base/errno.ts';
 import { SMTPS_PORT } from '../../services/shennong/jobs-contract.ts';
 
 export const notifySchema = z.object({
@@ -27,9 +28,7 @@ export interface AlertmanagerConfig {
 
 /** @returns undefined if no recipients were configured */
 export async function readNotify(file: string): Promise<Notify | undefined> {
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error;
-  });
+  const text = await readFile(file, 'utf8').catch(unlessErrno('ENOENT'));
   return text === undefined ? undefined : notifySchema.parse(JSON.parse(text));
 }
 

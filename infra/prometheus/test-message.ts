@@ -13,6 +13,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { stringify } from 'yaml';
+import { tryOr } from '../../services/base/errors.ts';
 import { freePort } from '../cluster/ports.ts';
 import type { Environment } from '../temporal-config.ts';
 import { configsOf, type Notify } from './notify.ts';
@@ -104,9 +105,5 @@ export function parseOutcome(line: string): { receiver: string; error?: string }
 }
 
 function parseLine(line: string): { msg?: string; receiver?: string; err?: string } {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return {};
-  }
+  return tryOr(() => JSON.parse(line), {});
 }

@@ -15,7 +15,6 @@ export const otsHost = (dataDir: string, clusterDir: string | undefined): OtsHos
   migrate: migrateOts,
 });
 
-/** Role `ots`. */
 export const start: StartRole = (config) => {
   const log = createLogger({ role: OTS_SERVICE });
   removeAbandonedCopies(config.dataDir).catch((error) => log.warn({ error: messageOf(error) }, 'ots.replay_not_removed'));

@@ -1,6 +1,7 @@
 import { access, constants, mkdir, stat } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { tryOr } from '../../services/base/errors.ts';
 import { keepFresh } from '../../services/base/keep-fresh.ts';
 import type { Environment } from '../temporal-config.ts';
 
@@ -28,11 +29,7 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
 
 /** Undefined for a user id without a name, as some containers have. */
 function homeOfUser(): string | undefined {
-  try {
-    return homedir();
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => homedir(), undefined);
 }
 
 async function isOwn(directory: string, uid: number): Promise<boolean> {

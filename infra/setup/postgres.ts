@@ -7,6 +7,7 @@ import { chmod, cp, lstat, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, 
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
+import { unlessErrno } from '../../services/base/errno.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { keepFresh } from '../../services/base/keep-fresh.ts';
 import { runProgram } from '../../services/base/run-program.ts';
@@ -81,9 +82,7 @@ async function copied(native: string, version: string): Promise<string> {
     await cp(native, staging, { recursive: true, verbatimSymlinks: true });
     await makeLinks(staging);
     await makeWorldReadable(staging);
-    await rename(staging, directory).catch((error) => {
-      if (!['EEXIST', 'ENOTEMPTY'].includes(error.code)) throw error; // otherwise another process has made the same copy first
-    });
+    await rename(staging, directory).catch(unlessErrno('EEXIST', 'ENOTEMPTY')); // otherwise another process has made the same copy first
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
@@ -118,9 +117,7 @@ async function makeLinks(native: string): Promise<void> {
   for (const { source, target } of JSON.parse(list) as { source: string; target: string }[]) {
     const link = join(native, relative('native', target));
     if (await lstat(link).catch(() => undefined)) continue;
-    await symlink(relative(dirname(target), source), link).catch((error) => {
-      if (error.code !== 'EEXIST') throw error;
-    });
+    await symlink(relative(dirname(target), source), link).catch(unlessErrno('EEXIST'));
   }
 }
 

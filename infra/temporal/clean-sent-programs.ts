@@ -16,22 +16,18 @@ import { OPEN } from './running-workflows.ts';
 const POLL_MS = 3_600_000;
 const KEPT_MS = 60 * 86_400_000;
 
-export function startCleaningSentPrograms({ pangu, client, log }: { pangu: PanguClient; client: Client; log: Logger }): Loop {
+interface Services {
+  pangu: PanguClient;
+  client: Pick<Client, 'workflow' | 'schedule'>;
+  log: Logger;
+}
+
+export function startCleaningSentPrograms({ pangu, client, log }: Services): Loop {
   const round = (): Promise<void> => cleanSentPrograms({ pangu, client, log, before: new Date(Date.now() - KEPT_MS) });
   return startLoop({ name: 'job.clean-programs', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
-export async function cleanSentPrograms({
-  pangu,
-  client,
-  log,
-  before,
-}: {
-  pangu: PanguClient;
-  client: Pick<Client, 'workflow' | 'schedule'>;
-  log: Logger;
-  before: Date;
-}): Promise<void> {
+export async function cleanSentPrograms({ pangu, client, log, before }: Services & { before: Date }): Promise<void> {
   const old = await oldEntries(pangu, SENT_PROGRAMS_DIRECTORY, before.getTime());
   if (old.length === 0) return;
   const { count } = await client.workflow.count(

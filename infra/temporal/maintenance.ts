@@ -1,5 +1,5 @@
-/** What the maintenance loops of databases and guests share. */
-import { type Client, WorkflowExecutionAlreadyStartedError } from '@temporalio/client';
+/** What the workers' maintenance loops share. */
+import { type Client, WorkflowExecutionAlreadyStartedError, type WorkflowStartOptions } from '@temporalio/client';
 import type { Logger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
@@ -12,8 +12,8 @@ export interface MaintenanceServices {
   log: Logger;
 }
 
-/** Starts a workflow on a database or a guest. @returns false if another one is running under its id */
-export async function startIfIdle(client: Client, type: string, options: { workflowId: string; args: [object]; staticSummary: string }) {
+/** Starts a workflow on Feitian's task queue. @returns false if its id is in use */
+export async function startIfIdle(client: Client, type: string, options: Omit<WorkflowStartOptions, 'taskQueue'>) {
   try {
     await client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, ...options });
     return true;

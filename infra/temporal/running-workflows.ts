@@ -1,4 +1,5 @@
 import type { Client } from '@temporalio/client';
+import { tryOr } from '../../services/base/errors.ts';
 
 /** Visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
 export const OPEN = 'CloseTime IS NULL';
@@ -17,11 +18,7 @@ export async function inputOf(
     maximumPageSize: 1,
   });
   const [input] = history?.events?.[0]?.workflowExecutionStartedEventAttributes?.input?.payloads ?? [];
-  try {
-    return JSON.parse(Buffer.from(input?.data ?? []).toString());
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(Buffer.from(input?.data ?? []).toString()), undefined);
 }
 
 export const hasEnded = (status: string | undefined): boolean => status !== 'RUNNING' && status !== 'PAUSED';

@@ -1,7 +1,6 @@
-import { jsonb, pgSchema, text, timestamp } from 'drizzle-orm/pg-core';
+import { jsonb, pgSchema, text } from 'drizzle-orm/pg-core';
+import { time } from '../base/sql-columns.ts';
 import type { Capability } from '../zhongkui/contract.ts';
-
-const time = (name: string) => timestamp(name, { withTimezone: true });
 
 /** The access keys of all services, in the `oss` schema for historical reasons. Secrets are derived from the cluster key and id, not stored. */
 export const accessKeys = pgSchema('oss').table('access_keys', {

@@ -13,7 +13,7 @@ import { Header } from 'tar';
 import { z } from 'zod';
 import { gzipped, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
-import { hasErrno } from '../base/errno.ts';
+import { hasErrno, unlessErrno } from '../base/errno.ts';
 import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
 import { isDatabaseEntry } from './database-facts.ts';
@@ -118,10 +118,7 @@ async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<
 }
 
 async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: string; isDirectory: boolean }> {
-  const entries = await readdir(join(dataDir, parent), { withFileTypes: true }).catch((error) => {
-    if (hasErrno(error, 'ENOENT')) return []; // the database was dropped meanwhile, which the WAL also records
-    throw error;
-  });
+  const entries = (await readdir(join(dataDir, parent), { withFileTypes: true }).catch(unlessErrno('ENOENT'))) ?? []; // the database was dropped meanwhile, which the WAL also records
   for (const entry of entries) {
     const path = parent === '' ? entry.name : `${parent}/${entry.name}`;
     if (isExcluded(path)) continue;

@@ -31,7 +31,6 @@ export interface LogFile {
 export interface Series {
   /** Starts with the creation time, so ids sort by age. */
   id: string;
-  /** Name of the cluster. */
   cluster: string;
   segmentBytes: number;
   bases: readonly BaseBackup[];

@@ -8,7 +8,6 @@ import type { MetricSpecs } from './metrics.ts';
 export interface ClientService<Thing extends string = string> {
   /** Used in metric names. */
   name: string;
-  /** Title of the dashboard. */
   title: string;
   /** Human-readable name of the service, as in "requests to object storage". */
   about: string;

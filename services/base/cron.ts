@@ -1,4 +1,6 @@
 /** Parses cron expressions as cron(8) does: five fields or a form such as `@daily`, optionally after a prefix such as `CRON_TZ=Europe/Berlin`. */
+
+import { tryOr } from './errors.ts';
 import { quantity } from './units.ts';
 
 /** A parsed cron expression. Each field lists all matching values in ascending order. */
@@ -92,11 +94,7 @@ export function runsOn({ days, months, weekdays, isEitherDay }: Cron, localMs: n
 }
 
 export function isTimeZone(name: string): boolean {
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone: name }) !== undefined;
-  } catch {
-    return false;
-  }
+  return tryOr(() => new Intl.DateTimeFormat('en', { timeZone: name }) !== undefined, false);
 }
 
 function fieldCountProblem(times: string, { length }: readonly string[]): string {

@@ -41,9 +41,18 @@ export function reasonOf(error: unknown): string {
   return error instanceof FeitianError ? error.reason : messageOf(error);
 }
 
-/** Returns a `catch` handler that turns an error with this code into undefined, and rethrows any other error. */
-export function unless(code: string): (error: unknown) => undefined {
+/** Returns a `catch` handler that turns an error with one of these codes into undefined, and rethrows any other error. */
+export function unless(...codes: string[]): (error: unknown) => undefined {
   return (error) => {
-    if (!hasCode(error, code)) throw error;
+    if (!hasCode(error, ...codes)) throw error;
   };
+}
+
+/** Returns the result of `read`, or `fallback` if it throws. `read` must be synchronous. */
+export function tryOr<T, Fallback>(read: () => T, fallback: Fallback): T | Fallback {
+  try {
+    return read();
+  } catch {
+    return fallback;
+  }
 }

@@ -57,7 +57,6 @@ export const PACKAGES_DIRECTORY = '/.dayu/packages';
 export const packagePath = (digest: string): string => `${PACKAGES_DIRECTORY}/${digest}.tgz`;
 /** The service name under which instances of a role are registered: `nuwa://<cluster>/<application>-<role>/<node>`. */
 export const serviceName = (application: string, role: string): string => `${application}-${role}`;
-/** The default workflow id of a rollout. */
 export const rolloutWorkflowId = (application: string, suffix: string): string => `rollout-${application}-${suffix}`;
 
 /** Search attributes of the workflows for rollouts, expanding and shrinking, in addition to `FeitianUser` and `FeitianPhase`. */
@@ -399,7 +398,6 @@ export type Removal = z.output<typeof removalSchema>;
 
 // ---- the master ----
 
-/** The facts that a plan is based on. */
 export const planFactsSchema = z.object({
   /** All nodes that are up, and the placements of this application. */
   nodes: z.array(z.object({ id: z.string(), rack: z.string() })),

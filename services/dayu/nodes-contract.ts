@@ -83,7 +83,6 @@ export interface NodesProgress {
   nodes: Record<string, NodeProgress>;
   /** Rate limit for moving replicas. Absent: the cluster's limit for re-replication. */
   bytesPerSecond?: number;
-  /** The reason for the outcome. */
   reason?: string;
   startedAtMs: number;
   finishedAtMs?: number;

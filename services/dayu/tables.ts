@@ -1,6 +1,5 @@
 import { sql } from 'drizzle-orm';
 import {
-  bigint,
   bigserial,
   boolean,
   check,
@@ -12,9 +11,9 @@ import {
   pgSchema,
   primaryKey,
   text,
-  timestamp,
   uniqueIndex,
 } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import { type Descriptor, type Instances, type PlanFacts, ROLLOUT_STATES, type Rollout } from './contract.ts';
 import type { Sealed } from './data-contract.ts';
 
@@ -28,9 +27,6 @@ import type { Sealed } from './data-contract.ts';
  * 5. Placements are changed only while the row of their application is locked.
  */
 export const dayu = pgSchema('dayu');
-
-const time = (name: string) => timestamp(name, { withTimezone: true });
-const bytes = (name: string) => bigint(name, { mode: 'number' });
 
 export const applications = dayu.table('applications', {
   name: text('name').primaryKey(),
@@ -50,7 +46,7 @@ export const releases = dayu.table(
     version: text('version').notNull(),
     /** SHA-256 of the archive, in hex. It is also the archive's name in Pangu. */
     digest: text('digest').notNull(),
-    bytes: bytes('bytes').notNull(),
+    bytes: count('bytes').notNull(),
     /** Stored as `json`, because `jsonb` would sort the keys, and a role's first port is the one that is registered. */
     descriptor: json('descriptor').$type<Descriptor>().notNull(),
     createdAt: time('created_at').notNull().defaultNow(),

@@ -11,7 +11,6 @@ export const AT_ONCE_MAX = 100;
 export const backfilledJobId = (name: string, date: string): string => `${name}-${date}`;
 
 export const backfillSchema = z.strictObject({
-  /** A job document. */
   job: z.looseObject({ name: z.string() }),
   /** The jobs start in this order. */
   dates: z.array(dateSchema).min(1).max(BACKFILL_DATES_MAX),

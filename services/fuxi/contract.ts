@@ -43,7 +43,6 @@ export class FuxiError extends FeitianError<FuxiCode> {
 
 /** The task queue of jobs and of all activities that are not bound to one node. */
 export const FEITIAN_QUEUE = 'feitian';
-/** The task queue of the Tubo on one node. */
 export const tuboQueue = (node: string): string => `tubo:${node}`;
 /** Where jobs keep private files, such as the output of attempts, until results are published. Each workflow run has its own directory. */
 export const JOBS_DIRECTORY = '/.fuxi';
@@ -408,7 +407,6 @@ export interface Decision {
   because: string;
 }
 
-/** The result of the workflow `fuxiJob`. */
 export interface JobResult {
   outputs: { directory: string; files: number; bytes: number; records: number }[];
   tasks: Record<string, TaskProgress>;

@@ -28,7 +28,6 @@ export const groupNameSchema = z
   .max(100)
   .regex(NAME, 'must be letters, digits, "_", "." and "-", with "/" between a group and its part');
 
-/** A document with all groups. */
 export const groupsDocumentSchema = z.strictObject({ groups: z.record(groupNameSchema, groupSettingsSchema) });
 
 /** The settings and current usage of one group, as shown to users. */

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tryOr } from '../base/errors.ts';
 import type { NuwaNode } from '../nuwa/contract.ts';
 import { groupSettingsSchema } from './groups-contract.ts';
 
@@ -18,11 +19,10 @@ export class StoredSettings<T> {
 
   /** Decodes a node into its name and value. @returns undefined if the value is not valid */
   read({ path, value }: Pick<NuwaNode, 'path' | 'value'>): [string, T] | undefined {
-    try {
-      return [decodeURIComponent(path.slice(this.path.length + 1)), this.#schema.parse(JSON.parse(Buffer.from(value).toString()))];
-    } catch {
-      return undefined;
-    }
+    return tryOr(
+      () => [decodeURIComponent(path.slice(this.path.length + 1)), this.#schema.parse(JSON.parse(Buffer.from(value).toString()))],
+      undefined,
+    );
   }
 }
 

@@ -382,6 +382,5 @@ class Client implements KuafuClient {
 export { recycleAttachment, recycleWhenSent, takeAttachmentBuffer } from './buffers.ts';
 export type { KuafuClientOptions } from './client/options.ts';
 export { parseAddress } from './core/address.ts';
-export { Durations } from './durations.ts';
 export { useHostTls } from './transports/index.ts';
 export { useProxy } from './transports/proxied.ts';

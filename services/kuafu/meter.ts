@@ -1,5 +1,5 @@
+import { Durations } from '../base/durations.ts';
 import { FeitianError } from '../base/errors.ts';
-import { Durations } from './durations.ts';
 
 /**
  * Kuafu's counters in this process. A call takes tens of microseconds, so counting it only increments fields of an object that the caller already

@@ -167,7 +167,6 @@ export const operationSchema = z.discriminatedUnion('kind', [
 
 const memberSchema = z.object({ id: z.string(), address: z.string(), role: z.enum(['voter', 'learner']) });
 
-/** Status of one server. */
 export const serverStatusSchema = z.object({
   id: z.string(),
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader']),

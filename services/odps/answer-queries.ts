@@ -4,7 +4,6 @@ import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
 import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
 
-/** RPC handlers of the `odps` service. */
 export const queryHandlers = (
   engine: SqlEngine & QueryPlanner,
   measure: MeasureQuery,

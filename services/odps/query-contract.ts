@@ -35,7 +35,6 @@ export const queryDocumentSchema = z.strictObject({
 export type QueryDocument = z.output<typeof queryDocumentSchema>;
 
 export const planRequestSchema = z.object({
-  /** The workflow id. */
   id: z.string(),
   query: queryDocumentSchema,
   /** Column types that failed stages requested because a value didn't match the samples, by table and column. */

@@ -30,7 +30,6 @@ export interface SqlAnswer {
   readonly command: string;
   /** Notices for the user, such as how a file was parsed. */
   readonly notes?: readonly string[];
-  /** Number of changed rows. */
   changed?: number;
 }
 

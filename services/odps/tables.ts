@@ -1,4 +1,5 @@
-import { bigint, boolean, index, jsonb, pgSchema, primaryKey, text, timestamp, uuid } from 'drizzle-orm/pg-core';
+import { boolean, index, jsonb, pgSchema, primaryKey, text, uuid } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import type { SqlFunction } from '../fuxi/query-contract.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 
@@ -16,9 +17,6 @@ import type { FileRanges, TableColumn } from './core/table-columns.ts';
  */
 export const odps = pgSchema('odps');
 
-const time = (name: string) => timestamp(name, { withTimezone: true });
-const count = (name: string) => bigint(name, { mode: 'number' });
-
 /** All schemas except the default one. A schema's name is the prefix of its tables' names (core/table-name.ts). */
 export const sqlSchemas = odps.table('schemas', {
   /** Lowercase. */
@@ -35,7 +33,6 @@ export const sqlTables = odps.table('tables', {
   // ---
   /** Stable across renames. */
   id: uuid('id').notNull().unique().defaultRandom(),
-  /** The current version. */
   version: count('version').notNull().default(0),
   /** Ids of the partition columns. */
   partitionedBy: jsonb('partitioned_by').$type<number[]>().notNull().default([]),

@@ -1,19 +1,6 @@
 import { sql } from 'drizzle-orm';
-import {
-  bigint,
-  bigserial,
-  boolean,
-  check,
-  index,
-  integer,
-  jsonb,
-  pgSchema,
-  primaryKey,
-  smallint,
-  text,
-  timestamp,
-  uniqueIndex,
-} from 'drizzle-orm/pg-core';
+import { bigserial, boolean, check, index, integer, jsonb, pgSchema, primaryKey, smallint, text, uniqueIndex } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import { keyBytes } from './store/key-column.ts';
 import type { Checksum, Extent, ObjectDetails } from './store-contract.ts';
 
@@ -27,9 +14,6 @@ import type { Checksum, Extent, ObjectDetails } from './store-contract.ts';
  * 4. The sum of `usage` over its shards is the number and size of all versions of a bucket, without delete markers.
  */
 export const oss = pgSchema('oss');
-
-const time = (name: string) => timestamp(name, { withTimezone: true });
-const count = (name: string) => bigint(name, { mode: 'number' });
 
 export const buckets = oss.table('buckets', {
   id: integer('id').primaryKey().generatedAlwaysAsIdentity(),

@@ -56,7 +56,6 @@ export function parseOssWork(kind: OssWorkKind, document: unknown): { ok: true; 
   return problems.length > 0 ? { ok: false, problems } : { ok: true, work: parsed.data };
 }
 
-/** The result of one step. */
 export type OssStep = z.output<typeof workStepSchema>;
 
 export const OSS_WORK_CODES = [
@@ -117,4 +116,12 @@ export interface OssWorkProgress {
   message: string;
   startedAtMs: number;
   finishedAtMs?: number;
+}
+
+export interface StepRequest {
+  kind: OssWorkKind;
+  work: OssWork;
+  cursor?: string | undefined;
+  stepMs: number;
+  objectsPerSecond?: number | undefined;
 }

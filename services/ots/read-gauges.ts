@@ -1,10 +1,10 @@
 import { sql } from 'drizzle-orm';
-import { type Queryable, rows } from '../base/database.ts';
+import type { Queryable } from '../base/database.ts';
 import type { Sample } from '../base/metrics.ts';
 import type { Usage } from './core/describe.ts';
 import { expiryIndex } from './core/table.ts';
 import { attribute } from './core/value.ts';
-import { listTables } from './store/catalogue.ts';
+import { listTables, sumUsage } from './store/catalogue.ts';
 import { findExpired } from './store/expire.ts';
 import { openTasks } from './store/tasks.ts';
 import { tasks } from './tables.ts';
@@ -16,11 +16,7 @@ export type TableGauges = Record<(typeof TABLE_GAUGES)[number], Sample[]>;
 /** Runs three statements, and one more for each table with a TTL. */
 export async function readTableGauges(db: Queryable, nowMs: number): Promise<TableGauges> {
   const tables = await listTables(db);
-  const usages = await rows<Usage & { id: number }>(
-    db,
-    sql`select table_id as id, sum(items)::bigint as items, sum(bytes)::bigint as bytes from ots.usage where index_id = 0 group by 1`,
-  );
-  const usageOf = new Map(usages.map((usage) => [usage.id, usage]));
+  const usageOf = await sumUsage(db, sql`table_id`, sql`index_id = 0`);
   const used = (what: keyof Usage): Sample[] =>
     tables.map(({ id, name }) => ({ labels: { table: name }, value: usageOf.get(id)?.[what] ?? 0 }));
   const expiredAt: Sample[] = [];

@@ -1,12 +1,12 @@
 /** Streams whole tables to SQL queries. Each call is one transaction, which holds a connection for as long as its caller reads. */
 import { sql } from 'drizzle-orm';
-import { isDatabaseUnavailable, type Queryable, rows } from '../base/database.ts';
+import { isDatabaseUnavailable, type Queryable } from '../base/database.ts';
 import { Slots } from '../base/slots.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { keyAttributes, type Table } from './core/table.ts';
 import type { Frontend } from './frontend.ts';
 import { OtsRowsError, type OtsTableSummary, type otsRowsService } from './rows-contract.ts';
-import { findTables, listTables } from './store/catalogue.ts';
+import { findTables, listTables, sumUsage } from './store/catalogue.ts';
 import { integers } from './store/columns.ts';
 import { FULL_RANGE } from './store/keys.ts';
 import { readAll } from './store/read.ts';
@@ -63,12 +63,7 @@ async function sendTables(tx: Queryable, names: readonly string[], send: Send): 
 }
 
 async function summarize(db: Queryable, tables: readonly Table[]): Promise<OtsTableSummary[]> {
-  const found = await rows<{ id: number; items: number; bytes: number }>(
-    db,
-    sql`select table_id as id, sum(items)::bigint as items, sum(bytes)::bigint as bytes from ots.usage
-        where table_id = any(${integers(tables.map(({ id }) => id))}) and index_id = 0 group by 1`,
-  );
-  const usage = new Map(found.map(({ id, ...used }) => [id, used]));
+  const usage = await sumUsage(db, sql`table_id`, sql`table_id = any(${integers(tables.map(({ id }) => id))}) and index_id = 0`);
   return tables.map((table) => ({ name: table.name, keys: keyAttributes(table), items: 0, bytes: 0, ...usage.get(table.id) }));
 }
 

@@ -1,17 +1,6 @@
 import { sql } from 'drizzle-orm';
-import {
-  bigint,
-  customType,
-  integer,
-  pgSchema,
-  primaryKey,
-  serial,
-  smallint,
-  text,
-  timestamp,
-  unique,
-  uniqueIndex,
-} from 'drizzle-orm/pg-core';
+import { customType, integer, pgSchema, primaryKey, serial, smallint, text, unique, uniqueIndex } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 
 /**
  * The Postgres tables of OTS. Items and definitions are JSON in `text`, because `jsonb` cannot hold NUL. Invariants:
@@ -26,8 +15,6 @@ import {
 export const ots = pgSchema('ots');
 
 const bytes = customType<{ data: Buffer }>({ dataType: () => 'bytea' });
-const time = (name: string) => timestamp(name, { withTimezone: true });
-const count = (name: string) => bigint(name, { mode: 'number' });
 const indexColumns = () => ({ tableId: integer('table_id').notNull(), indexId: integer('index_id').notNull() });
 
 export const tables = ots.table('tables', {

@@ -17,7 +17,6 @@ export const bytesSchema = z.int().min(0);
 export const crcSchema = z.int().min(0).max(0xffff_ffff);
 /** The maximum length of a chunk. */
 export const chunkBytesSchema = z.int().min(BLOCK_BYTES).max(CHUNK_BYTES_MAX).multipleOf(BLOCK_BYTES);
-/** An offset in a chunk. */
 export const offsetSchema = z.int().min(0).max(CHUNK_BYTES_MAX);
 /** Required from callers that are not peers. A master returns it together with the location of the chunk (core/ticket.ts). */
 export const ticketSchema = z.string().max(128).optional();

@@ -1,19 +1,6 @@
 import { sql } from 'drizzle-orm';
-import {
-  bigint,
-  bigserial,
-  boolean,
-  check,
-  customType,
-  foreignKey,
-  index,
-  integer,
-  pgSchema,
-  primaryKey,
-  text,
-  timestamp,
-  unique,
-} from 'drizzle-orm/pg-core';
+import { bigserial, boolean, check, customType, foreignKey, index, integer, pgSchema, primaryKey, text, unique } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
 import { CHUNK_STATES, FILE_KINDS, FILE_STATES, INODE_TYPES } from './core/states.ts';
 
@@ -40,9 +27,7 @@ export const pangu = pgSchema('pangu');
 
 /** Names are ordered by bytes, whatever the locale of the database. */
 const byteOrderedText = customType<{ data: string }>({ dataType: () => 'text collate "C"' });
-const bytes = (name: string) => bigint(name, { mode: 'number' });
 const binary = customType<{ data: Uint8Array; driverData: Buffer }>({ dataType: () => 'bytea' });
-const time = (name: string) => timestamp(name, { withTimezone: true });
 
 export const inodes = pangu.table(
   'inodes',
@@ -54,12 +39,12 @@ export const inodes = pangu.table(
     type: text('type', { enum: INODE_TYPES }).notNull(),
     state: text('state', { enum: FILE_STATES }).notNull(),
     kind: text('kind', { enum: FILE_KINDS }).notNull().default('append'),
-    size: bytes('size').notNull().default(0),
+    size: count('size').notNull().default(0),
     /**
      * The size to which writers of a `log` or `random` file may extend it without asking a master again. Null if no quota applies, and while
      * there is no writer.
      */
-    reserved: bytes('reserved'),
+    reserved: count('reserved'),
     chunkBytes: integer('chunk_bytes').notNull().default(0),
     replicas: integer('replicas').notNull().default(0),
     /** A write is acknowledged only when at least this many replicas have it. */
@@ -68,7 +53,7 @@ export const inodes = pangu.table(
      * Fencing token of the writer's lease. It increases with each new writer, and every write request must have it, so that requests of an old
      * writer are refused.
      */
-    epoch: bytes('epoch').notNull().default(0),
+    epoch: count('epoch').notNull().default(0),
     /** The writer: the id of a client in Nuwa (client/lease), which exists as long as the client's session. Null if there is no writer. */
     writer: text('writer'),
     /** Set while a master closes the file for a failed writer (master/files/recover-file.ts). Until this time other masters leave it alone. */
@@ -106,14 +91,14 @@ export const chunks = pangu.table(
       .references(() => inodes.id),
     /** The writer's own count of its chunks. The order in the file is that of `offset`. */
     index: integer('index').notNull(),
-    offset: bytes('offset').notNull().default(0),
+    offset: count('offset').notNull().default(0),
     /** Bytes that readers may see: all of a sealed chunk, the synced ones of an open chunk. */
-    length: bytes('length').notNull().default(0),
+    length: count('length').notNull().default(0),
     state: text('state', { enum: CHUNK_STATES }).notNull().default('open'),
     /** The version of a chunk of a `random` file. It increases whenever its replicas change. Replicas with another version are never read. */
-    version: bytes('version').notNull().default(0),
+    version: count('version').notNull().default(0),
     /** Write counter of a `random` file's chunk. A replica with a lower stamp lacks acknowledged writes (core/random-replicas.ts). */
-    stamp: bytes('stamp').notNull().default(0),
+    stamp: count('stamp').notNull().default(0),
     /** The node that orders the records, for a chunk of a `log` file. */
     primary: text('primary_node'),
   },
@@ -182,10 +167,10 @@ export const quotas = pangu.table(
       .primaryKey()
       .references(() => inodes.id, { onDelete: 'cascade' }),
     /** Null: no limit. */
-    filesMax: bytes('files_max'),
-    bytesMax: bytes('bytes_max'),
-    files: bytes('files').notNull(),
-    bytes: bytes('bytes').notNull(),
+    filesMax: count('files_max'),
+    bytesMax: count('bytes_max'),
+    files: count('files').notNull(),
+    bytes: count('bytes').notNull(),
   },
   (table) => [check('quotas_some_limit_check', sql`${table.filesMax} >= 0 or ${table.bytesMax} >= 0`)],
 );
@@ -214,9 +199,9 @@ export const logMarks = pangu.table(
       .references(() => inodes.id, { onDelete: 'cascade' }),
     writer: text('writer').notNull(),
     /** The writer's own call counter. */
-    sequence: bytes('sequence').notNull(),
+    sequence: count('sequence').notNull(),
     /** Offset in the file. */
-    offset: bytes('offset').notNull(),
+    offset: count('offset').notNull(),
     at: time('at').notNull().defaultNow(),
   },
   (table) => [primaryKey({ name: 'log_marks_pkey', columns: [table.file, table.writer] }), index('log_marks_at_index').on(table.at)],
@@ -235,7 +220,7 @@ export const parts = pangu.table('parts', {
   storage: text('storage'),
   /** The node of a disk. Other parts of the storage have none. */
   node: text('node'),
-  generation: bytes('generation').notNull(),
+  generation: count('generation').notNull(),
   at: time('at').notNull().defaultNow(),
   /** An administrator has decided that the part belongs to this storage, whatever its mark says. It gets a new mark. */
   claimed: boolean('claimed').notNull().default(false),
@@ -262,7 +247,7 @@ export const ledger = pangu.table(
     kind: text('kind', { enum: LEDGER_KINDS }).notNull(),
     chunk: text('chunk'),
     node: text('node'),
-    bytes: bytes('bytes').notNull().default(0),
+    bytes: count('bytes').notNull().default(0),
     cause: text('cause').notNull().default(''),
   },
   (table) => [

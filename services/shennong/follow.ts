@@ -1,3 +1,4 @@
+import { tryOr } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
 import { keepFollowing } from '../nuwa/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -32,9 +33,5 @@ export async function followChildren(
 }
 
 function jsonOf(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(bytes).toString('utf8'));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(Buffer.from(bytes).toString('utf8')), undefined);
 }

@@ -15,7 +15,6 @@ export const NODE_METRICS = {
   ),
 } as const satisfies MetricSpecs;
 
-/** Metrics of Shennong itself. */
 export const SHENNONG_METRICS = {
   nodeUp: gauge(
     'feitian_node_up',

@@ -1,5 +1,6 @@
 import { sql } from 'drizzle-orm';
-import { bigint, boolean, check, doublePrecision, index, integer, jsonb, pgSchema, primaryKey, text, timestamp } from 'drizzle-orm/pg-core';
+import { boolean, check, doublePrecision, index, integer, jsonb, pgSchema, primaryKey, text } from 'drizzle-orm/pg-core';
+import { count, time } from '../base/sql-columns.ts';
 import { ANOMALY_STATES } from './contract.ts';
 import type { JobMessage } from './core/job-message.ts';
 import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
@@ -12,8 +13,6 @@ import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
  * 3. `endsAt` is set if and only if the row is resolved.
  */
 export const shennong = pgSchema('shennong');
-
-const time = (name: string) => timestamp(name, { withTimezone: true });
 
 export const anomalies = shennong.table(
   'anomalies',
@@ -58,8 +57,8 @@ export const jobs = shennong.table(
     isStep: boolean('is_step').notNull(),
     cpuSeconds: doublePrecision('cpu_seconds').notNull().default(0),
     memoryGiBSeconds: doublePrecision('memory_gib_seconds').notNull().default(0),
-    bytesRead: bigint('bytes_read', { mode: 'number' }).notNull().default(0),
-    bytesStored: bigint('bytes_stored', { mode: 'number' }).notNull().default(0),
+    bytesRead: count('bytes_read').notNull().default(0),
+    bytesStored: count('bytes_stored').notNull().default(0),
   },
   (table) => [
     primaryKey({ name: 'jobs_pkey', columns: [table.runId, table.outcome] }),

@@ -1,6 +1,8 @@
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { unlessErrno } from '../base/errno.ts';
+import { tryOr } from '../base/errors.ts';
 import { OPERATIONS } from './contract.ts';
 import { writePrivateFile } from './keys/private-file.ts';
 
@@ -30,18 +32,13 @@ export interface IssuedStore {
   get(id: string): Promise<IssuedRecord | undefined>;
   /** Sorted by the time of issue. */
   list(): Promise<IssuedRecord[]>;
-  /** Deletes records of tokens that expired before this time. */
-  removeEnded(beforeMs: number): Promise<void>;
 }
 
 /** Stores each record in its own file, so that several programs can write at the same time without overwriting each other's records. */
 export function fileStore(directory: string): IssuedStore {
   const fileOf = (id: string): string => join(directory, `${id}.json`);
   const records = async (): Promise<IssuedRecord[]> => {
-    const all = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT') throw error;
-      return [];
-    });
+    const all = (await readdir(directory).catch(unlessErrno('ENOENT'))) ?? [];
     const names = all.filter((name) => /^[A-Za-z0-9_-]+\.json$/.test(name));
     const read = await Promise.all(names.map((name) => readFile(join(directory, name), 'utf8').catch(() => '')));
     return read.flatMap((text) => recordOf(text) ?? []).sort((a, b) => a.issuedAtMs - b.issuedAtMs || (a.id < b.id ? -1 : 1));
@@ -50,16 +47,9 @@ export function fileStore(directory: string): IssuedStore {
     put: (record) => writePrivateFile(fileOf(record.id), `${JSON.stringify(recordSchema.parse(record), null, 2)}\n`),
     get: async (id) => recordOf(await readFile(fileOf(id), 'utf8').catch(() => '')),
     list: records,
-    async removeEnded(beforeMs) {
-      for (const { id, expiresAtMs } of await records()) if (expiresAtMs < beforeMs) await rm(fileOf(id), { force: true });
-    },
   };
 }
 
 function recordOf(text: string): IssuedRecord | undefined {
-  try {
-    return recordSchema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => recordSchema.parse(JSON.parse(text)), undefined);
 }

@@ -76,6 +76,5 @@ export interface ShuffleLostSignal {
   instances: number[];
   /** The number of repairs that the reader knows of. Outputs that were repaired later are no longer lost. */
   generation: number;
-  /** The reader's workflow id. */
   reader: string;
 }

@@ -61,7 +61,9 @@ class OssState extends SteppedState {
 }
 
 async function run(kind: OssWorkKind, document: unknown): Promise<OssWorkProgress> {
-  const { carried, ...work } = parsed(kind, document);
+  const parsed = parseOssWork(kind, document);
+  if (!parsed.ok) throw invalidDocument('InvalidWork', parsed.problems);
+  const { carried, ...work } = parsed.work;
   const state = new OssState(kind, { ...work, carried }, Date.now());
   const long = new LongWork(state, {
     user: work.user,
@@ -78,12 +80,6 @@ async function run(kind: OssWorkKind, document: unknown): Promise<OssWorkProgres
     }),
   );
   return state.progress();
-}
-
-function parsed(kind: OssWorkKind, document: unknown): OssWork {
-  const result = parseOssWork(kind, document);
-  if (result.ok) return result.work;
-  throw invalidDocument('InvalidWork', result.problems);
 }
 
 function detailsOf({ kind, phase, objects, bytes, objectsPerSecond, message }: OssWorkProgress, { bucket }: OssWork): string {

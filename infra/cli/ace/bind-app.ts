@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { hasCode, messageOf, unless } from '../../../services/base/errors.ts';
 import { Records } from '../../../services/rds/client.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
@@ -20,9 +20,7 @@ export async function bindApp(app: string, other: string, options: Options): Pro
 /** @returns the address of the service `other`, or undefined if that name means a database. An app may share its database's name. */
 async function serviceAddress(member: Membership, app: string, other: string, { database }: Options): Promise<string | undefined> {
   if (database) return undefined;
-  const isDatabase = await new Records(member.nuwa).find(other).catch((error) => {
-    if (!hasCode(error, 'PermissionDenied')) throw error;
-  });
+  const isDatabase = await new Records(member.nuwa).find(other).catch(unless('PermissionDenied'));
   if (isDatabase && other === app) return undefined;
   try {
     await dayuMasterOf(member).application({ application: other });

@@ -4,7 +4,6 @@ import { filesOf, isLeftOut, type Manifest } from '../../../services/backup/core
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, formatTime, quantity, rateLines } from '../../terminal/units.ts';
 
-/** Progress of a backup in one line. */
 export function backupLine({ phase, parts, chunksLeft, message }: BackupProgress): string {
   const saved = Object.entries(parts).map(([part, { bytes }]) => `${part} ${formatBytes(bytes)}`);
   const left = chunksLeft > 0 ? `, ${quantity(chunksLeft, 'chunk')} left` : '';

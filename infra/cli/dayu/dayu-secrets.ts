@@ -57,7 +57,6 @@ async function secretsOf(application: string, { dir }: VerbOptions): Promise<str
 }
 
 interface Changed {
-  /** Version of the configuration. */
   version: number;
   /** The names of all secrets. */
   secrets: string[];

@@ -1,6 +1,6 @@
 import { readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { hasCode } from '../../../services/base/errors.ts';
+import { hasCode, tryOr } from '../../../services/base/errors.ts';
 import { matcherOf } from '../../../services/pangu/client.ts';
 import { hasWildcard } from './mentioned-patterns.ts';
 
@@ -40,11 +40,7 @@ function matcherOrNone(segment: string): (name: string) => boolean {
 }
 
 function entriesOf(directory: string): { name: string; isDirectory(): boolean }[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name));
-  } catch {
-    return []; // most words in a program are not paths
-  }
+  return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []); // most words in a program are not paths
 }
 
 export function fileAt(path: string): Stats | undefined {

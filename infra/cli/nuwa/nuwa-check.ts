@@ -5,6 +5,7 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessErrno } from '../../../services/base/errno.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import { decodeBirth, missingFiles, missingWithoutBirth } from '../../../services/nuwa/log/birth.ts';
 import { LogDamage } from '../../../services/nuwa/log/damage.ts';
@@ -67,10 +68,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     });
   }
 
-  const birth = await readFile(join(dir, BIRTH)).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined; // older versions did not write this file, and are recognized by their other files
-    throw error;
-  });
+  const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT')); // older versions did not write this file, and are recognized by their other files
   const record = birth && decodeBirth(birth);
   const lost = record && missingFiles(record, { holds: true, reached });
   if (birth && !record) problems.push(`${BIRTH} is damaged`);

@@ -1,7 +1,7 @@
 /** How the `feitian nuwa` commands reach a group: that of the local cluster, or any other by the addresses of its servers. */
 
 import { type Command, Option } from 'commander';
-import { hasCode, messageOf } from '../../../services/base/errors.ts';
+import { hasCode, messageOf, tryOr } from '../../../services/base/errors.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import type { Identity } from '../../../services/kuafu/guard-contract.ts';
@@ -30,7 +30,6 @@ export function nuwaVerb(parent: Command, usage: string, description: string, ..
 }
 
 export interface Group {
-  /** Name of the cluster. */
   cluster: string;
   /** Each is `tcp://host:port` or `tls://host:port`. */
   addresses: string[];
@@ -132,9 +131,5 @@ export async function readValue(value: string | undefined, file: string | undefi
 export function valueAsJson(value: Uint8Array): { value: unknown } | { base64: string } {
   const text = asText(value);
   if (text === undefined) return { base64: Buffer.from(value).toString('base64') };
-  try {
-    return { value: JSON.parse(text) };
-  } catch {
-    return { value: text };
-  }
+  return tryOr(() => ({ value: JSON.parse(text) }), { value: text });
 }

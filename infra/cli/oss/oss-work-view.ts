@@ -1,7 +1,6 @@
 import type { OssWorkProgress } from '../../../services/oss/work-contract.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 
-/** Progress of work on a bucket in one line. */
 export const ossWorkLine = ({ phase, objects, bytes, message }: OssWorkProgress): string =>
   `${phase}: ${quantity(objects, 'object')}, ${formatBytes(bytes)}${message ? `; ${message}` : ''}`;
 

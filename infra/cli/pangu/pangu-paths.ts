@@ -1,4 +1,4 @@
-import { hasCode } from '../../../services/base/errors.ts';
+import { unless } from '../../../services/base/errors.ts';
 import { type FileStat, type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { TRASH_PATH } from '../../../services/pangu/core/trash.ts';
 
@@ -21,12 +21,7 @@ export async function expand(pangu: PanguClient, pattern: string): Promise<FileS
 }
 
 export async function panguStat(pangu: PanguClient, path: string): Promise<FileStat | undefined> {
-  try {
-    return await pangu.stat(path);
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  return await pangu.stat(path).catch(unless('ENOENT'));
 }
 
 /** Returns the file unless it is missing or open for writing. */

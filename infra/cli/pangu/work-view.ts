@@ -19,7 +19,6 @@ export function describeWork(progress: WorkProgress, plan: WorkPlan | undefined,
 
 const drainedHint = (nodes: string): string => `can be switched off: ${nodes}; to use them again: feitian fs undrain ${nodes}`;
 
-/** Progress in one line. */
 export function workLine(progress: WorkProgress): string {
   const { phase, message } = progress;
   return `${phase}: ${amounts(progress)}${message ? ` (${sanitizeLine(message)})` : ''}`;

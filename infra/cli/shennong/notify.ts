@@ -13,7 +13,6 @@ import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';
 import { UsageError } from '../../terminal/action.ts';
 import type { Verb } from '../shared/verb.ts';
 
-/** Options for the SMTP server. */
 export interface SmtpOptions {
   /** Such as `smtp://user@mail.example.org:587`. */
   smtp?: string | undefined;

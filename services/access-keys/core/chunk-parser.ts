@@ -32,7 +32,6 @@ export class ChunkParser {
   #state: 'header' | 'bytes' | 'after bytes' | 'trailers' | 'done' = 'header';
   /** The start of a line whose end has not arrived. */
   #line = '';
-  /** Size of the current chunk. */
   #chunkSize = CHUNK_BYTES_MIN;
   #bytesLeft = 0;
   /** Payload bytes still expected across all chunks. */

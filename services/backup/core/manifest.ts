@@ -71,7 +71,6 @@ export type FilesPart = z.output<typeof filesSchema>;
 export const manifestSchema = z.object({
   format: z.literal(FORMAT, 'is of a newer version of Feitian'),
   set: z.string(),
-  /** The cluster's name. */
   cluster: z.string(),
   begunAt: z.iso.datetime(),
   endedAt: z.iso.datetime(),

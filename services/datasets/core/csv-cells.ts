@@ -152,7 +152,6 @@ export class CsvCells {
     this.escaped[this.count++] = escaped;
   }
 
-  /** All cells as text. */
   texts(bytes: Uint8Array): string[] {
     return Array.from({ length: this.count }, (_, cell) => {
       if (this.escaped[cell] === 0) return Buffer.from(bytes.subarray(this.starts[cell]!, this.ends[cell]!)).toString();

@@ -24,7 +24,6 @@ export function numberPattern({ decimal, thousands }: NumberSpelling, fraction =
 const PATTERNS = SPELLINGS.map((spelling) => new RegExp(`^ *${numberPattern(spelling)} *$`));
 
 interface Candidate {
-  /** Index into `SPELLINGS`. */
   index: number;
   /** The most digits before and after the decimal separator. */
   digits: number;

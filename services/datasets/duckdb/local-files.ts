@@ -17,7 +17,6 @@ export interface LocalFile {
   complete(parts: readonly Part[], fetch: (missing: Part[]) => Promise<number>): Promise<void>;
 }
 
-/** The files that one query uses. */
 export interface UsedFiles {
   /** @param key identifies the content. @param isShared whether the key means the same content for all queries */
   use(key: string, isShared: boolean): LocalFile;

@@ -9,7 +9,6 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 
 export interface Partitions {
-  /** The partition columns. */
   columns: readonly string[];
   /** The values of each partition, as strings that DuckDB can cast to the column types. */
   values: readonly (readonly (string | null)[])[];

@@ -8,6 +8,7 @@ import { constants, type Dirent } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { Readable } from 'node:stream';
+import { unlessErrno } from '../../base/errno.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { type GlobEntry, glob } from '../../pangu/client.ts';
 import { PanguError } from '../../pangu/contract.ts';
@@ -58,10 +59,7 @@ export class SharedFiles implements SharedStore {
       STATS_AT_ONCE,
       () => true,
       async ([i, path]) => {
-        found[i] = await this.stat(path).catch((error: PanguError) => {
-          if (error.code === 'ENOENT') return undefined; // removed since it was listed
-          throw error;
-        });
+        found[i] = await this.stat(path).catch(unlessErrno('ENOENT')); // removed since it was listed
       },
     );
     return found.filter((file) => file !== undefined);

@@ -25,13 +25,11 @@ const SEND_BYTES = 4 * 1024 * 1024;
 
 export interface CopyOptions {
   pangu: PanguClient;
-  /** Local directory of the volume. */
   directory: string;
   /** Pangu directory of the volume's copies. */
   to: string;
   /** Manifest of the previous copy. */
   before: Manifest;
-  /** The name of the new copy. */
   name: string;
   signal: AbortSignal;
 }

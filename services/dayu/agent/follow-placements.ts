@@ -6,7 +6,7 @@
  * - instances of applications that were stopped.
  */
 import { systemClock } from '../../base/clock.ts';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
@@ -60,10 +60,5 @@ const hasInstances = ({ instances }: Deployment): boolean => !instances || Objec
 
 /** Undefined if the master does not know the application. */
 async function wantedOf(master: Master, application: string, signal: AbortSignal): Promise<Application | undefined> {
-  try {
-    return await master.application({ application }, { signal });
-  } catch (error) {
-    if (hasCode(error, 'UnknownApplication')) return undefined;
-    throw error;
-  }
+  return await master.application({ application }, { signal }).catch(unless('UnknownApplication'));
 }

@@ -3,6 +3,7 @@
  * length each second as one line of JSON in `<log>.marks`.
  */
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
+import { tryOr } from '../../base/errors.ts';
 import { type LogMark, logMarkSchema } from '../contract.ts';
 
 /** Five hours of a log that grows every second. At twice as many marks, the older half is dropped. */
@@ -62,10 +63,6 @@ const textOf = (marks: readonly LogMark[]): string => marks.map((mark) => `${JSO
 export async function readMarks(log: string): Promise<LogMark[]> {
   const lines = (await readFile(`${log}.marks`, 'utf8').catch(() => '')).split('\n');
   return lines.flatMap((line) => {
-    try {
-      return logMarkSchema.parse(JSON.parse(line));
-    } catch {
-      return []; // the end of the file, or a line truncated by a crash
-    }
+    return tryOr(() => logMarkSchema.parse(JSON.parse(line)), []); // the end of the file, or a line truncated by a crash
   });
 }

@@ -1,6 +1,5 @@
 import { join, resolve } from 'node:path';
 
-/** The paths of an application on its node. */
 export interface ApplicationPaths {
   readonly root: string;
   readonly stateFile: string;

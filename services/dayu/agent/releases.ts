@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { backoffMs } from '../../base/backoff.ts';
 import { decodeText } from '../../base/decode-text.ts';
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { hasCode, messageOf, tryOr } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
@@ -82,11 +82,7 @@ async function checkDescriptor(directory: string, { application, version, digest
 }
 
 function parseJson(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(decodeText(bytes));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(decodeText(bytes)), undefined);
 }
 
 /** Removes all other releases, and partly fetched or unpacked files of an agent that died. */

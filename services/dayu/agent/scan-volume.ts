@@ -1,5 +1,6 @@
 import { lstat, readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unlessErrno } from '../../base/errno.ts';
 import { formatBytes } from '../../base/units.ts';
 import { DayuError } from '../contract.ts';
 import type { FoundEntry } from '../core/volume-copy.ts';
@@ -44,10 +45,5 @@ async function describe(file: string, path: string): Promise<FoundEntry | undefi
 
 /** Tolerates files that the service removes during the scan. @returns undefined if the file no longer exists */
 export async function unlessGone<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
-    throw error;
-  }
+  return await work.catch(unlessErrno('ENOENT', 'ENOTDIR'));
 }

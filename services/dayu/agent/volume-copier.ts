@@ -14,12 +14,10 @@ export interface CopierOptions {
   pangu: PanguClient;
   held: HeldSet;
   volume: string;
-  /** The directory of the volume on this node. */
   directory: string;
   /** Directory in Pangu for its copies. */
   to: string;
   copyEveryMs: number;
-  /** The labels of the volume's metric. */
   labels: { application: string; service: string; volume: string };
   log: Logger;
 }

@@ -1,5 +1,5 @@
 import { systemClock } from '../../base/clock.ts';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import type { Loop } from '../../base/loop.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
@@ -80,10 +80,7 @@ export const start: StartRole = async (config) => startDayuMaster(config, { work
 /** The nodes that are up, which means that their Tubo is registered in Nuwa. It runs in the same process as Dayu's agent. */
 async function listNodes(nuwa: NuwaClient): Promise<PlanFacts['nodes']> {
   const path = `${SERVICES_PATH}/${TUBO_SERVICE}`;
-  const { children } = await nuwa.list(path).catch((error) => {
-    if (hasCode(error, 'NoNode')) return { children: [] };
-    throw error;
-  });
+  const { children } = (await nuwa.list(path).catch(unless('NoNode'))) ?? { children: [] };
   return children.map((child) => {
     const { rack } = parseServiceInfo(child.value);
     return { id: child.path.slice(path.length + 1), rack: rack ?? '' };

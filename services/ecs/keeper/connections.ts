@@ -25,7 +25,6 @@ export interface ConnectionServices {
   node: string;
   /** The address of this node at which routers reach the keeper. */
   host: string;
-  /** Connects to a port of the guest. */
   connect(port: number): Promise<Socket>;
   closing: AbortSignal;
   log: Logger;

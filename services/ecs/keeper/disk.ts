@@ -115,9 +115,7 @@ export class Disk {
   /** The clone contains all acknowledged writes. Does nothing if `to` exists. Errors: those of Pangu. */
   async cloneTo(to: string): Promise<void> {
     const { pangu, file } = await this.#withRetries(async (file, pangu) => ({ pangu, file }));
-    await pangu.clone(file, to, { parents: true }).catch((error) => {
-      if (!hasCode(error, 'EEXIST')) throw error;
-    });
+    await pangu.clone(file, to, { parents: true }).catch(unless('EEXIST'));
   }
 
   async #withRetries<T>(work: (file: PanguFile, pangu: PanguClient) => Promise<T>): Promise<T> {

@@ -1,7 +1,6 @@
 /** The state that a TaskMaster keeps for one instance. */
 export interface Instance {
   readonly index: number;
-  /** Input bytes. */
   readonly bytes: number;
   /** Nodes that store its input, nearest first. */
   readonly preferred: readonly string[];

@@ -13,7 +13,6 @@ export interface InstanceFacts {
 /** For each file pattern or program file of a task: a hash of the names and versions of its files. */
 export type Fingerprints = Record<string, string>;
 
-/** The plan of one task. */
 export interface PlannedTask extends InstanceFacts {
   instances: number;
   /** The Pangu path of a JSON file with the `InstanceFacts` of a large task, which are then empty here. */

@@ -15,7 +15,6 @@ export interface Footer {
   entries: number;
 }
 
-/** Writes the footer at `at`. */
 export function writeFooter(view: DataView, at: number, { indexOffset, entries }: Footer, version: number): void {
   writeU64(view, at, indexOffset);
   view.setUint32(at + 8, entries, true);

@@ -1,6 +1,5 @@
 import type { Winners } from '../contract.ts';
 
-/** The winning attempt of an instance. */
 export function winningAttempt(winners: Winners, instance: number): number {
   return winners.exceptions[instance] ?? winners.first;
 }

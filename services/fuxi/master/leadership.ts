@@ -8,7 +8,7 @@
  */
 
 import type { Clock } from '../../base/clock.ts';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, tryOr } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
@@ -88,11 +88,7 @@ async function currentEpoch(nuwa: NuwaClient): Promise<NuwaNode> {
 }
 
 function addressIn({ value }: NuwaNode): string | undefined {
-  try {
-    return (JSON.parse(Buffer.from(value).toString()) as { address?: string }).address;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => (JSON.parse(Buffer.from(value).toString()) as { address?: string }).address, undefined);
 }
 
 async function isServing(kuafu: KuafuClient, address: string): Promise<boolean> {

@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, utimes } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 import { bytesOfName } from '../../datasets/core/file-names.ts';
 import { type SharedFiles, stagingDirectoryOf } from '../../datasets/files/shared-files.ts';
@@ -74,10 +74,5 @@ export async function sharedTarget(shared: SharedFiles, to: string, runId: strin
 }
 
 async function unlessMissing(found: Promise<FoundFile>): Promise<FoundFile | undefined> {
-  try {
-    return await found;
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return undefined;
-    throw error;
-  }
+  return await found.catch(unless('ENOENT'));
 }

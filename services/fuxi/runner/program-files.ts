@@ -18,7 +18,6 @@ export interface ProgramDirectories {
   package?: string;
   /** The working directory, if files uploaded with the job were unpacked there. */
   sent?: string;
-  /** Program directories. */
   programs: string[];
   /** Directory for modules that were fetched from Pangu. */
   fetched: string;

@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, tryOr } from '../../base/errors.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
 import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
 import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
@@ -58,9 +58,5 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
 }
 
 function isEncoding(name: string): boolean {
-  try {
-    return Boolean(new TextDecoder(name));
-  } catch {
-    return false;
-  }
+  return tryOr(() => Boolean(new TextDecoder(name)), false);
 }

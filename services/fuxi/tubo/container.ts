@@ -34,7 +34,6 @@ export interface ContainerOptions {
   directory: string;
   env: Record<string, string>;
   packages: Packages;
-  /** Program directories. */
   programs: readonly string[];
   fence?: RunnerSandbox;
   groups?: ControlGroups;

@@ -1,12 +1,10 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { NODES_PATH } from '../contract.ts';
 
 /** Records that this node is leaving for good, so that its absence causes no alert. */
 export async function noteLeaving(nuwa: NuwaClient, { id, rack }: { id: string; rack: string }): Promise<void> {
-  await nuwa.set(`${NODES_PATH}/${id}`, Buffer.from(JSON.stringify({ rack, leaving: true }))).catch((error) => {
-    if (!hasCode(error, 'NoNode')) throw error; // the node's entry was already removed
-  });
+  await nuwa.set(`${NODES_PATH}/${id}`, Buffer.from(JSON.stringify({ rack, leaving: true }))).catch(unless('NoNode')); // the node's entry was already removed
 }
 
 /** Records that this node belongs to the cluster, so that an alert can fire when it is down. */

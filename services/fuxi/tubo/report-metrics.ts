@@ -8,7 +8,6 @@ export interface AttemptMetrics {
   stop(): void;
 }
 
-/** Reports the attempts of this Tubo as metrics. */
 export function reportAttempts(table: AttemptTable): AttemptMetrics {
   const metrics = createMetrics(TUBO_METRICS);
   // Initialise the counters with zero: Prometheus shows an increase only if the counter existed before.

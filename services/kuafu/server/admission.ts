@@ -12,7 +12,6 @@ import {
 import { NONCE_BYTES } from '../core/identify.ts';
 import { type Caller, type Challenge, type Guard, NOBODY } from '../guard-contract.ts';
 
-/** The method that a request calls. */
 export interface CalledMethod {
   /** Qualified name, such as `pangu-master.stat`. */
   readonly what: string;

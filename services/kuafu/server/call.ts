@@ -32,7 +32,6 @@ export class ServerCall implements CallContext, Alarmed {
   readonly meter: CallMeter;
   readonly trace: string | undefined;
   readonly caller: Caller;
-  /** Flags of the request. */
   readonly flags: number;
   /** The remaining time when the call started. */
   readonly #allowedMs: number;

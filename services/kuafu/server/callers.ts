@@ -127,7 +127,6 @@ export class Callers {
     return this.#calls.has(id);
   }
 
-  /** Number of waiting calls. */
   get waiting(): number {
     return this.#calls.size;
   }

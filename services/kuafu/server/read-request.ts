@@ -5,7 +5,6 @@ import { parseRequest, type RequestBody, remainingProblem } from '../core/messag
 /** `violation`: the peer violates the protocol. `refusal`: only this call is invalid, and the others on the connection are not affected. */
 export type ReadRequest = { request: RequestBody } | { violation: string } | { refusal: string };
 
-/** Parses the body of a request frame. */
 export function readRequest(frameBody: Buffer): ReadRequest {
   const body = tryDecodeBody(frameBody);
   // An unpaired surrogate in a caller's string is encoded as invalid UTF-8.

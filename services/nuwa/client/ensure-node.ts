@@ -1,9 +1,7 @@
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import type { Acl, NuwaClient } from '../contract.ts';
 
 /** Creates an empty node, with its ancestors, unless it exists. */
 export async function ensureNode(nuwa: NuwaClient, path: string, access: { readonly acl?: Acl } = {}): Promise<void> {
-  await nuwa.create(path, new Uint8Array(), { parents: true, ...access }).catch((error: unknown) => {
-    if (!hasCode(error, 'NodeExists')) throw error;
-  });
+  await nuwa.create(path, new Uint8Array(), { parents: true, ...access }).catch(unless('NodeExists'));
 }

@@ -3,7 +3,6 @@ import type { Logger } from '../../base/log.ts';
 import { type NuwaClient, parseServiceInfo, type RegisteredService, SERVICES_PATH } from '../contract.ts';
 import { keepFollowing } from './keep-following.ts';
 
-/** A registered instance of a service. */
 export interface ServiceInstance extends RegisteredService {
   /** The name of the instance within its service. */
   readonly instance: string;

@@ -1,10 +1,9 @@
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import type { NuwaEvent, NuwaNode, Presence, Registration, ServiceInfo } from '../contract.ts';
-import { ignore } from './rpc.ts';
 import { encodeServiceInfo } from './service-info.ts';
 
 /** The parts of the client that a registration uses. */
@@ -58,7 +57,7 @@ export class RegistrationKeeper implements Registration, Presence {
     this.#value = encodeServiceInfo(info);
     await this.#inTurn(async () => {
       if (this.#held === undefined) return; // the next claim will use the new value
-      await this.#port.setOwned(this.path, this.#value, this.#held).catch(ignore('NoNode', 'BadVersion'));
+      await this.#port.setOwned(this.path, this.#value, this.#held).catch(unless('NoNode', 'BadVersion'));
     });
   }
 
@@ -66,7 +65,7 @@ export class RegistrationKeeper implements Registration, Presence {
     this.stop();
     await this.#inTurn(async () => {
       if (this.#held === undefined) return;
-      await this.#port.deleteOwned(this.path, this.#held).catch(ignore('NoNode', 'BadVersion', 'NoSession'));
+      await this.#port.deleteOwned(this.path, this.#held).catch(unless('NoNode', 'BadVersion', 'NoSession'));
       this.#held = undefined;
     });
   }

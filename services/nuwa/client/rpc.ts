@@ -53,10 +53,3 @@ export function isOutage(error: unknown): boolean {
 export function isRefusal(error: unknown): boolean {
   return hasCode(error, 'PermissionDenied', 'Unauthenticated');
 }
-
-/** Returns a `catch` handler that turns errors with these codes into undefined. */
-export function ignore(...codes: string[]): (error: unknown) => undefined {
-  return (error) => {
-    if (!hasCode(error, ...codes)) throw error;
-  };
-}

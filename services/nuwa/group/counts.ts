@@ -1,4 +1,4 @@
-import { Durations } from '../../kuafu/client.ts';
+import { Durations } from '../../base/durations.ts';
 
 /** Counters of a server in plain fields. report-metrics.ts turns them into metrics. */
 export class GroupCounts {

@@ -44,7 +44,6 @@ export class Group implements NuwaGroup {
   readonly #waiting = new PendingRequests();
   readonly #onEvents = new Listeners<readonly NuwaEvent[]>();
   readonly #onMissed = new Listeners<void>();
-  readonly #onLeader = new Listeners<void>();
   readonly #onTick = new Listeners<void>();
   readonly #ticker = new Ticker(() => this.#queueTurn());
   readonly #leaving = new AbortController();
@@ -135,7 +134,6 @@ export class Group implements NuwaGroup {
     return this.#down !== undefined || this.#leaderlessTicks > CUT_OFF_TICKS;
   }
 
-  /** The address of a server of the group. */
   addressOf(id: ServerId): string | undefined {
     return this.#links?.addressOf(id);
   }
@@ -231,10 +229,6 @@ export class Group implements NuwaGroup {
 
   onEventsMissed(listener: () => void): () => void {
     return this.#onMissed.add(listener);
-  }
-
-  onLeaderChanged(listener: () => void): () => void {
-    return this.#onLeader.add(listener);
   }
 
   changeMembers(change: MemberChange): Promise<void> {
@@ -362,7 +356,6 @@ export class Group implements NuwaGroup {
     this.counts.leaderChanges++;
     if (role === 'leader') this.counts.led++;
     this.#options.log.info({ role, term, leader }, 'nuwa.leader.changed');
-    this.#onLeader.emit();
   }
 
   #applyConfig(): void {
@@ -413,7 +406,6 @@ export class Group implements NuwaGroup {
     this.#ticker.stop();
     void this.#links?.close();
     this.#loseAll();
-    this.#onLeader.emit();
   }
 
   #loseAll(): void {

@@ -29,8 +29,6 @@ export interface NuwaGroup {
   onEvents(listener: (events: readonly NuwaEvent[]) => void): () => void;
   /** The tree was replaced by a later one, and some changes in between are unknown. Watchers must read everything again. */
   onEventsMissed(listener: () => void): () => void;
-  /** This server now follows another leader, or none, so its clients' view may be stale. */
-  onLeaderChanged(listener: () => void): () => void;
   /** Rejects with NuwaError NotLeader or BadMembers. */
   changeMembers(change: MemberChange): Promise<void>;
   transferLeadership(to: ServerId): Promise<void>;

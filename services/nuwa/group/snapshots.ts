@@ -12,7 +12,6 @@ export interface SnapshotsOptions {
   disk: Disk;
   clock: Clock;
   log: Logger;
-  /** The last applied index. */
   appliedIndex: () => number;
   onMade: (mark: SnapshotMark) => void;
   /** Called with disk writes blocked (`Disk.hold`); the listener must release them. */

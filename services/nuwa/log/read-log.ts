@@ -8,7 +8,6 @@ import { decodeRecords } from './record.ts';
 
 export const SEGMENT_KIND = 'NUWALOG2';
 
-/** The result of reading a segment. */
 export interface ReadSegment {
   salt: Buffer;
   /** Where the last intact frame ends. */

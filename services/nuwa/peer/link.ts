@@ -12,7 +12,6 @@ import { Pipe } from './pipe.ts';
 export interface LinkOptions {
   cluster: string;
   from: ServerId;
-  /** The address of this server. */
   ownAddress: string;
   to: ServerId;
   /** Whether the peer is a voter in the current configuration of this server. */

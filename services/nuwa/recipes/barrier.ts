@@ -1,7 +1,6 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { assertOptions, WAIT } from '../client/arguments.ts';
-import { ignore } from '../client/rpc.ts';
 import { type Barrier, NuwaError, type NuwaNode } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import {
@@ -132,7 +131,7 @@ export class DoubleBarrier implements Barrier {
   async #makeReady(): Promise<void> {
     const { rpc } = this.#context;
     const make = writeOwn(this.#context, (id) => rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }));
-    await make.catch(ignore('NodeExists'));
+    await make.catch(unless('NodeExists'));
   }
 
   async #untilAllLeft({ path, round }: { path: string; round: number }, until: AbortSignal): Promise<void> {
@@ -157,7 +156,7 @@ export class DoubleBarrier implements Barrier {
     ];
     const { rpc } = this.#context;
     // Conflict: another party ended the round, which is fine. NoNode: another client deleted our node; the next party to enter deletes `ready`.
-    await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations })).catch(ignore('Conflict', 'NoNode'));
+    await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations })).catch(unless('Conflict', 'NoNode'));
   }
 
   async #readState(until: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {

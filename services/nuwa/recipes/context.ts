@@ -1,10 +1,10 @@
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import { listAll } from '../client/list.ts';
-import { ignore, isOutage, type NuwaRpc } from '../client/rpc.ts';
+import { isOutage, type NuwaRpc } from '../client/rpc.ts';
 import type { SessionKeeper } from '../client/session-keeper.ts';
 import type { Sessions } from '../client/sessions.ts';
 import type { Watches } from '../client/watches.ts';
@@ -31,13 +31,13 @@ export function writeOwn<T>(context: RecipeContext, call: (id: RequestId) => Pro
 
 /** Deletes a node. Succeeds if it no longer exists. */
 export async function removeOwn(context: RecipeContext, path: string): Promise<void> {
-  await writeOwn(context, (id) => context.rpc.delete({ ...id, path })).catch(ignore('NoNode', 'NoSession'));
+  await writeOwn(context, (id) => context.rpc.delete({ ...id, path })).catch(unless('NoNode', 'NoSession'));
 }
 
 /** Creates the container for the nodes of a recipe. It is deleted automatically some time after the last of them. */
 export async function ensureContainer(context: RecipeContext, path: string): Promise<void> {
   const make = (id: RequestId) => context.rpc.create({ ...id, path, value: new Uint8Array(), container: true, parents: true });
-  await writeOwn(context, make).catch(ignore('NodeExists'));
+  await writeOwn(context, make).catch(unless('NodeExists'));
 }
 
 /**

@@ -1,5 +1,5 @@
+import { unless } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
-import { ignore } from '../client/rpc.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import { childrenOf, ensureContainer, orAbort, type RecipeContext, removeOwn, untilDeleted, withinSession, writeOwn } from './context.ts';
@@ -69,7 +69,7 @@ async function enterQueue(context: RecipeContext, path: string, mode: Mode, valu
   const name = childPath(path, `${mode}-${newId()}-`);
   for (;;) {
     const made = await writeOwn(context, (id) => context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true })).catch(
-      ignore('NoNode'),
+      unless('NoNode'),
     );
     if (made) return { path: made.path, token: made.revision };
     await ensureContainer(context, path);

@@ -5,9 +5,7 @@ export interface Slot {
   readonly isRead: boolean;
   /** Passes a change to the group. */
   submit?: (() => void) | undefined;
-  /** Writes the answer. */
   answer: () => void;
-  /** Size of the request. */
   readonly bytes: number;
   /** Arrival time. */
   readonly atMs: number;

@@ -45,7 +45,6 @@ export class WatchesFull extends Error {
 
 /** The part of a connection that its watches use. */
 export interface Notified {
-  /** The identities of the client. */
   readonly identities: readonly string[];
   /** Sends an encoded event. It must be sent before any answer that shows the change. */
   notify(packet: Buffer): void;

@@ -4,7 +4,6 @@ export interface Token {
   readonly kind: 'word' | 'quoted' | 'string' | 'number' | 'parameter' | 'symbol' | 'open';
   /** Words are lowercased; identifiers and strings are unquoted. */
   readonly value: string;
-  /** The source text. */
   readonly text: string;
   readonly start: number;
   readonly end: number;

@@ -1,4 +1,5 @@
 import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBType } from '@duckdb/node-api';
+import { tryOr } from '../../base/errors.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
 export interface QueryDescription {
@@ -22,20 +23,15 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
 
 /** @returns undefined if DuckDB can't resolve the columns yet, as when a parameter appears twice and one use accepts any type */
 function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefined {
-  try {
-    return Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) }));
-  } catch {
-    return undefined;
-  }
+  return tryOr(
+    () => Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) })),
+    undefined,
+  );
 }
 
 /** @returns undefined if the parameter accepts any type, as in `select $1` */
 function parameterType(statement: DuckDBPreparedStatement, position: number): DuckDBType | undefined {
-  try {
-    return statement.parameterType(position);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => statement.parameterType(position), undefined);
 }
 
 /** DuckDB resolves columns only when all parameter types are known. So bind untyped ones as text, or as null if that fails, as in `any($1)`. */

@@ -35,7 +35,6 @@ export interface QueryToPlan {
 }
 
 export interface PlannedStages extends SplitQuery {
-  /** The result columns. */
   columns: ResultColumn[];
 }
 

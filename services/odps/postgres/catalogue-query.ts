@@ -11,7 +11,6 @@ const SESSION_VALUE = /^(current|session)_(user|role|catalog|schema)$/;
 const isCatalogueTable = ({ schema, name }: TableUse): boolean =>
   schema === undefined ? name.startsWith('pg_') : SCHEMAS.includes(schema);
 
-/** Whether a query reads this table of the catalogue. */
 export const readsCatalogueTable = (tokens: readonly Token[], name: string): boolean =>
   tablesRead(tokens).some((table) => isCatalogueTable(table) && table.name === name);
 

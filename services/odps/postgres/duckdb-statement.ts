@@ -6,6 +6,7 @@ import {
   type DuckDBValue,
   StatementType,
 } from '@duckdb/node-api';
+import { tryOr } from '../../base/errors.ts';
 import { SqlError } from '../contract.ts';
 import { interruptOn } from '../interrupt-on.ts';
 import { noRows, type PreparedSql, type SqlAnswer } from '../session-contract.ts';
@@ -65,11 +66,7 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
 }
 
 function knownType(read: () => DuckDBType): DuckDBType {
-  try {
-    return read();
-  } catch {
-    return ANY;
-  }
+  return tryOr(() => read(), ANY);
 }
 
 /** Hides the `Count` or `Success` column that DuckDB returns for DDL and DML. */

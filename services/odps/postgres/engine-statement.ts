@@ -18,7 +18,6 @@ export interface EngineStatement {
 export interface StatementText extends PrepareOptions {
   /** The client's whole query text. */
   readonly original: string;
-  /** The tokens of this statement. */
   readonly tokens: readonly Token[];
   /** Rewrites that the engine needs to understand the statement. */
   readonly edits: readonly Edit[];

@@ -36,7 +36,6 @@ export async function sendRows(to: Outbox, answer: Answer, formats: Formats, row
   return false;
 }
 
-/** Sends the answer to `copy … to stdout`. */
 export async function sendCopy(to: Outbox, { columns, rows, tag, copy }: Answer): Promise<void> {
   const writer = copyWriter(columns, copy!);
   writeCopyOut(to, columns.length, copy!.format === 'binary');

@@ -49,7 +49,6 @@ export interface StageRunner {
 }
 
 interface JobOptions {
-  /** The workflow id. */
   id: string;
   directory: string;
   partitions: number;

@@ -2,7 +2,7 @@
 
 import { sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -48,7 +48,7 @@ async function removePastStates(db: Database, pangu: Files, until: string): Prom
 
 async function unlinkAll(pangu: Files, files: readonly { path: string }[]): Promise<void> {
   // Ignore ENOENT, since another process may be deleting the same files.
-  for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(ignore('ENOENT'));
+  for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(unless('ENOENT'));
 }
 
 /** Removes the empty directories of dropped tables. */
@@ -57,11 +57,5 @@ async function removeDirectories(db: Database, pangu: Files, untilMs: number): P
   const ids = new Set((await rows<{ id: string }>(db, sql`select id from odps.tables`)).map(({ id }) => id));
   for (const { path, type, modifiedAtMs } of found)
     if (type === 'directory' && modifiedAtMs < untilMs && !ids.has(path.slice(path.lastIndexOf('/') + 1)))
-      await pangu.rm(path, { skipTrash: true }).catch(ignore('ENOTEMPTY', 'ENOENT'));
+      await pangu.rm(path, { skipTrash: true }).catch(unless('ENOTEMPTY', 'ENOENT'));
 }
-
-const ignore =
-  (...codes: string[]) =>
-  (error: unknown): void => {
-    if (!hasCode(error, ...codes)) throw error;
-  };

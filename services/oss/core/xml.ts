@@ -1,6 +1,5 @@
 /** S3's subset of XML: an element has text or child elements, never both. */
 
-/** A parsed element. */
 export interface XmlElement {
   readonly name: string;
   /** Names have no namespace prefixes. */

@@ -6,7 +6,6 @@ import type { OpenStore } from '../store/open-store.ts';
 
 const CODES = { NoSuchBucket: 'NoSuchBucket', BucketNotEmpty: 'ObjectExists', QuotaExceeded: 'QuotaExceeded' } as const;
 
-/** Handlers of the RPC service `oss-files`. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
   list: ({ bucket, prefix, after }: Request<'list'>) =>
     explained(async () => {

@@ -1,6 +1,6 @@
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Content } from '../store-contract.ts';
 import { files } from '../tables.ts';
@@ -63,13 +63,7 @@ export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, u
         order by touched_at limit 100 for update skip locked`,
     );
     // Delete the files before their rows, so that no file is leaked.
-    await Promise.all(
-      unused.map(({ id }) =>
-        pangu.unlink(pathOfFile(id), { skipTrash: true }).catch((error) => {
-          if (!hasCode(error, 'ENOENT')) throw error;
-        }),
-      ),
-    );
+    await Promise.all(unused.map(({ id }) => pangu.unlink(pathOfFile(id), { skipTrash: true }).catch(unless('ENOENT'))));
     for (const { id } of unused) await tx.delete(files).where(eq(files.id, id));
     return unused.length;
   });

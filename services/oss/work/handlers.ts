@@ -1,6 +1,7 @@
 import { Pace } from '../../base/pace.ts';
 import { S3Error } from '../error.ts';
-import { type OssStep, type OssWork, OssWorkError, type OssWorkKind } from '../work-contract.ts';
+import type { StepRequest } from '../work-contract.ts';
+import { type OssStep, OssWorkError, type OssWorkKind } from '../work-contract.ts';
 import type { Credentials, WorkContext, WorkStepRunner } from './context.ts';
 import { empty } from './empty.ts';
 import { failureOfService } from './import-failures.ts';
@@ -24,15 +25,6 @@ const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>>
   import: async () => (await import('./import.ts')).importObjects,
 };
 
-interface StepRequest {
-  kind: OssWorkKind;
-  work: OssWork;
-  cursor?: string | undefined;
-  stepMs: number;
-  objectsPerSecond?: number | undefined;
-}
-
-/** Handlers of the RPC service `oss-work`. */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
     const pace = new Pace(limits);

@@ -1,5 +1,5 @@
 /** Table definitions in Postgres. Frontends do not cache them, so a change takes effect everywhere at once. */
-import { eq, gt, sql } from 'drizzle-orm';
+import { eq, gt, type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
 import type { Usage } from '../core/describe.ts';
@@ -109,10 +109,11 @@ const allFilled = <T extends Definition>(table: T): T => ({
 });
 
 /** Item counts and sizes by index id; 0 is the table itself. */
-export async function readUsage(db: Queryable, tableId: number): Promise<Map<number, Usage>> {
-  const found = await rows<Usage & { id: number }>(
-    db,
-    sql`select index_id as id, sum(items)::bigint as items, sum(bytes)::bigint as bytes from ots.usage where table_id = ${tableId} group by 1`,
-  );
+export const readUsage = (db: Queryable, tableId: number) => sumUsage(db, sql`index_id`, sql`table_id = ${tableId}`);
+
+/** Item counts and sizes of the rows of `ots.usage` that match `where`, by the column `by`. */
+export async function sumUsage(db: Queryable, by: SQL, where: SQL): Promise<Map<number, Usage>> {
+  const query = sql`select ${by} as id, sum(items)::bigint as items, sum(bytes)::bigint as bytes from ots.usage where ${where} group by 1`;
+  const found = await rows<Usage & { id: number }>(db, query);
   return new Map(found.map(({ id, ...usage }) => [id, usage]));
 }

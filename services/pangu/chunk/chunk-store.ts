@@ -42,7 +42,6 @@ export class ChunkStore {
   readonly #closing = new Map<string, Promise<void>>();
   /** Recently deleted chunks, in order of deletion. A delayed append must not create them again. */
   readonly #deleted = new Set<string>();
-  /** Bytes of chunks read and written by this store. */
   readonly traffic = { readBytes: 0, writtenBytes: 0 };
 
   private constructor(disks: DiskSet) {

@@ -16,7 +16,6 @@ export interface ChunkServerContext {
   readonly node: string;
   readonly store: ChunkStore;
   readonly logs: Logs;
-  /** Chunks of random files. */
   readonly random: RandomStore;
   readonly draining: Draining;
   /** Absent if callers are not authenticated. */

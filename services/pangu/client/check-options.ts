@@ -17,7 +17,6 @@ export function checkReplicas(replicas: number): void {
     throw new PanguError('EINVAL', `replicas must be a number from 1 to ${REPLICAS_MAX}, not ${replicas}`);
 }
 
-/** Checks the options of a new file. */
 export function checkNewFile({ chunkBytes, replicas = REPLICAS_DEFAULT, minReplicas = 1, parents = false }: WriteOptions) {
   if (chunkBytes !== undefined) checkChunkBytes(chunkBytes);
   checkReplicas(replicas);

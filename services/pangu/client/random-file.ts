@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions, type WriteOptions } from '../contract.ts';
 import { cutAtIndexes } from '../core/random-ranges.ts';
@@ -246,9 +246,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   async abort(): Promise<void> {
     if (this.#state !== 'open') return;
     if (!this.#isNew) {
-      await this.close().catch((error) => {
-        if (!hasCode(error, 'ESTALE', 'ENOENT')) throw error;
-      });
+      await this.close().catch(unless('ESTALE', 'ENOENT'));
       return;
     }
     this.#state = 'closed';

@@ -30,8 +30,6 @@ export interface SaveChunksOptions {
   parallel?: number;
   /** Rate limit for all chunks together. @default no limit */
   bytesPerSecond?: number;
-  /** Called for each piece that was read, up to 1 MiB. */
-  onBytes?: (bytes: number) => void;
   clock?: Clock;
 }
 
@@ -70,12 +68,10 @@ class ChunkSaver {
   readonly #store: ObjectStore;
   readonly #source: SourceContext;
   readonly #pace: Pace;
-  readonly #onBytes: (bytes: number) => void;
 
-  constructor({ kuafu, cluster, store, bytesPerSecond, onBytes, clock = systemClock }: SaveChunksOptions, signal: AbortSignal) {
+  constructor({ kuafu, cluster, store, bytesPerSecond, clock = systemClock }: SaveChunksOptions, signal: AbortSignal) {
     this.#store = store;
     this.#pace = new Pace(bytesPerSecond ?? Number.POSITIVE_INFINITY);
-    this.#onBytes = onBytes ?? (() => {});
     this.#source = {
       masters: connectMasters(kuafu, cluster),
       chunkServerAt: chunkServersAt(kuafu),
@@ -146,7 +142,6 @@ class ChunkSaver {
       const waitMs = this.#pace.take(bytes, clock.monotonicMs());
       if (waitMs > 0) await clock.sleep(waitMs, signal);
       yield await read(offset, bytes);
-      this.#onBytes(bytes);
     }
   }
 }

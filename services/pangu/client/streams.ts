@@ -1,5 +1,5 @@
 import { Readable, Writable } from 'node:stream';
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { TRANSFER_BYTES_MAX } from '../chunk-contract.ts';
 import { PanguError, type PanguFile, type StreamOptions } from '../contract.ts';
@@ -77,9 +77,7 @@ async function waitForGrowth(file: OpenedReader, at: number, signal: AbortSignal
   for (let pauseMs = FOLLOW_MS_MIN; ; pauseMs = Math.min(pauseMs * 1.5, FOLLOW_MS_MAX)) {
     if (signal.aborted) return false;
     // While its servers are down, treat the file as unchanged.
-    await file.refreshLength().catch((error) => {
-      if (!hasCode(error, 'EIO')) throw error;
-    });
+    await file.refreshLength().catch(unless('EIO'));
     if (file.length > at) return true;
     await pause(pauseMs, signal);
   }

@@ -1,3 +1,4 @@
+import { tryOr } from '../../base/errors.ts';
 import { formatPath, NAME_BYTES_MAX, PATH_BYTES_MAX, parsePath } from './path.ts';
 import type { FileKind } from './states.ts';
 
@@ -160,11 +161,7 @@ export function restorePaths(
 }
 
 function namesIn(path: string, isCut: boolean): string[] {
-  try {
-    return parsePath(isCut ? `/${path.replace(/^\/+/, '')}` : path).names;
-  } catch {
-    return [];
-  }
+  return tryOr(() => parsePath(isCut ? `/${path.replace(/^\/+/, '')}` : path).names, []);
 }
 
 function withSuffix(name: string, suffix: string): string {

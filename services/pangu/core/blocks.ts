@@ -6,7 +6,6 @@ export interface BlockPiece {
   /** Offset in the range. */
   start: number;
   length: number;
-  /** Offset in the block. */
   blockOffset: number;
 }
 

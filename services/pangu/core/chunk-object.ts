@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tryOr } from '../../base/errors.ts';
 import { idSchema } from '../contract-fields.ts';
 import { FILE_KINDS } from './states.ts';
 
@@ -34,9 +35,5 @@ export function encodeFooter(saved: SavedChunk): Uint8Array {
 /** Returns undefined if this is not a footer. */
 export function decodeFooter(bytes: Uint8Array): SavedChunk | undefined {
   if (bytes.length !== FOOTER_BYTES) return undefined;
-  try {
-    return savedChunkSchema.parse(JSON.parse(new TextDecoder().decode(bytes)));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => savedChunkSchema.parse(JSON.parse(new TextDecoder().decode(bytes))), undefined);
 }

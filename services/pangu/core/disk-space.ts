@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tryOr } from '../../base/errors.ts';
 
 /**
  * State of one disk of a chunk server. `healthy`: it accepts chunks; `retiring`: it is no longer configured, or too slow, so it accepts none and its chunks
@@ -58,9 +59,5 @@ export function disksToText(disks: readonly MeasuredDisk[]): string {
 /** Returns an empty list for missing text or an unknown format. */
 export function disksFromText(text: unknown): DiskSpace[] {
   if (typeof text !== 'string') return [];
-  try {
-    return z.array(diskSpaceSchema).parse(JSON.parse(text));
-  } catch {
-    return [];
-  }
+  return tryOr(() => z.array(diskSpaceSchema).parse(JSON.parse(text)), []);
 }

@@ -36,7 +36,6 @@ export interface MasterContext {
   /** Batched versions of frequent operations. If absent, each call uses its own statements. */
   readonly batched?: BatchedOperations;
   readonly chunkServers: ChunkServers;
-  /** Returns a client for the chunk server at an address. */
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;
   /** Counts a replica that was dropped because of wrong checksums. */
   replicaDropped?(): void;

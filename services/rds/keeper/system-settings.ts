@@ -1,6 +1,6 @@
 /** Replicates `alter system` settings, which are not in the WAL. The primary stores them in a table, and the other instances read them there. */
 import { readFile } from 'node:fs/promises';
-import { hasErrno } from '../../base/errno.ts';
+import { unlessErrno } from '../../base/errno.ts';
 import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
 import { type Socket, type Sql, withSql } from './connect.ts';
 import { type Home, writePrivateFile } from './home.ts';
@@ -10,10 +10,7 @@ import { readStoredValue, writeStoredValue } from './stored-values.ts';
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
 export const readText = (home: Home, name: string): Promise<string | undefined> =>
-  readFile(home.at(name), 'utf8').catch((error) => {
-    if (!hasErrno(error, 'ENOENT')) throw error;
-    return undefined;
-  });
+  readFile(home.at(name), 'utf8').catch(unlessErrno('ENOENT'));
 
 export const readSystemSettings = async (home: Home, directory: string | number): Promise<SystemSetting[]> =>
   parseSystemSettings((await readText(home, fileIn(directory))) ?? '');

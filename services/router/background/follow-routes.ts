@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { tryOr } from '../../base/errors.ts';
 import { ROUTES_PATH, routerPortsSchema, sharesSchema } from '../../dayu/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { Followed, NuwaClient } from '../../nuwa/contract.ts';
@@ -30,9 +31,5 @@ export async function followRoutes(
 }
 
 function parsed<T>(schema: z.ZodType<T>, value: Uint8Array | undefined): T | undefined {
-  try {
-    return value && schema.parse(JSON.parse(Buffer.from(value).toString()));
-  } catch {
-    return undefined; // not a routing setting
-  }
+  return tryOr(() => value && schema.parse(JSON.parse(Buffer.from(value).toString())), undefined); // not a routing setting
 }

@@ -3,6 +3,7 @@ import { mkdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { type Clock, systemClock } from '../../base/clock.ts';
+import { unlessErrno } from '../../base/errno.ts';
 import { createFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import {
@@ -18,7 +19,7 @@ import {
 } from '../core/authority-rotation.ts';
 import { fullHostName, isLabel } from '../core/host-names.ts';
 import { jsonOf } from '../core/link.ts';
-import { assertPrivate, ignoreMissing, replaceFile } from './durable-file.ts';
+import { assertPrivate, replaceFile } from './durable-file.ts';
 import { newPrivateKeyPem } from './encodings.ts';
 import { subjectAltName } from './request.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
@@ -128,7 +129,7 @@ const isAhead = (roots: readonly StoredRoot[], nowMs: number): boolean =>
 async function createIfMissing(path: string, cluster: string, clock: Clock): Promise<void> {
   if (!isLabel(cluster)) throw new ZhongkuiError('CertificateRefused', `${cluster} is not a valid name for a cluster with certificates`);
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  if (await stat(path).catch(ignoreMissing)) return;
+  if (await stat(path).catch(unlessErrno('ENOENT'))) return;
   // Another process may do the same concurrently. Only one file is created, and both processes use it.
   await createFile(path, textOf(cluster, [await newRoot(cluster, clock.nowMs(), 0)]));
 }
@@ -136,7 +137,7 @@ async function createIfMissing(path: string, cluster: string, clock: Clock): Pro
 const textOf = (cluster: string, roots: readonly StoredRoot[]): string => `${JSON.stringify({ version: 1, cluster, roots }, null, 2)}\n`;
 
 async function readAuthority(path: string): Promise<z.infer<typeof fileSchema>> {
-  const text = await readFile(path, 'utf8').catch(ignoreMissing);
+  const text = await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
   if (text === undefined) throw new ZhongkuiError('NoSuchKey', `there is no authority in ${dirname(path)}`);
   await assertPrivate(path);
   const parsed = fileSchema.safeParse(jsonOf(text));

@@ -18,9 +18,3 @@ export async function assertPrivate(path: string): Promise<void> {
   if (self !== undefined && self !== 0 && uid !== self)
     throw new ZhongkuiError('KeyUnsafe', `${path} belongs to another user`, { details: { path } });
 }
-
-/** A handler for `catch`. Returns undefined if the file does not exist. */
-export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ENOENT') throw error;
-  return undefined;
-}

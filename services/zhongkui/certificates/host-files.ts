@@ -1,9 +1,10 @@
 import { createPrivateKey } from 'node:crypto';
 import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { unlessErrno } from '../../base/errno.ts';
 import { createFile, syncDirectory } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
-import { assertPrivate, ignoreMissing, replaceFile } from './durable-file.ts';
+import { assertPrivate, replaceFile } from './durable-file.ts';
 import { newPrivateKeyPem, spkiOf } from './encodings.ts';
 import { type HostCertificate, readHostCertificate } from './host-certificate.ts';
 
@@ -106,11 +107,7 @@ export async function install(
 
 /** Renames the next key to the key file. */
 async function promoteNextKey(files: HostFiles): Promise<void> {
-  try {
-    await rename(nextOf(files), files.keyFile);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error; // another process has already renamed it
-  }
+  await rename(nextOf(files), files.keyFile).catch(unlessErrno('ENOENT')); // another process has already renamed it
   await syncDirectory(dirname(files.keyFile));
 }
 
@@ -129,10 +126,10 @@ function isUsable(pem: string): boolean {
 
 async function keyIn(path: string): Promise<string | undefined> {
   const pem = await textOf(path);
-  if (pem !== undefined) await assertPrivate(path).catch(ignoreMissing);
+  if (pem !== undefined) await assertPrivate(path).catch(unlessErrno('ENOENT'));
   return pem;
 }
 
 async function textOf(path: string): Promise<string | undefined> {
-  return await readFile(path, 'utf8').catch(ignoreMissing);
+  return await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
 }

@@ -1,12 +1,13 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { unlessErrno } from '../../base/errno.ts';
 import { createFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import type { HostRecord, TokenRecord, TokenUse } from '../core/admission.ts';
 import { isLabel } from '../core/host-names.ts';
 import { isTokenId } from '../core/join-token.ts';
-import { ignoreMissing, replaceFile } from './durable-file.ts';
+import { replaceFile } from './durable-file.ts';
 
 /**
  * The certificate authority's records of join tokens and hosts (called `machine` in stored fields). They contain no secrets: only the public key of a
@@ -21,7 +22,6 @@ export interface JoinStore {
   /** Records this use of the token, unless it was used before. @returns the first use. */
   claim(id: string, use: TokenUse): Promise<TokenUse>;
   hosts(): Promise<HostRecord[]>;
-  /** Replaces the record of the host. */
   putHost(record: HostRecord): Promise<void>;
   tokens(): Promise<{ token: TokenRecord; use: TokenUse | undefined }[]>;
   /** Deletes tokens that expired before this time. */
@@ -103,7 +103,7 @@ function checked(name: string, isValid: (name: string) => boolean): string {
 const textOf = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
 async function read<T>(path: string, schema: z.ZodType<T>): Promise<T | undefined> {
-  const text = await readFile(path, 'utf8').catch(ignoreMissing);
+  const text = await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
   if (text === undefined) return undefined;
   return schema.parse(JSON.parse(text));
 }

@@ -21,7 +21,6 @@ export interface TokenRecord {
   readonly expiresAtMs: number;
 }
 
-/** The record of a token's use. */
 export interface TokenUse {
   /** SHA-256 of the public key that was certified, base64url. */
   readonly key: string;

@@ -2,6 +2,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { decodeText } from '../../base/decode-text.ts';
+import { unlessErrno } from '../../base/errno.ts';
 import { messageOf } from '../../base/errors.ts';
 import { createFile, replaceFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
@@ -93,8 +94,6 @@ export async function writePrivateFile(path: string, content: string, options: {
 
 /** Keeps a device or a pipe from being replaced by a file. Errors: KeyUnsafe. */
 export async function assertReplaceable(path: string): Promise<void> {
-  const found = await stat(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error;
-  });
+  const found = await stat(path).catch(unlessErrno('ENOENT'));
   if (found && !found.isFile()) throw new ZhongkuiError('KeyUnsafe', `${path} is not a regular file and was not replaced`);
 }

@@ -15,7 +15,6 @@ export interface Holding {
 export interface DelegateOptions {
   /** Set it to know the id in advance, for example to revoke the token without having seen it. @default a new id */
   readonly id?: string;
-  /** The public key of the new holder. */
   readonly holder: Pick<PublicKey, 'x'>;
   /** See core/names.ts. @default the name in the parent token */
   readonly name?: string;

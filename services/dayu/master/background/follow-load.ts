@@ -1,3 +1,4 @@
+import { tryOr } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/log.ts';
 import { keepFollowing } from '../../../nuwa/client.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
@@ -46,9 +47,5 @@ export class RouterLoads {
 }
 
 function parsed(value: Uint8Array): RouterLoad | undefined {
-  try {
-    return routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString()));
-  } catch {
-    return undefined; // a node that no router wrote
-  }
+  return tryOr(() => routerLoadSchema.parse(JSON.parse(Buffer.from(value).toString())), undefined); // a node that no router wrote
 }

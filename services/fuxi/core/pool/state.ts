@@ -81,7 +81,6 @@ export interface Requester extends TaskMasterRun {
   /** `quotaGroup` and `resources` in the scheduler's internal form. */
   group: Group;
   load: Load;
-  /** Number of grants sent. */
   grants: number;
   /** The last grant that was sent in a reply. A retry of the same exchange gets it again. */
   replied?: { sequence: number; grant: GrantSignal };

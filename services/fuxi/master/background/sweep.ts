@@ -1,17 +1,9 @@
-import type { Clock } from '../../../base/clock.ts';
-import type { Logger } from '../../../base/log.ts';
 import { startLoop } from '../../../base/loop.ts';
-import type { WorkflowPort } from '../../contract.ts';
 import type { TaskMasterRun } from '../../core/pool/state.ts';
-import type { FuxiMaster } from '../master.ts';
 import { runsWithTaskMasters } from '../task-masters.ts';
+import type { RecoverOptions } from './recover.ts';
 
-export interface SweepOptions {
-  master: FuxiMaster;
-  workflows: WorkflowPort;
-  clock: Clock;
-  log: Logger;
-  signal: AbortSignal;
+export interface SweepOptions extends Omit<RecoverOptions, 'random'> {
   intervalMs: number;
 }
 

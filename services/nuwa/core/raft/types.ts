@@ -97,7 +97,6 @@ export type MemberChange =
   | { readonly kind: 'add'; readonly id: ServerId; readonly address: string }
   | { readonly kind: 'promote'; readonly id: ServerId }
   | { readonly kind: 'remove'; readonly id: ServerId }
-  /** The server has a new address. */
   | { readonly kind: 'move'; readonly id: ServerId; readonly address: string };
 
 // ---- messages between servers ----

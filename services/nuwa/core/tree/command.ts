@@ -98,7 +98,6 @@ export interface SetAcl {
   kind: 'setAcl';
   path: string;
   acl: Acl;
-  /** Version of the ACL. */
   aclVersion?: number;
 }
 

@@ -20,7 +20,6 @@ export interface Edit {
   readonly undo?: (() => void)[];
 }
 
-/** Properties of a new node. */
 export interface NewNode {
   creator: string;
   value?: Uint8Array;

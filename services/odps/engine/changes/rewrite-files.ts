@@ -19,7 +19,6 @@ interface Rewritten {
   /** Stored, but not published. */
   add: TableFile[];
   remove: string[];
-  /** Number of changed rows. */
   rows: number;
 }
 

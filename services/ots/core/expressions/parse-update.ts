@@ -8,7 +8,6 @@ const SECTIONS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
 /** Type names in the error messages of `ADD` and `DELETE`. */
 const TYPE_NAMES: Partial<Record<ValueType, string>> = { S: 'STRING', N: 'NUMBER', B: 'Binary', L: 'LIST', M: 'MAP' };
 
-/** Parses an `UpdateExpression` into its actions. */
 export function parseUpdate(text: string, placeholders: Placeholders): Action[] {
   const reader = new ExpressionReader('UpdateExpression', text, placeholders);
   const actions: Action[] = [];

@@ -1,7 +1,7 @@
 import { constants, renameSync } from 'node:fs';
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { hasCode } from '../../../base/errors.ts';
+import { unless } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { newId } from '../../../base/ids.ts';
 import { ChunkError } from '../../chunk-contract.ts';
@@ -126,10 +126,7 @@ export class SharedFiles {
   }
 
   #fileBytes(chunk: string): Promise<number | undefined> {
-    return fileBytesAt(this.chunkPath(chunk)).catch((error) => {
-      if (hasCode(error, 'NoChunk')) return undefined;
-      throw error;
-    });
+    return fileBytesAt(this.chunkPath(chunk)).catch(unless('NoChunk'));
   }
 
   async #link(file: string, chunk: string): Promise<void> {

@@ -4,11 +4,11 @@ import { type Database, inTransaction, isDatabaseUnavailable, type Queryable, ro
 import { messageOf } from '../../../base/errors.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import { DELETE_MAX } from '../../chunk-contract.ts';
+import { discardLateCopies } from '../chunks/chunks.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import { unlessHeld } from '../chunks/hold-deletions.ts';
 import type { MasterContext } from '../context.ts';
 import { endRemovedLogs } from '../logs/removed-logs.ts';
-import { discardLateCopies } from '../replicas/copy-replica.ts';
 import { checkSpares, type Undecided } from './spares.ts';
 
 /**

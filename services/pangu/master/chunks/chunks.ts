@@ -143,3 +143,21 @@ export async function discardChunks(tx: Queryable, chunks: readonly string[]): P
     insert into pangu.garbage (chunk, node) select chunk, node from gone on conflict do nothing`);
   await tx.execute(sql`delete from pangu.chunks where id in ${ids}`);
 }
+
+/** The file of a cancelled copy is garbage, unless it has become a replica. */
+export async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
+  await discardCopies(tx, sql`chunk = ${chunk} and node = ${node}`);
+}
+
+/** Turns copies that did not complete in time into garbage. */
+export async function discardLateCopies(tx: Queryable): Promise<void> {
+  await discardCopies(tx, sql`until < now()`);
+}
+
+async function discardCopies(tx: Queryable, which: SQL): Promise<void> {
+  await tx.execute(sql`
+    with gone as (delete from pangu.copies where ${which} returning chunk, node)
+    insert into pangu.garbage (chunk, node)
+    select chunk, node from gone where not exists (select 1 from pangu.replicas r where r.chunk = gone.chunk and r.node = gone.node)
+    on conflict do nothing`);
+}

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { messageOf, unless } from '../../../base/errors.ts';
 import type { DiskMark } from '../../chunk-contract.ts';
 import { type MarkStatus, markStatusOf, type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 import { type ConfirmedPart, confirmedParts, confirmPart, diskPart, raiseGeneration } from '../chunks/storage-parts.ts';
@@ -51,10 +51,7 @@ export async function markStorage(control: ControlContext): Promise<Mismatches> 
 
 async function markNuwa({ db, nuwa }: ControlContext, mark: StorageMark, confirmed: ConfirmedPart | undefined): Promise<MarkStatus> {
   if (!nuwa) return 'fits';
-  const found = await nuwa.get(NUWA_MARK_PATH).catch((error) => {
-    if (hasCode(error, 'NoNode')) return undefined;
-    throw error;
-  });
+  const found = await nuwa.get(NUWA_MARK_PATH).catch(unless('NoNode'));
   const before = found && storageMarkSchema.safeParse(JSON.parse(Buffer.from(found.value).toString())).data;
   const standing = confirmed?.claimed ? 'new' : markStatusOf(before, mark, confirmed?.generation);
   if (standing !== 'fits' && standing !== 'new') return standing;

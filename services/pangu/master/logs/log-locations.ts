@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { hasCode, messageOf, unless } from '../../../base/errors.ts';
 import type { LogMark } from '../../chunk-contract.ts';
 import { PanguError } from '../../contract.ts';
 import { endOfLog } from '../../core/log-end.ts';
@@ -204,9 +204,7 @@ function record(
     if (request.next) {
       const ended = { ...now, size: now.size + grown, reserved: null };
       const placed = placeLogChunk(context, now, [...request.next.exclude, ...frozen.silent]);
-      await addLogChunk(tx, ended, placed, request.next.bytes).catch((error) => {
-        if (!hasCode(error, 'EDQUOT')) throw error;
-      });
+      await addLogChunk(tx, ended, placed, request.next.bytes).catch(unless('EDQUOT'));
     }
     return 'ended';
   });

@@ -1,11 +1,11 @@
 import { sql } from 'drizzle-orm';
-import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
+import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf, unless } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { placeReplicas } from '../../core/placement.ts';
 import { type ReplicaState, sourcesOf } from '../../core/random-replicas.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
-import { discardReplicas } from '../chunks/chunks.ts';
+import { cancelCopy, discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
@@ -181,13 +181,4 @@ async function whileRenewing<T>({ db, log }: MasterContext, chunk: string, node:
   } finally {
     clearInterval(renewing);
   }
-}
-
-/** The file of a cancelled copy is garbage, unless it has become a replica. */
-async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
-  await tx.execute(sql`
-    with gone as (delete from pangu.copies where chunk = ${chunk} and node = ${node} returning chunk, node)
-    insert into pangu.garbage (chunk, node)
-    select chunk, node from gone where not exists (select 1 from pangu.replicas r where r.chunk = gone.chunk and r.node = gone.node)
-    on conflict do nothing`);
 }

@@ -1,4 +1,4 @@
-import { type SQL, sql } from 'drizzle-orm';
+import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
@@ -8,7 +8,7 @@ import { type Placement, placeReplicas } from '../../core/placement.ts';
 import type { ChunkState } from '../../core/states.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { originOf } from '../chunks/chunk-origin.ts';
-import { discardReplicas, NODES } from '../chunks/chunks.ts';
+import { cancelCopy, discardReplicas, NODES } from '../chunks/chunks.ts';
 import { noteAvailable } from '../chunks/damaged-chunks.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
@@ -311,22 +311,4 @@ function commitCopy(
     await noteInLedger(tx, [{ kind, chunk: copy.chunk, node: to, bytes: copy.length, cause }]);
     return 'done';
   });
-}
-
-/** The file of a cancelled copy is garbage, unless it has become a replica. */
-async function cancelCopy(tx: Queryable, chunk: string, node: string): Promise<void> {
-  await discardCopies(tx, sql`chunk = ${chunk} and node = ${node}`);
-}
-
-/** Turns copies that did not complete in time into garbage. */
-export async function discardLateCopies(tx: Queryable): Promise<void> {
-  await discardCopies(tx, sql`until < now()`);
-}
-
-async function discardCopies(tx: Queryable, which: SQL): Promise<void> {
-  await tx.execute(sql`
-    with gone as (delete from pangu.copies where ${which} returning chunk, node)
-    insert into pangu.garbage (chunk, node)
-    select chunk, node from gone where not exists (select 1 from pangu.replicas r where r.chunk = gone.chunk and r.node = gone.node)
-    on conflict do nothing`);
 }

@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, sqlState } from '../../../base/database.ts';
-import { PanguError } from '../../contract.ts';
+import { PanguError, type Quota } from '../../contract.ts';
 
 /**
  * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas, so a quota does not depend on
@@ -76,13 +76,7 @@ export async function lockQuotas(tx: Queryable): Promise<void> {
   await tx.execute(sql`select pg_advisory_xact_lock(7203683)`);
 }
 
-export interface QuotaRow {
-  directory: string;
-  filesMax: number | null;
-  bytesMax: number | null;
-  files: number;
-  bytes: number;
-}
+export type QuotaRow = Omit<Quota, 'path'> & { directory: string };
 
 export const QUOTA_COLUMNS = sql.raw('q.directory, q.files_max as "filesMax", q.bytes_max as "bytesMax", q.files, q.bytes');
 

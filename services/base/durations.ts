@@ -1,5 +1,5 @@
-import type { Sample } from '../base/metrics.ts';
-import { SECONDS } from '../base/seconds.ts';
+import type { Sample } from './metrics.ts';
+import { SECONDS } from './seconds.ts';
 
 const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
 

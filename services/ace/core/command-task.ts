@@ -1,0 +1,13 @@
+/** The task of a job that runs `command` once, in the files of the package `archive`. */
+export function commandTask(command: readonly string[], archive: string, variables: Readonly<Record<string, string>>): object {
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
+  return {
+    // Nothing reads this job's stdout, so it is redirected to the log.
+    run: { command: ['/usr/bin/env', ...assignments, '/bin/sh', '-c', 'exec "$@" >&2', 'sh', ...command] },
+    package: archive,
+    instances: 1,
+    // No retry: a failed command may have done half of its work.
+    retry: { maxAttempts: 1 },
+    backup: { enabled: false },
+  };
+}
