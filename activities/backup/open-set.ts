@@ -1,7 +1,6 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import { BackupError, openStore } from '../../services/backup/client.ts';
-import type { BackupStore } from '../../services/backup/contract.ts';
-import { RESTORED } from '../../services/backup/contract.ts';
+import { type BackupStore, RESTORED } from '../../services/backup/contract.ts';
 import { begunFile, manifestFile, OWNER_FILE } from '../../services/backup/core/sets.ts';
 import type { BackupServices } from './services.ts';
 

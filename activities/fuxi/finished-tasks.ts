@@ -45,7 +45,7 @@ export async function takeOverFinished(
 ): Promise<FinishedTasks | undefined> {
   const kept = await readDescription(pangu, failedJobDirectory(from));
   if (kept?.digest === digest) {
-    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(unless('ENOENT')); // a concurrent call has already moved it
+    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(unless('ENOENT')); // a concurrent call may have moved it
   }
   const taken = await readDescription(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));

@@ -1,6 +1,5 @@
 import { heartbeat } from '@temporalio/activity';
-import type { InputFormat, TableReading } from '../../services/datasets/contract.ts';
-import { DatasetError } from '../../services/datasets/contract.ts';
+import { DatasetError, type InputFormat, type TableReading } from '../../services/datasets/contract.ts';
 import { describeReading } from '../../services/datasets/core/describe-reading.ts';
 import { FuxiError, type TableOptions } from '../../services/fuxi/contract.ts';
 import { publishedOutput, type Task } from '../../services/fuxi/core/job.ts';

@@ -35,10 +35,7 @@ export function backupSamples(
   };
 }
 
-export function startReportingBackups(
-  { nuwa, client, log }: { nuwa: NuwaClient; client: Client; log: Logger },
-  { askMs = POLL_MS }: { askMs?: number } = {},
-): { stop(): Promise<void> } {
+export function startReportingBackups({ nuwa, client, log }: { nuwa: NuwaClient; client: Client; log: Logger }): { stop(): Promise<void> } {
   let last: LastBackup | undefined;
   let schedule: BackupSchedule | undefined;
   const metrics = createMetrics(BACKUP_METRICS);
@@ -56,7 +53,7 @@ export function startReportingBackups(
       log.info({ error: messageOf(error) }, 'backups.not-asked');
     }
   };
-  const loop = startLoop({ name: 'backups.ask', intervalMs: askMs, firstMs: 0, clock: systemClock, log, round });
+  const loop = startLoop({ name: 'backups.ask', intervalMs: POLL_MS, firstMs: 0, clock: systemClock, log, round });
   return {
     stop: () => {
       for (const unregister of unregisterFunctions) unregister();

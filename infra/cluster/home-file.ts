@@ -25,5 +25,5 @@ export function recordHome(layout: Layout): void {
 }
 
 function read(path: string): z.infer<typeof homeSchema> | undefined {
-  return tryOr(() => homeSchema.parse(JSON.parse(readFileSync(path, 'utf8'))), undefined); // the file does not exist yet
+  return tryOr(() => homeSchema.parse(JSON.parse(readFileSync(path, 'utf8'))), undefined); // the file may not exist yet
 }

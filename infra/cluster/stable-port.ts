@@ -22,5 +22,5 @@ export async function stablePort(file: string, ports: ClusterShape['ports'], ser
 }
 
 function readPorts(file: string): Record<string, number | undefined> {
-  return tryOr(() => portsSchema.parse(JSON.parse(readFileSync(file, 'utf8'))), {}); // the first start, or an edited file: any port will do
+  return tryOr(() => portsSchema.parse(JSON.parse(readFileSync(file, 'utf8'))), {}); // at the first start, or after an edit, any port will do
 }

@@ -16,5 +16,6 @@ export function isWrittenByHand(directory: string): boolean {
 }
 
 function namesNoProcess(clusterFile: string): boolean {
-  return tryOr(() => JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0, false); // a damaged file next to a launcher's record is the launcher's
+  // A damaged file next to a launcher's record is the launcher's.
+  return tryOr(() => JSON.parse(readFileSync(clusterFile, 'utf8')).processes.length === 0, false);
 }

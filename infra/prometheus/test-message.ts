@@ -96,14 +96,10 @@ async function readOutcomes(
 
 /** Parses the outcome of an attempt from a line of Alertmanager's log, if it has one. Versions 0.21 to 0.34 use the same wording. */
 export function parseOutcome(line: string): { receiver: string; error?: string } | undefined {
-  const { msg, receiver, err } = parseLine(line);
+  const { msg, receiver, err }: { msg?: string; receiver?: string; err?: string } = tryOr(() => JSON.parse(line), {});
   if (receiver && msg === 'Notify success') return { receiver };
   if (receiver && msg?.startsWith('Notify attempt failed') && err) return { receiver, error: err };
   // Attempts that Alertmanager does not repeat, such as `person-0/slack[0]: notify retry canceled due to …: unexpected status code 404`.
   const final = msg === 'Notify for alerts failed' ? /^([\w-]+)\/[^:]+: notify retry canceled[^:]*: (.*)$/s.exec(err ?? '') : undefined;
   return final ? { receiver: final[1]!, error: final[2]! } : undefined;
-}
-
-function parseLine(line: string): { msg?: string; receiver?: string; err?: string } {
-  return tryOr(() => JSON.parse(line), {});
 }

@@ -7,7 +7,7 @@ import type { Environment } from '../temporal-config.ts';
 
 /** Directory for downloaded programs: the user's cache, or, if that is not writable, a private directory in the system's temporary directory. */
 export async function cacheDirectory(env: Environment = process.env): Promise<string> {
-  const home = env.HOME || homeOfUser();
+  const home = env.HOME || tryOr(homedir, undefined); // throws for a user id without a name, as some containers have
   const base = env.XDG_CACHE_HOME || (home && join(home, '.cache'));
   const uid = process.getuid!();
   const shared = join(tmpdir(), `feitian-${uid}`);
@@ -25,11 +25,6 @@ export async function cacheDirectory(env: Environment = process.env): Promise<st
     }
   }
   throw new Error(`no directory for programs is writable: ${candidates.join(', ')}`);
-}
-
-/** Undefined for a user id without a name, as some containers have. */
-function homeOfUser(): string | undefined {
-  return tryOr(() => homedir(), undefined);
 }
 
 async function isOwn(directory: string, uid: number): Promise<boolean> {

@@ -82,7 +82,7 @@ async function copied(native: string, version: string): Promise<string> {
     await cp(native, staging, { recursive: true, verbatimSymlinks: true });
     await makeLinks(staging);
     await makeWorldReadable(staging);
-    await rename(staging, directory).catch(unlessErrno('EEXIST', 'ENOTEMPTY')); // otherwise another process has made the same copy first
+    await rename(staging, directory).catch(unlessErrno('EEXIST', 'ENOTEMPTY')); // another process may have made the same copy first
   } finally {
     await rm(staging, { recursive: true, force: true });
   }

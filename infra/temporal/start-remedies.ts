@@ -1,3 +1,4 @@
+/** Starts the remedy workflow for each firing alert that has one. Every worker does so, with the same workflow id, so that each firing gets only one. */
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';

@@ -1,5 +1,4 @@
-import type { Readable } from 'node:stream';
-import { Transform } from 'node:stream';
+import { type Readable, Transform } from 'node:stream';
 
 /** The file name that means stdin or stdout. */
 export const STDIO_NAME = '-';

@@ -6,14 +6,14 @@
  * last: a backup without one is unfinished and is ignored.
  */
 import { createHash } from 'node:crypto';
-import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
+import { open, readdir, readFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type postgres from 'postgres';
 import { Header } from 'tar';
 import { z } from 'zod';
 import { gzipped, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
-import { hasErrno, unlessErrno } from '../base/errno.ts';
+import { unlessErrno } from '../base/errno.ts';
 import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
 import { isDatabaseEntry } from './database-facts.ts';
@@ -118,7 +118,8 @@ async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<
 }
 
 async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: string; isDirectory: boolean }> {
-  const entries = (await readdir(join(dataDir, parent), { withFileTypes: true }).catch(unlessErrno('ENOENT'))) ?? []; // the database was dropped meanwhile, which the WAL also records
+  // The directory is gone if its database was dropped meanwhile, which the WAL also records.
+  const entries = (await readdir(join(dataDir, parent), { withFileTypes: true }).catch(unlessErrno('ENOENT'))) ?? [];
   for (const entry of entries) {
     const path = parent === '' ? entry.name : `${parent}/${entry.name}`;
     if (isExcluded(path)) continue;
@@ -135,13 +136,8 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
 
 /** Copies the file's size as of opening. WAL replay redoes later changes, so growth is ignored and a truncated file is padded with zeros. */
 async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
-  let file: FileHandle;
-  try {
-    file = await open(join(dataDir, path), 'r');
-  } catch (error) {
-    if (hasErrno(error, 'ENOENT')) return; // a table that was dropped meanwhile
-    throw error;
-  }
+  const file = await open(join(dataDir, path), 'r').catch(unlessErrno('ENOENT'));
+  if (!file) return; // a table that was dropped meanwhile
   try {
     const { size } = await file.stat();
     yield headerOf({ path, size, mode: 0o600, type: 'File' });

@@ -7,14 +7,13 @@
  *     archive/<series>/base/<start time>/{files.tar.gz,manifest.json}   one base backup
  *     archive/<series>/quiet.json                                       the period in which nothing was committed
  */
-import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
 import { z } from 'zod';
 import { gunzipped, gzipped, readJson, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
+import { digestOf } from '../base/digest.ts';
 import { newId } from '../base/ids.ts';
 import { baseManifestSchema, MANIFEST } from './base-backup.ts';
 import type { BaseBackup, LogFile, Series } from './spans.ts';
@@ -130,10 +129,4 @@ export async function isSameLogFile(store: BackupStore, stored: LogFile, path: s
     digestOf(openLogFile(store, stored)).catch(() => 'unreadable'),
   ]);
   return ours === theirs;
-}
-
-async function digestOf(content: AsyncIterable<Uint8Array>): Promise<string> {
-  const hash = createHash('sha256');
-  await pipeline(content, hash);
-  return hash.digest('hex');
 }

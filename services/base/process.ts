@@ -35,12 +35,8 @@ export async function processStartTime(pid: number): Promise<string | undefined>
 }
 
 async function startTimeFromProc(pid: number): Promise<string | undefined> {
-  let stat: string;
-  try {
-    stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-  } catch {
-    return undefined;
-  }
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
+  if (stat === undefined) return undefined;
   const fields = statFields(stat);
   if (fields[0] === 'Z' || fields[0] === 'X') return undefined;
   const startTicks = fields[19]; // field 22

@@ -1,7 +1,10 @@
 /** The API for finding files and reading them as tables. Fuxi's runner imports single files instead, so that it starts fast. */
 
 export { quoted, quotedName } from '../base/sql-quote.ts';
-export { compressionOf } from './core/compression.ts';
+export { COMPRESSION_HEADER_BYTES, compressionOf, detectCompression } from './core/compression.ts';
+export { rowProblem } from './core/csv-row-problem.ts';
+export { CsvRows } from './core/csv-rows.ts';
+export { CSV_START_BYTES, csvStart } from './core/csv-start.ts';
 export { parseExactly, parseRounded } from './core/duckdb-json.ts';
 export type { KnownRanges } from './core/known-ranges.ts';
 export { inPartition } from './core/needed-parts.ts';
@@ -18,6 +21,7 @@ export { sortedAsNumbers } from './duckdb/sort-as-numbers.ts';
 export { openTable, type SourceTable } from './duckdb/source-tables.ts';
 export { createStub, type Partitions } from './duckdb/stubs.ts';
 export { deserializeSql, type Node, nodesIn, type ParsedSql, parseSql, serializeSql } from './duckdb/syntax-tree.ts';
+export { decompress } from './files/decompress.ts';
 export { findFiles } from './files/find-files.ts';
 export { findObjects } from './files/find-objects.ts';
 export { hiddenFor } from './files/hidden-files.ts';

@@ -4,7 +4,6 @@ import { newId } from '../base/ids.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { retryUntilSuccess } from '../base/retry-until-success.ts';
-import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { implement, serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';
 import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
@@ -15,7 +14,7 @@ import { openJoinStore } from './certificates/join-store.ts';
 import { joinService, ZHONGKUI_JOIN_SERVICE } from './join-contract.ts';
 import { keyDirectory, openIssuer } from './key-directory.ts';
 import { join } from './ops/join.ts';
-import { createJoinContext, type JoinContext } from './ops/join-context.ts';
+import { createJoinContext } from './ops/join-context.ts';
 import { renew } from './ops/renew.ts';
 import { renewAdmin, renewToken } from './ops/renew-token.ts';
 import type { ZhongkuiSettings } from './role.ts';
@@ -49,7 +48,7 @@ export async function start(
   const context = createJoinContext({ authority, store, clock, log });
   const server = await serve({
     address: config.listen,
-    implementations: [implement(joinService, joinHandlers(context)), ...(tokens ? [tokens] : [])],
+    implementations: [implement(joinService, { join: join(context), renew: renew(context) }), ...(tokens ? [tokens] : [])],
     guard: config.guard ?? 'none',
     cluster: config.cluster,
     log,
@@ -105,8 +104,4 @@ function register(config: RoleConfig, address: string, clock: Clock, log: Logger
   };
   const onFailure = (error: unknown): void => log.warn({ reason: messageOf(error) }, 'zhongkui.unregistered');
   return retryUntilSuccess(join, { signal, clock, ref: false, backoff: REGISTER_PAUSE, onFailure });
-}
-
-function joinHandlers(context: JoinContext): ServiceHandlers<typeof joinService> {
-  return { join: join(context), renew: renew(context) };
 }

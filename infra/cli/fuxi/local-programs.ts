@@ -12,6 +12,7 @@ import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { normalize, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { digestOf } from '../../../services/base/digest.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import { newId } from '../../../services/base/ids.ts';
 import { type Archive, makeArchive } from '../../../services/dayu/package/make-archive.ts';
@@ -85,7 +86,7 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
     if (isLocal(archive)) sent.package = add(await packLocal(archive, directory, name), [archive]);
     if (isLocal(image)) {
       const file = resolve(directory, image);
-      const digest = await digestOf(file).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
+      const digest = await digestOf(createReadStream(file)).catch((error) => refuseLocal(`tasks.${name}.image`, file, error));
       sent.image = `pangu://${cluster}${SENT_PROGRAMS_DIRECTORY}/${digest}.tar`;
       images.push({ path: sent.image as string, file });
     }
@@ -160,12 +161,6 @@ async function packLocal(name: string, directory: string, task: string): Promise
   if (found.isDirectory()) return makeArchive(path, await findEntries(path));
   const archive = await readFile(path);
   return { archive, digest: createHash('sha256').update(archive).digest('hex') };
-}
-
-async function digestOf(file: string): Promise<string> {
-  const hash = createHash('sha256');
-  await pipeline(createReadStream(file), hash);
-  return hash.digest('hex');
 }
 
 function refuseLocal(at: string, path: string, error: Error): never {

@@ -40,7 +40,8 @@ function matcherOrNone(segment: string): (name: string) => boolean {
 }
 
 function entriesOf(directory: string): { name: string; isDirectory(): boolean }[] {
-  return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []); // most words in a program are not paths
+  // Most words in a program are not paths.
+  return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []);
 }
 
 export function fileAt(path: string): Stats | undefined {

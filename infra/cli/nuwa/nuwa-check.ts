@@ -68,7 +68,8 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     });
   }
 
-  const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT')); // older versions did not write this file, and are recognized by their other files
+  // Older versions did not write this file, and are recognized by their other files.
+  const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT'));
   const record = birth && decodeBirth(birth);
   const lost = record && missingFiles(record, { holds: true, reached });
   if (birth && !record) problems.push(`${BIRTH} is damaged`);

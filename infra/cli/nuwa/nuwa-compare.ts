@@ -26,10 +26,7 @@ const RECHECKS = 4;
 const RECHECK_DELAY_MS = 300;
 const CALL_MS_MAX = 30_000;
 
-export async function compareServers(
-  servers: readonly NuwaServerClient[],
-  onDirectory: (nodes: number) => void = () => {},
-): Promise<Comparison> {
+export async function compareServers(servers: readonly NuwaServerClient[]): Promise<Comparison> {
   const suspects = new Set<string>();
   let nodes = 0;
   if (!sameAll(await Promise.all(servers.map((server) => readNode(server, '/'))))) suspects.add('/');
@@ -43,7 +40,6 @@ export async function compareServers(
       if (all.some((node) => node !== undefined && node.childCount > 0)) queue.push(path);
     }
     nodes += paths.size;
-    onDirectory(nodes);
   }
   const found: Comparison = { nodes, differences: [], moving: [] };
   const samples = await recheck(servers, [...suspects].sort());

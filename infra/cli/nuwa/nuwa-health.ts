@@ -36,10 +36,9 @@ const POLL_MS = 100;
 export async function caughtUp(
   kuafu: KuafuClient,
   addresses: readonly string[],
-  { waitMs = CATCH_UP_MS_MAX }: { waitMs?: number } = {},
 ): Promise<{ view: GroupView; late: { id: string; appliedIndex: number; wanted: number }[] }> {
   let wanted: number | undefined;
-  for (const untilMs = performance.now() + waitMs; ; await delay(POLL_MS)) {
+  for (const untilMs = performance.now() + CATCH_UP_MS_MAX; ; await delay(POLL_MS)) {
     const view = viewOf(await askGroup(kuafu, addresses));
     wanted ??= view.servers.find(({ id }) => id === view.leader)?.status?.commitIndex;
     if (wanted === undefined) return { view, late: [] };

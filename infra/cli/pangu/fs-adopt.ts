@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { messageOf } from '../../../services/base/errors.ts';
+import type { LostFilesOptions } from '../../../services/pangu/client/adopt.ts';
 import type { Skipped } from '../../../services/pangu/client.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
@@ -53,11 +54,7 @@ Files are not copied. When interrupted, run the same command again: files that a
     });
 }
 
-interface ScanOptions {
-  isWanted: (file: StrayFile) => boolean;
-  onSkipped: (skipped: Skipped) => void;
-  onProgress: (chunkFiles: number) => void;
-}
+type ScanOptions = Required<LostFilesOptions>;
 
 async function wantedFiles(patterns: readonly string[], { cluster }: Membership): Promise<Pick<ScanOptions, 'isWanted'>> {
   if (patterns.length === 0) return { isWanted: () => true };

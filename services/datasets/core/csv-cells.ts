@@ -1,3 +1,5 @@
+import { allocate } from './memory.ts';
+
 /**
  * Splits CSV into rows and cells.
  *
@@ -176,8 +178,6 @@ export class CsvCells {
     return text;
   }
 }
-
-const allocate = (n: number): Uint8Array => Buffer.from(new ArrayBuffer(n));
 function doubled<A extends Int32Array | Uint8Array>(array: A): A {
   const larger = new (array.constructor as new (length: number) => A)(2 * array.length);
   larger.set(array);

@@ -1,4 +1,6 @@
 /** Hive-style partitioning: directories give column values for all rows in them, as in `logs/year=2026/month=1/a.csv`. */
+
+import { tryOr } from '../../base/errors.ts';
 import type { TableColumn } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { kindsOf } from './value-kinds.ts';
@@ -32,10 +34,5 @@ function valuesIn(path: string): Map<string, string | null> {
   return new Map(pairs);
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text; // a literal percent sign
-  }
-}
+/** Text that cannot be decoded has a literal percent sign. */
+const decoded = (text: string): string => tryOr(() => decodeURIComponent(text), text);

@@ -1,7 +1,6 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import type { TableColumn, TableReading } from '../contract.ts';
-import { DatasetError } from '../contract.ts';
+import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import type { StoredFiles } from './store-input.ts';
 import { emptyColumn, listOf, normalizeMixedNumber, pathColumnValue, refuseFiles } from './stored-files.ts';

@@ -5,8 +5,7 @@
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import type { CsvForm, SplitsFile, TableColumn } from '../contract.ts';
-import { DatasetError } from '../contract.ts';
+import { type CsvForm, DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
 import type { Piece } from '../files/input-files.ts';
 import type { InputCounts, OpenInput } from '../files/open-input.ts';
 import { openParquet } from '../parquet/parquet-table.ts';

@@ -1,8 +1,7 @@
 /** SQL fragments for reading files on the local disk with DuckDB. */
 
 import { quoted, quotedName } from '../../base/sql-quote.ts';
-import type { TableColumn } from '../contract.ts';
-import { DatasetError } from '../contract.ts';
+import { DatasetError, type TableColumn } from '../contract.ts';
 import { pathValue } from '../core/path-columns.ts';
 import { duckDbMessage, withoutSql } from './database.ts';
 import type { StoredFile } from './store-input.ts';

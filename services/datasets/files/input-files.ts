@@ -6,8 +6,7 @@
  */
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
-import type { InputFormat, Splits } from '../contract.ts';
-import { DatasetError } from '../contract.ts';
+import { DatasetError, type InputFormat, type Splits } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { formatFacts } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';

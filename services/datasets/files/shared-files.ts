@@ -59,7 +59,7 @@ export class SharedFiles implements SharedStore {
       STATS_AT_ONCE,
       () => true,
       async ([i, path]) => {
-        found[i] = await this.stat(path).catch(unlessErrno('ENOENT')); // removed since it was listed
+        found[i] = await this.stat(path).catch(unlessErrno('ENOENT')); // it may have been removed since it was listed
       },
     );
     return found.filter((file) => file !== undefined);

@@ -2,8 +2,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
 import { quotedName } from '../../base/sql-quote.ts';
-import type { SplitsFile, TableColumn } from '../contract.ts';
-import { DatasetError } from '../contract.ts';
+import { DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
 import { hasNeededRows, inFiles, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';

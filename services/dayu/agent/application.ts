@@ -316,8 +316,7 @@ export class Application {
     this.#restarts.delete(name);
     this.#noteWriter(name, deployment);
     const tmp = this.#leaving.get(name)?.tmp === name ? `${name}~` : name;
-    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
-    return instance;
+    return this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
   }
 
   async #saveDesired(wanted: Pick<ApplicationState, 'desired' | 'previous'>): Promise<void> {

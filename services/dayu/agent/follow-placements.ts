@@ -10,7 +10,7 @@ import { unless } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
-import type { Application, Deployment, dayuMasterService } from '../contract.ts';
+import type { Deployment, dayuMasterService } from '../contract.ts';
 import { withoutInstances } from '../core/instances.ts';
 import type { Agent } from './agent.ts';
 
@@ -31,7 +31,7 @@ export function followPlacements(
   const follow = async (deployment: Deployment, signal: AbortSignal): Promise<void> => {
     const { application } = deployment.release;
     const { deployCount } = agent;
-    const wanted = await wantedOf(master, application, signal);
+    const wanted = await master.application({ application }, { signal }).catch(unless('UnknownApplication'));
     // The answer is outdated if a rollout has deployed here meanwhile.
     if (!wanted || agent.deployCount !== deployCount) return;
     const control = { signal: AbortSignal.timeout(END_MS), heartbeat: () => {} };
@@ -57,8 +57,3 @@ const mayMove = ({ instances, release }: Deployment): boolean =>
   instances !== undefined || Object.values(release.descriptor.roles).some(({ builtIn }) => builtIn);
 
 const hasInstances = ({ instances }: Deployment): boolean => !instances || Object.values(instances).some((count) => count > 0);
-
-/** Undefined if the master does not know the application. */
-async function wantedOf(master: Master, application: string, signal: AbortSignal): Promise<Application | undefined> {
-  return await master.application({ application }, { signal }).catch(unless('UnknownApplication'));
-}

@@ -62,7 +62,6 @@ const textOf = (marks: readonly LogMark[]): string => marks.map((mark) => `${JSO
 
 export async function readMarks(log: string): Promise<LogMark[]> {
   const lines = (await readFile(`${log}.marks`, 'utf8').catch(() => '')).split('\n');
-  return lines.flatMap((line) => {
-    return tryOr(() => logMarkSchema.parse(JSON.parse(line)), []); // the end of the file, or a line truncated by a crash
-  });
+  // Skips the end of the file, and a line truncated by a crash.
+  return lines.flatMap((line) => tryOr(() => logMarkSchema.parse(JSON.parse(line)), []));
 }

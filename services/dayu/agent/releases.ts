@@ -74,15 +74,11 @@ async function fetch(
 /** Checks that the package contains the release that it was registered as. Otherwise every node would run the wrong program. */
 async function checkDescriptor(directory: string, { application, version, digest }: Deployment['release']): Promise<void> {
   const bytes = await readFile(join(directory, DESCRIPTOR_FILE)).catch(() => Buffer.alloc(0));
-  const parsed = parseDescriptor(parseJson(bytes));
+  const parsed = parseDescriptor(tryOr(() => JSON.parse(decodeText(bytes)), undefined));
   const found = parsed.ok ? `${parsed.descriptor.name} ${parsed.descriptor.version}` : `a package without a valid ${DESCRIPTOR_FILE}`;
   if (found === `${application} ${version}`) return;
   await rm(directory, { recursive: true, force: true });
   throw new DayuError('BadPackage', `package ${digest} is ${found}, not ${application} ${version}`);
-}
-
-function parseJson(bytes: Uint8Array): unknown {
-  return tryOr(() => JSON.parse(decodeText(bytes)), undefined);
 }
 
 /** Removes all other releases, and partly fetched or unpacked files of an agent that died. */

@@ -4,6 +4,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
+import { unlessErrno } from '../../base/errno.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { deploymentSchema, digestSchema } from '../contract.ts';
 
@@ -41,13 +42,8 @@ export type ApplicationState = z.output<typeof stateSchema>;
 
 /** @returns undefined if there is no file. Throws if it is not valid. */
 export async function readState(file: string): Promise<ApplicationState | undefined> {
-  let text: string;
-  try {
-    text = await readFile(file, 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  const text = await readFile(file, 'utf8').catch(unlessErrno('ENOENT'));
+  if (text === undefined) return undefined;
   return stateSchema.parse(JSON.parse(text));
 }
 

@@ -2,11 +2,11 @@
  * Unpacks a package that was fetched over the network. It checks the checksum and all entries first, and unpacks into a temporary directory that is renamed
  * at the end. So a release's directory is either complete or absent, even after a power failure.
  */
-import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { extract, Parser, type ReadEntry } from 'tar';
+import { digestOf } from '../../base/digest.ts';
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
@@ -55,9 +55,7 @@ async function checkDigest(file: string, digest: string): Promise<void> {
   const { size } = await stat(file);
   if (size > PACKAGE_BYTES_MAX)
     throw new DayuError('BadPackage', `package ${digest} has ${size} bytes, but at most ${PACKAGE_BYTES_MAX} are allowed`);
-  const hash = createHash('sha256');
-  for await (const bytes of createReadStream(file)) hash.update(bytes as Buffer);
-  const found = hash.digest('hex');
+  const found = await digestOf(createReadStream(file));
   if (found === digest) return;
   throw new DayuError('BadPackage', `package ${digest} is damaged: its checksum is ${found}`, { details: { digest, found } });
 }

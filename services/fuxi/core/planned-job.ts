@@ -2,10 +2,10 @@ import type { Splits } from '../../datasets/contract.ts';
 import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
 
-/** Input size and location of each instance of a task. All lists are empty if the task reads no files. */
+/** Input bytes and location of each instance of a task. All lists are empty if the task reads no files. */
 export interface InstanceFacts {
   bytes: number[];
-  /** Nodes that store the input, as indexes into `nodes`. */
+  /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
   preferred: number[][];
   nodes: string[];
 }

@@ -5,6 +5,7 @@
  * Splits ignore record boundaries; the reader handles records that span two ranges (see services/datasets/core/records.ts).
  */
 import type { SplitsFile } from '../../datasets/contract.ts';
+import type { InstanceFacts } from './planned-job.ts';
 
 export interface InputFile {
   path: string;
@@ -19,16 +20,8 @@ export interface InputFile {
   chunks: { offset: number; length: number; nodes: string[] }[];
 }
 
-export interface PlannedSplits extends RangeFacts {
+export interface PlannedSplits extends InstanceFacts {
   splits: SplitsFile;
-}
-
-export interface RangeFacts {
-  /** Input bytes of each instance. */
-  bytes: number[];
-  /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
-  preferred: number[][];
-  nodes: string[];
 }
 
 /**
@@ -66,7 +59,7 @@ export function planSplits(files: readonly InputFile[], instances: number | 'aut
 }
 
 /** Computes the input size and the preferred nodes of each instance. `instances` has the ranges that each one reads. */
-export function factsOf(files: readonly Pick<InputFile, 'chunks'>[], instances: readonly Range[][]): RangeFacts {
+export function factsOf(files: readonly Pick<InputFile, 'chunks'>[], instances: readonly Range[][]): InstanceFacts {
   const nodes = [...new Set(files.flatMap((file) => file.chunks.flatMap((chunk) => chunk.nodes)))].sort();
   const nodeIndex = new Map(nodes.map((node, index) => [node, index]));
   return {

@@ -28,7 +28,7 @@ export interface CopyTarget {
 /** `part` is the private file, whose directory must exist. The job removes that directory at its end, so a late attempt can't write. */
 export function panguTarget(pangu: PanguClient, part: string, node: string): CopyTarget {
   return {
-    stat: (path) => unlessMissing(pangu.stat(path)),
+    stat: (path) => pangu.stat(path).catch(unless('ENOENT')),
     read: ({ path }) => pangu.createReadStream(path),
     async write(bytes) {
       const file = await pangu.open(part, 'w', { parents: false, preferNode: node });
@@ -54,7 +54,7 @@ export function panguTarget(pangu: PanguClient, part: string, node: string): Cop
 export async function sharedTarget(shared: SharedFiles, to: string, runId: string, name: string): Promise<CopyTarget> {
   const part = Buffer.concat([await shared.realPath(stagingDirectoryOf(to, runId)), Buffer.from(`/${name}`)]);
   return {
-    stat: (path) => unlessMissing(shared.stat(path)),
+    stat: (path) => shared.stat(path).catch(unless('ENOENT')),
     read: (file) => shared.createReadStream(file.path, versionOf(file)),
     async write(bytes) {
       await using file = await open(part, 'w');
@@ -71,8 +71,4 @@ export async function sharedTarget(shared: SharedFiles, to: string, runId: strin
     },
     discard: () => rm(part, { force: true }),
   };
-}
-
-async function unlessMissing(found: Promise<FoundFile>): Promise<FoundFile | undefined> {
-  return await found.catch(unless('ENOENT'));
 }

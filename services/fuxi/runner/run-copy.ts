@@ -1,5 +1,6 @@
 /** The operator `copy`. Each instance copies its files in sequence. Identical existing files are skipped, so an interrupted copy resumes. */
 import { createHash } from 'node:crypto';
+import { digestOf } from '../../base/digest.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
 import { inputFailure } from '../../datasets/files/input-failure.ts';
@@ -117,10 +118,4 @@ async function* observed(bytes: Bytes, see: (block: Uint8Array) => void): Bytes 
     see(block);
     yield block;
   }
-}
-
-async function digestOf(bytes: Bytes): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const block of bytes) hash.update(block);
-  return hash.digest('hex');
 }

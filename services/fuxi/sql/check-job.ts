@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { unless } from '../../base/errors.ts';
 import type { Problem } from '../../base/problems.ts';
 import { queryProblem, syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
@@ -9,13 +9,8 @@ import type { Job, OneDestination, Task } from '../core/job.ts';
 export async function sqlProblems(job: Job): Promise<Problem[]> {
   const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
   if (tasks.length === 0) return [];
-  let database: Database;
-  try {
-    database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' });
-  } catch (error) {
-    if (hasCode(error, 'ProgramNotFound')) return [];
-    throw error;
-  }
+  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(unless('ProgramNotFound'));
+  if (!database) return [];
   const problems: Problem[] = [];
   for (const task of tasks) {
     const message = await problemOf(task, database);

@@ -4,7 +4,8 @@ import { NODES_PATH } from '../contract.ts';
 
 /** Records that this node is leaving for good, so that its absence causes no alert. */
 export async function noteLeaving(nuwa: NuwaClient, { id, rack }: { id: string; rack: string }): Promise<void> {
-  await nuwa.set(`${NODES_PATH}/${id}`, Buffer.from(JSON.stringify({ rack, leaving: true }))).catch(unless('NoNode')); // the node's entry was already removed
+  // The node's entry may already be removed.
+  await nuwa.set(`${NODES_PATH}/${id}`, Buffer.from(JSON.stringify({ rack, leaving: true }))).catch(unless('NoNode'));
 }
 
 /** Records that this node belongs to the cluster, so that an alert can fire when it is down. */

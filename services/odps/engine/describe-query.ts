@@ -12,7 +12,8 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
   const { ANY } = await import('@duckdb/node-api'); // already loaded, since there is a connection
   const statement = await connection.prepare(sql);
   try {
-    const known = Array.from({ length: statement.parameterCount }, (_, i) => parameterType(statement, i + 1));
+    // Undefined if the parameter accepts any type, as in `select $1`.
+    const known = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), undefined));
     const parameters = known.map((type) => type ?? ANY);
     const columns = known.includes(undefined) ? undefined : columnsOf(statement);
     return { parameters, columns: columns ?? (await columnsWithText(connection, sql, known)) };
@@ -27,11 +28,6 @@ function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefin
     () => Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) })),
     undefined,
   );
-}
-
-/** @returns undefined if the parameter accepts any type, as in `select $1` */
-function parameterType(statement: DuckDBPreparedStatement, position: number): DuckDBType | undefined {
-  return tryOr(() => statement.parameterType(position), undefined);
 }
 
 /** DuckDB resolves columns only when all parameter types are known. So bind untyped ones as text, or as null if that fails, as in `any($1)`. */

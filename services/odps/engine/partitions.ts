@@ -1,6 +1,5 @@
 /** Partitioned files: of catalogue tables, or in directories such as `year=2026`. A query prunes partitions before it fetches anything. */
-import type { KnownRanges, Partitions } from '../../datasets/client.ts';
-import { pathValue } from '../../datasets/client.ts';
+import { type KnownRanges, type Partitions, pathValue } from '../../datasets/client.ts';
 import type { TableReading } from '../../datasets/contract.ts';
 import { keyOf } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';

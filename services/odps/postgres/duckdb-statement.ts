@@ -1,11 +1,4 @@
-import {
-  ANY,
-  type DuckDBConnection,
-  type DuckDBPreparedStatement,
-  type DuckDBType,
-  type DuckDBValue,
-  StatementType,
-} from '@duckdb/node-api';
+import { ANY, type DuckDBConnection, type DuckDBPreparedStatement, type DuckDBValue, StatementType } from '@duckdb/node-api';
 import { tryOr } from '../../base/errors.ts';
 import { SqlError } from '../contract.ts';
 import { interruptOn } from '../interrupt-on.ts';
@@ -26,7 +19,7 @@ const COMMANDS: Partial<Record<StatementType, string>> = {
  */
 export async function prepareInDuckDb(connection: DuckDBConnection, sql: string): Promise<PreparedSql> {
   const statement = await connection.prepare(sql).catch((error) => Promise.reject(toSqlError(error, sql)));
-  const parameters = Array.from({ length: statement.parameterCount }, (_, i) => knownType(() => statement.parameterType(i + 1)));
+  const parameters = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), ANY));
   const columns = columnsOf(statement);
   return {
     parameters,
@@ -65,15 +58,11 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
   };
 }
 
-function knownType(read: () => DuckDBType): DuckDBType {
-  return tryOr(() => read(), ANY);
-}
-
 /** Hides the `Count` or `Success` column that DuckDB returns for DDL and DML. */
 function columnsOf(statement: DuckDBPreparedStatement): PreparedSql['columns'] {
   const columns = Array.from({ length: statement.columnCount }, (_, i) => ({
     name: statement.columnName(i),
-    type: knownType(() => statement.columnType(i)),
+    type: tryOr(() => statement.columnType(i), ANY),
   }));
   const isCount = columns.length === 1 && ['Count', 'Success'].includes(columns[0]!.name);
   return isCount && statement.statementType !== StatementType.SELECT ? [] : columns;

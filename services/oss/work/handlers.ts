@@ -1,7 +1,6 @@
 import { Pace } from '../../base/pace.ts';
 import { S3Error } from '../error.ts';
-import type { StepRequest } from '../work-contract.ts';
-import { type OssStep, OssWorkError, type OssWorkKind } from '../work-contract.ts';
+import { type OssStep, OssWorkError, type OssWorkKind, type StepRequest } from '../work-contract.ts';
 import type { Credentials, WorkContext, WorkStepRunner } from './context.ts';
 import { empty } from './empty.ts';
 import { failureOfService } from './import-failures.ts';

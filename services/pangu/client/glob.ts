@@ -1,4 +1,4 @@
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, unless } from '../../base/errors.ts';
 import type { GlobOptions } from '../contract.ts';
 import { parseGlob } from '../core/glob-pattern.ts';
 import { childPath, compareBytewise } from '../core/path.ts';
@@ -55,7 +55,8 @@ export async function glob<Entry extends GlobEntry>(
 
   const visitLiteral = async (path: string, index: number): Promise<void> => {
     if (index < segments.length - 1) return visit(path, index + 1);
-    const stat = await ifExists(() => source.stat(path));
+    // If a literal part of the pattern does not exist, nothing matches.
+    const stat = await source.stat(path).catch(unless('ENOENT', 'ENOTDIR'));
     if (stat && (directories || stat.type === 'file')) found.set(path, stat);
   };
 
@@ -69,14 +70,4 @@ export async function glob<Entry extends GlobEntry>(
 
   await visit('/', 0);
   return [...found.values()].sort((a, b) => compareBytewise(a.path, b.path));
-}
-
-/** If a literal part of the pattern does not exist, nothing matches. */
-async function ifExists<T>(ask: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (hasCode(error, 'ENOENT', 'ENOTDIR')) return undefined;
-    throw error;
-  }
 }

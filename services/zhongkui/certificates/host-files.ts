@@ -107,7 +107,7 @@ export async function install(
 
 /** Renames the next key to the key file. */
 async function promoteNextKey(files: HostFiles): Promise<void> {
-  await rename(nextOf(files), files.keyFile).catch(unlessErrno('ENOENT')); // another process has already renamed it
+  await rename(nextOf(files), files.keyFile).catch(unlessErrno('ENOENT')); // another process may have renamed it
   await syncDirectory(dirname(files.keyFile));
 }
 

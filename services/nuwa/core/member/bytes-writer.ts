@@ -1,4 +1,4 @@
-import type { PackedBytes } from '../tree/bytes.ts';
+import { isOneByte, type PackedBytes } from '../tree/bytes.ts';
 
 /**
  * Writes small fields one after the other into a growing buffer. Integers are varints (seven bits per byte, lowest first). Text is written as UTF-16
@@ -40,7 +40,7 @@ export class BytesWriter {
   text(value: string): void {
     const { length } = value;
     if (this.#bytes.length - this.#at < UINT_BYTES_MAX + 2 * length) this.#grow(UINT_BYTES_MAX + 2 * length);
-    const narrow = isNarrow(value);
+    const narrow = isOneByte(value);
     this.uint(length * 2 + (narrow ? 0 : 1));
     const bytes = this.#bytes;
     if (!narrow) this.#at += bytes.write(value, this.#at, 'utf16le');
@@ -108,8 +108,3 @@ const KEPT_BYTES_MAX = 4 * 1024 * 1024;
 const UINT_BYTES_MAX = 8;
 /** Up to this length, a loop is faster than the built-in C++ function. */
 const LOOP_LENGTH_MAX = 40;
-
-function isNarrow(text: string): boolean {
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 255) return false;
-  return true;
-}

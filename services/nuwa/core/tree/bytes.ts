@@ -51,7 +51,7 @@ const VIEW_LENGTH_MIN = 13;
 /** Buffer for copying a path. Not used between calls. */
 const scratch = Buffer.allocUnsafeSlow(PATH_BYTES_MAX);
 
-function isOneByte(text: string): boolean {
+export function isOneByte(text: string): boolean {
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 255) return false;
   return true;
 }
