@@ -316,7 +316,8 @@ export class Application {
     this.#restarts.delete(name);
     this.#noteWriter(name, deployment);
     const tmp = this.#leaving.get(name)?.tmp === name ? `${name}~` : name;
-    return this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
+    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
+    return instance;
   }
 
   async #saveDesired(wanted: Pick<ApplicationState, 'desired' | 'previous'>): Promise<void> {
