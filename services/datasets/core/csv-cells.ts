@@ -1,3 +1,5 @@
+import { allocate } from './memory.ts';
+
 /**
  * Splits CSV into rows and cells.
  *
@@ -152,7 +154,6 @@ export class CsvCells {
     this.escaped[this.count++] = escaped;
   }
 
-  /** All cells as text. */
   texts(bytes: Uint8Array): string[] {
     return Array.from({ length: this.count }, (_, cell) => {
       if (this.escaped[cell] === 0) return Buffer.from(bytes.subarray(this.starts[cell]!, this.ends[cell]!)).toString();
@@ -177,8 +178,6 @@ export class CsvCells {
     return text;
   }
 }
-
-const allocate = (n: number): Uint8Array => Buffer.from(new ArrayBuffer(n));
 function doubled<A extends Int32Array | Uint8Array>(array: A): A {
   const larger = new (array.constructor as new (length: number) => A)(2 * array.length);
   larger.set(array);

@@ -2,10 +2,10 @@ import type { Splits } from '../../datasets/contract.ts';
 import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
 
-/** Input size and location of each instance of a task. All lists are empty if the task reads no files. */
+/** Input bytes and location of each instance of a task. All lists are empty if the task reads no files. */
 export interface InstanceFacts {
   bytes: number[];
-  /** Nodes that store the input, as indexes into `nodes`. */
+  /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
   preferred: number[][];
   nodes: string[];
 }
@@ -13,7 +13,6 @@ export interface InstanceFacts {
 /** For each file pattern or program file of a task: a hash of the names and versions of its files. */
 export type Fingerprints = Record<string, string>;
 
-/** The plan of one task. */
 export interface PlannedTask extends InstanceFacts {
   instances: number;
   /** The Pangu path of a JSON file with the `InstanceFacts` of a large task, which are then empty here. */

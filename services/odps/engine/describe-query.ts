@@ -1,4 +1,5 @@
 import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBType } from '@duckdb/node-api';
+import { tryOr } from '../../base/errors.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
 export interface QueryDescription {
@@ -11,7 +12,8 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
   const { ANY } = await import('@duckdb/node-api'); // already loaded, since there is a connection
   const statement = await connection.prepare(sql);
   try {
-    const known = Array.from({ length: statement.parameterCount }, (_, i) => parameterType(statement, i + 1));
+    // Undefined if the parameter accepts any type, as in `select $1`.
+    const known = Array.from({ length: statement.parameterCount }, (_, i) => tryOr(() => statement.parameterType(i + 1), undefined));
     const parameters = known.map((type) => type ?? ANY);
     const columns = known.includes(undefined) ? undefined : columnsOf(statement);
     return { parameters, columns: columns ?? (await columnsWithText(connection, sql, known)) };
@@ -22,20 +24,10 @@ export async function describeQuery(connection: DuckDBConnection, sql: string): 
 
 /** @returns undefined if DuckDB can't resolve the columns yet, as when a parameter appears twice and one use accepts any type */
 function columnsOf(statement: DuckDBPreparedStatement): ResultColumn[] | undefined {
-  try {
-    return Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) }));
-  } catch {
-    return undefined;
-  }
-}
-
-/** @returns undefined if the parameter accepts any type, as in `select $1` */
-function parameterType(statement: DuckDBPreparedStatement, position: number): DuckDBType | undefined {
-  try {
-    return statement.parameterType(position);
-  } catch {
-    return undefined;
-  }
+  return tryOr(
+    () => Array.from({ length: statement.columnCount }, (_, i) => ({ name: statement.columnName(i), type: statement.columnType(i) })),
+    undefined,
+  );
 }
 
 /** DuckDB resolves columns only when all parameter types are known. So bind untyped ones as text, or as null if that fails, as in `any($1)`. */
