@@ -11,7 +11,6 @@ import type { EcsServices } from './services.ts';
 export type DiskSource = { path: string } | { machine: string };
 
 export interface Origin extends DiskLayout {
-  /** Display name. */
   name: string;
   source: DiskSource;
   bytes: number;
@@ -32,7 +31,7 @@ export function createDiskActivities(services: EcsServices) {
       : await cloneDisk(services, await guests.get(source.machine), to);
 
   return {
-    /** Failures: UnknownImage, UnknownMachine, UnknownSnapshot, BadImage, NotPossible. */
+    /** Finds what a new guest's disk is cloned from. Failures: UnknownImage, UnknownMachine, UnknownSnapshot, BadImage, NotPossible. */
     async findMachineOrigin({ image, from }: Pick<Create, 'image' | 'from'>): Promise<Origin> {
       if (!from) {
         const path = imagePath(image!);

@@ -1,4 +1,4 @@
-/** Activities for the placement of a guest: its nodes, and its service in Dayu. */
+/** Activities for the placement of a guest (`machine`): finding nodes for it, and managing the Dayu service that runs its keeper. */
 import { packDescriptor, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { Guests, Keepers, readMaintenanceFacts } from '../../services/ecs/client.ts';
 import { applicationOf, type Guest } from '../../services/ecs/contract.ts';

@@ -1,4 +1,4 @@
-/** Activities that lock a guest, and create, change and delete its record in Nuwa. */
+/** Activities that lock a guest (`machine`), and create, change and delete its record (its desired state) in Nuwa. */
 import { unless } from '../../services/base/errors.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { Guests } from '../../services/ecs/client.ts';
@@ -100,7 +100,7 @@ export function createRecordActivities(services: EcsServices) {
   };
 }
 
-/** A mistyped group name must not bypass the quotas. */
+/** Throws if the quota group does not exist, so that a mistyped name does not bypass the quotas. */
 async function assertQuotaGroup({ nuwa, fuxiMaster }: EcsServices, name: string): Promise<void> {
   if (name === DEFAULT_GROUP) return;
   const known = [...Object.keys(await new Guests(nuwa).quotas()), ...(await fuxiMaster.groups({})).groups.map((group) => group.name)];

@@ -17,7 +17,7 @@ export class RouterPorts {
     return new RouterPorts(new Map([...(await listServicePorts(services)), ...guestPorts]));
   }
 
-  /** Errors: NoRoom. */
+  /** Returns `wanted`, or else a free port. Errors: NoRoom. */
   async allocate({ name, id }: GuestRef, wanted?: number): Promise<number> {
     if (wanted !== undefined && this.#used.has(wanted))
       throw new EcsError('NoRoom', `port ${wanted} of the router leads to ${this.#used.get(wanted)}; choose another one`);

@@ -6,7 +6,7 @@ import type { KeeperServices } from './services.ts';
 export const findApplication = ({ dayuMaster }: KeeperServices, application: string) =>
   dayuMaster.application({ application }).catch(unless('UnknownApplication'));
 
-/** Throws if a user's own service has this name. `refuse` makes the error, from a message that lacks its subject. */
+/** Throws if a user's own service is named `application`. `makeError` gets a message without a subject, and prepends "the guest" or such. */
 export async function assertNoOtherService(services: KeeperServices, application: string, refuse: (why: string) => Error): Promise<void> {
   const found = await findApplication(services, application);
   if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))

@@ -10,7 +10,7 @@ export interface OtsServices {
 
 export function createOtsSteps({ otsWork }: OtsServices) {
   return {
-    /** Runs one step of a background task on an OTS frontend. Failures: WorkFailed. */
+    /** Runs the next part of a long OTS task, such as a backup or an index build, on a frontend (OTS server). Failures: WorkFailed. */
     otsStep: (request: OtsStepRequest): Promise<WorkStep> =>
       stepInPieces(request, (piece, options) => otsWork.step(piece, options), ['WorkFailed']),
     otsAbandon: async (request: Parameters<typeof otsWork.abandon>[0]): Promise<void> => {

@@ -5,7 +5,7 @@ import { withHeartbeats } from '../heartbeats.ts';
 import type { RdsServices } from './services.ts';
 
 const POLL_MS = 200;
-/** How long a problem may last before the wait fails. A keeper retries several times within this time. */
+/** How long a keeper may report a problem before the wait fails. It retries several times within this time. */
 const PROBLEM_MS_MAX = 12_000;
 /** Longer than a failover. Time spent copying or upgrading data does not count. */
 const WAIT_MS_MAX = 120_000;

@@ -1,4 +1,4 @@
-/** Activities for the placement of a database: its nodes, and its service in Dayu. */
+/** Activities for the placement of a database: choosing its nodes, observing its instances, and managing the Dayu service of its keepers. */
 
 import { unless } from '../../services/base/errors.ts';
 import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';

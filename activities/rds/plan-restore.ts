@@ -10,7 +10,10 @@ import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
 
-/** Plans a point-in-time restore. `note` says what the copy will have, and may lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
+/**
+ * Finds the backups for a point-in-time restore. @returns the new database's record (`draft`), and a `note` to the user on what it will contain and
+ * may lack. Failures: UnknownDatabase, NoMoment, BackupFailed.
+ */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
     return withHeartbeats(async () => {

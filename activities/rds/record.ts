@@ -1,4 +1,4 @@
-/** Activities that lock a database, and create, change and delete its record in Nuwa. */
+/** Activities that lock a database, and create, change and delete its record (its desired state) in Nuwa. */
 
 import { isPortFree } from '../../services/base/listen-at.ts';
 import { Routes } from '../../services/dayu/client.ts';
@@ -32,7 +32,7 @@ export function createRecordActivities(services: RdsServices) {
     /** Failures: DatabaseExists, NoRoom. */
     async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
       const found = await records.find(draft.name);
-      if (found) return found; // created by an earlier attempt
+      if (found) return found;
       await assertNoOtherService(services, applicationOf(draft.name), (why) => new RdsError('DatabaseExists', `the database ${why}`));
       const port = await choosePort(services, draft, id);
       if (draft.origin && replacesSource(draft.name, draft.origin)) {

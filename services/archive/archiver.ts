@@ -48,7 +48,6 @@ export interface ArchiverOptions {
   /** The user that Postgres runs as, if it differs from this process's user. */
   runAs: UserIds | undefined;
   store: BackupStore;
-  /** Retention period for point-in-time restores. */
   keepMs(): number;
   /** The series to continue. @default a new one */
   series?: string;
@@ -79,7 +78,7 @@ export class Archiver {
   #work: Promise<unknown>[] = [];
   /** The series that is being written, once it is open. */
   #series: Series | undefined;
-  /** Earlier series, which can still be restored or have to be removed. */
+  /** Earlier series, which can still be restored or have yet to be removed. */
   #older: Series[] = [];
   #pollNow = new AbortController();
   #opening: Promise<Series> | undefined;
@@ -96,7 +95,7 @@ export class Archiver {
     this.#sql = connectForBackup(options.databaseUrl);
   }
 
-  /** Pass `answers: false` if the caller serves Postgres's archive requests itself and passes the files to `archiveFile`. */
+  /** Pass `answers: false` if the caller itself serves the requests of Postgres's `archive_command`, and passes the files to `archiveFile`. */
   start({ answers = true } = {}): void {
     const { dataDir, runAs, log } = this.#options;
     const { signal } = this.#stopping;
@@ -346,7 +345,7 @@ export class Archiver {
     const spans = spansOf(series);
     const waiting = marks.filter((name) => name.endsWith('.ready')).length;
     onStatus({
-      // Unknown until the archive has been read.
+      // Unknown until the archive has been read. `moments` are the restorable time ranges.
       ...(this.#series ? { moments: mergeSpans(spans), baseAtMs: spans.at(-1)?.fromMs } : {}),
       waitingBytes: waiting * (this.#series?.segmentBytes ?? SEGMENT_BYTES),
       ...(problem ? { problem } : {}),

@@ -137,7 +137,7 @@ async function rebuild(sql: Sql, affected: postgres.Fragment, context: string): 
   return found.length;
 }
 
-/** A row in the wrong partition would be missed by queries, and no rebuild moves it. */
+/** Throws if the new collation order puts a row in another partition. Queries would miss that row, and no index rebuild moves it. */
 async function assertPartitionsHold(sql: Sql, oids: string, context: string): Promise<void> {
   const partitions = await sql`
     select c.oid::regclass::text as name, pg_get_partition_constraintdef(c.oid) as bounds, relowner::regrole::text as owner,

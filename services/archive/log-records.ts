@@ -35,7 +35,7 @@ export function parseLsn(text: string): bigint {
 }
 
 export class RecordReader {
-  /** The record that continues on the next page. */
+  /** The start of a record that continues on the next page. */
   #open: { lsn: bigint; head: Buffer; missingBytes: number } | undefined;
 
   /** Parses the next page; pages must come in order. @returns the records that end on this page. Errors: Damaged. */
@@ -45,7 +45,7 @@ export class RecordReader {
     let at = flags & PAGE.isLong ? PAGE.longHeaderBytes : PAGE.headerBytes;
     const open = this.#open;
     this.#open = undefined;
-    // Without this flag, a crash truncated the open record, which is then ignored.
+    // Without this flag, a crash truncated the unfinished record, which is then ignored.
     if (flags & PAGE.continues) {
       if (open && open.missingBytes !== restBytes) throw damaged(address);
       const missingBytes = restBytes - (PAGE_BYTES - at);

@@ -1,5 +1,5 @@
 /**
- * Detects how long nothing has been committed. An idle database writes no WAL, so the archive would otherwise seem to end at the last change.
+ * Detects how long a database has been quiet (without commits). It writes no WAL then, so its archive would seem to end at the last change.
  *
  * Each writing transaction takes the next transaction id. If none is running and the next id is the same as in an earlier sample, nothing was
  * committed in between. So the WAL as of the earlier sample is still complete.
@@ -13,7 +13,7 @@ export interface TransactionSample {
   segment: string;
 }
 
-/** The first sample of the current idle period. `undefined` while transactions run. */
+/** The first sample of the current quiet period. `undefined` while transactions run. */
 export type QuietSince = Pick<TransactionSample, 'next' | 'segment'> | undefined;
 
 export function quietSince(before: QuietSince, { oldest, next, segment }: TransactionSample): QuietSince {

@@ -16,7 +16,7 @@ export interface RecoveryTarget {
   atMs?: number;
 }
 
-/** `label`: the `backup_label` of the span's base backup. Errors: Damaged, RecoveryFailed. */
+/** `span`: a base backup with the WAL that follows it. `label`: that backup's `backup_label` file. Errors: Damaged, RecoveryFailed. */
 export async function recoveryTarget(store: BackupStore, span: Span, label: string, targetMs: number): Promise<RecoveryTarget> {
   const startLsn = parseLsn(/^START WAL LOCATION: (\S+)/m.exec(label)![1]!);
   const targetUs = BigInt(Math.floor(targetMs)) * 1_000n;

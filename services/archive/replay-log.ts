@@ -1,4 +1,7 @@
-/** Replays the WAL of a span over its unpacked base backup. The caller runs Postgres; this file supplies the recovery settings and the WAL files. */
+/**
+ * The second step of a point-in-time restore: replays the WAL of a span (a base backup with the gapless WAL after it) over the unpacked backup, up to
+ * `moment`. The caller runs Postgres; this file supplies the recovery settings and the WAL files.
+ */
 import { createWriteStream } from 'node:fs';
 import { chown, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
