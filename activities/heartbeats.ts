@@ -1,6 +1,6 @@
 import { CancelledFailure, Context } from '@temporalio/activity';
 
-/** Interval between heartbeats, well below the heartbeat timeouts of these activities. */
+/** Interval between heartbeats, well below the heartbeat timeouts of the activities that use `withHeartbeats`. */
 const HEARTBEAT_MS = 2_000;
 
 export interface Heartbeater {
@@ -11,7 +11,7 @@ export interface Heartbeater {
   sleep(ms: number): Promise<void>;
 }
 
-/** Runs `work` and sends heartbeats meanwhile, however long a single step of it takes. */
+/** Runs `work` inside a Temporal activity and sends heartbeats meanwhile, however long a single step of it takes. */
 export async function withHeartbeats<T>(work: (beat: Heartbeater) => Promise<T>): Promise<T> {
   const context = Context.current();
   let details: unknown = {};

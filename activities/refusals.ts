@@ -3,7 +3,7 @@ import type { FeitianError } from '../services/base/errors.ts';
 
 type Refusal = abstract new (...args: never[]) => FeitianError;
 
-/** Wraps activities so that errors of the classes in `refusals` are not retried. Other errors, such as an unavailable service, are. */
+/** Wraps activities so that errors of the given classes (rejected requests) are not retried. Other errors, such as an outage, still are. */
 export function withRefusals<Activities extends Record<string, (request: never) => Promise<unknown>>>(
   refusals: readonly Refusal[],
   activities: Activities,

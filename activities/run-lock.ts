@@ -13,8 +13,8 @@ export interface RunLockServices {
 }
 
 /**
- * Acquires a lock for a workflow run, as a Nuwa node that names the run. Nuwa's built-in locks end with the process that holds them, but a run moves
- * between processes. If the run ends without releasing its lock, the next caller takes it over.
+ * Acquires a lock for a workflow run, as an entry at `path` in Nuwa that names the run. Nuwa's built-in locks end with the process that holds them,
+ * but a run moves between processes. If the run ends without releasing its lock, the next caller takes it over.
  *
  * @returns the current holder, if it is another run.
  */

@@ -11,7 +11,7 @@ export interface RequiredPermission {
   resource: string;
 }
 
-/** Verifies a signature and returns its signer. `what` names the document in error messages, such as `job`. Failure: SubmitterUnknown. */
+/** Verifies a signature over `challenge` and returns its signer. `what` names the signed input in errors, e.g. `job`. Failure: SubmitterUnknown. */
 export async function signerOf(
   guard: SignatureGuard,
   { token, proof, expires }: SubmitterStatement,

@@ -4,14 +4,14 @@ import { hasCode } from '../services/base/errors.ts';
 import type { WorkStep } from '../services/base/stepped-state.ts';
 import { withHeartbeats } from './heartbeats.ts';
 
-/** Duration of one piece of a step. Cancellation is checked between pieces. */
+/** Duration of one call to the service. Cancellation is checked between calls. */
 const PIECE_MS = 1_000;
-/** Added to the timeout of a piece, because a single large object can take far longer than `PIECE_MS`. */
+/** Added to the timeout of each call, because processing a single large object can take far longer than `CALL_MS`. */
 const OVERRUN_MS_MAX = 20 * 3_600_000;
 
 /**
- * Runs one step of long work as a series of short calls to a service. If the activity is cancelled, it stops after the current call and returns the
- * progress so far.
+ * The activity side of workflows/run-steps.ts: runs one step of long work, such as emptying a bucket, as a series of short calls to a service. Stops
+ * early, with the progress so far, on cancellation or if the service reports why it can't go on (`obstacle`).
  * @param finalCodes error codes that fail the work without a retry
  */
 export async function stepInPieces<Request extends { cursor?: string | undefined; stepMs: number }>(

@@ -12,8 +12,9 @@ import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
 /**
- * Creates the activity that checks once whether the jobs and files in a job's `after` exist. If some are missing, it fails with the type Waiting and
- * Temporal retries it, so a wait of any length adds nothing to the history. Failures: SubmitterUnknown, PermissionDenied, InvalidJob.
+ * Creates the activity that checks once whether what a job waits for (`after`) is there: successful earlier jobs, and files. If not, it fails with
+ * the type Waiting and Temporal retries it, so a wait of any length adds nothing to the workflow history. Failures: SubmitterUnknown,
+ * PermissionDenied, InvalidJob.
  * @returns the runs of the earlier jobs
  */
 export function createCheckAfter(services: FuxiServices) {

@@ -17,8 +17,8 @@ interface Cleanup {
 }
 
 /**
- * Deletes the private files of a job run and sends its record to Shennong. If the run has failed, its finished tasks are kept for a retry.
- * Idempotent. `copies`: destination directories outside Pangu.
+ * The last activity of a job: deletes its private files and sends its record to Shennong. A failed run keeps its `finished` tasks for a retry.
+ * Idempotent. `copies`: the directories outside Pangu that its copy tasks wrote to, whose staging files must be removed.
  */
 export function createCleanupJob({ pangu, sharedFiles, shennong }: Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'shennong'>) {
   return async function cleanupJob({ runId, copies = [], failed, finished, record }: Cleanup): Promise<{ isUnrecorded: true } | undefined> {

@@ -14,9 +14,9 @@ import type { FuxiServices } from './services.ts';
 const LINES = { columns: [{ name: 'line', type: 'VARCHAR' }] };
 
 /**
- * Splits an SQL task into the stages of its query, if a single instance would otherwise have to process a large input.
+ * Part of planning a job: has ODPS cut an SQL task into several tasks, one per stage of its query, if one instance would get a large input.
  * @param planned the plan of the task as a single instance
- * @returns no `stages` if the task is not split
+ * @returns no `stages` if the task is not cut
  */
 export async function cutTask(
   services: Pick<FuxiServices, 'pangu' | 'cutTask'>,

@@ -2,7 +2,7 @@ import { ApplicationFailure } from '@temporalio/activity';
 import type { FuxiCode } from '../../services/fuxi/contract.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
 
-/** A non-retryable failure. The Web UI and clients show its message. */
+/** Creates a non-retryable failure for one of Fuxi's activities to throw. Temporal's Web UI and clients show its message. */
 export function refuse(code: FuxiCode, message: string, options: { cause?: unknown; details?: unknown[] } = {}): ApplicationFailure {
   return ApplicationFailure.create({
     nonRetryable: true,

@@ -19,7 +19,7 @@ const HEARTBEAT_MS = 5_000;
 export interface PlannedFile extends InputFile {
   /** Version of the file at planning time. Readers fail if the path has a different version when they open it. */
   version?: string | undefined;
-  /** Also reveals changes that keep the size and the version, such as writes to a `random` file. */
+  /** Also reveals changes that keep the size and the version, such as writes to a random-access file. */
   changedAtMs?: number | undefined;
   /** The file pattern that matched this file. */
   pattern?: string;
@@ -29,7 +29,7 @@ export interface PlannedFile extends InputFile {
 
 export type InputServices = Pick<FuxiServices, 'pangu' | 'sharedFiles' | 'ossFiles'>;
 
-/** Finds the input files of a task. `withHidden` includes hidden files, which a copy needs to be complete. Failures: InputNotFound. */
+/** Expands a task's file patterns when its job is planned. `withHidden` includes `.*` and `_*` files, for copy tasks. Failures: InputNotFound. */
 export async function findInput(services: InputServices, task: string, sources: FileSource[], withHidden = false): Promise<PlannedFile[]> {
   const files: PlannedFile[] = [];
   for (const { filePattern, splitBytes } of sources) {

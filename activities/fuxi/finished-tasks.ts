@@ -38,7 +38,10 @@ export async function keepFinished(pangu: PanguClient, runId: string, finished?:
   }
 }
 
-/** Moves the finished tasks of the run `from` to the run `runId`. Idempotent. Undefined if none were kept, or if their `digest` differs. */
+/**
+ * Moves the finished tasks of the failed run `from` to its retry `runId`. Idempotent. Undefined if none were kept, or if `digest` (the hash of the
+ * job's task definitions) differs.
+ */
 export async function takeOverFinished(
   pangu: PanguClient,
   { runId, from, digest }: { runId: string; from: string; digest: string },

@@ -208,7 +208,7 @@ async function keepSplits(pangu: PanguClient, directory: string, splits: SplitsF
   return text.length <= SPLITS_TEXT_MAX ? splits : await keepText(pangu, `${directory}/splits`, text);
 }
 
-/** Moves the per-instance facts of a large task into a file, so that the plan of a job with 100 tasks stays below Temporal's payload limit. */
+/** Moves a large task's input sizes and preferred nodes into a file, so that the plan of 100 tasks stays below Temporal's payload limit. */
 async function keepFacts(pangu: PanguClient, directory: string, facts: InstanceFacts): Promise<InstanceFacts & { facts?: string }> {
   if (facts.bytes.length <= INSTANCES_IN_JOB_MAX) return facts;
   return { bytes: [], preferred: [], nodes: [], facts: await keepText(pangu, `${directory}/facts`, JSON.stringify(facts)) };

@@ -14,8 +14,8 @@ interface PlannedQuery {
 }
 
 /**
- * Decides how the input of an SQL task is read, and by how many instances. If the task writes to files, `"auto"` must give one result for the whole
- * input, so a query that is not row by row runs as a single instance.
+ * Part of planning a job: decides how an SQL task reads its input, and with how many instances. If the task writes to files, `"auto"` must give one
+ * result for the whole input, so a query that combines rows, such as an aggregation, runs as a single instance.
  */
 export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task, files: readonly PlannedFile[]): Promise<PlannedQuery> {
   const { program, input, instances } = task;

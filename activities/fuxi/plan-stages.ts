@@ -12,8 +12,8 @@ import { refuse } from './failures.ts';
 import { LOCATED_AT_ONCE, locate } from './find-input.ts';
 
 /**
- * Plans the tasks that run stages of a query. The query already has a plan; this checks that the tasks match it, and finds the nodes that hold the
- * input of each instance. Failures: InvalidJob.
+ * Part of planning a job: plans the tasks that each run one stage of a distributed SQL query. ODPS has written the query's plan to Pangu; this checks
+ * that the tasks match it, and finds the nodes that hold the input of each instance. Failures: InvalidJob.
  */
 export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Promise<Map<string, PlannedTask>> {
   const plans = new Map<string, QueryPlan>();

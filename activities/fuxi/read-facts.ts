@@ -2,7 +2,7 @@ import type { InstanceFacts } from '../../services/fuxi/core/planned-job.ts';
 import { explainPangu } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-/** Reads the input sizes and preferred nodes of some instances of a large task, from the file that the planner wrote. Failures: StorageFailed. */
+/** Reads the input sizes and preferred nodes of some instances of a large task, from the file that plan-job.ts wrote. Failures: StorageFailed. */
 export function createReadFacts({ pangu }: FuxiServices) {
   return async function readFacts({ path, indexes }: { path: string; indexes: number[] }): Promise<InstanceFacts> {
     try {

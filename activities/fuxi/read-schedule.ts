@@ -5,7 +5,7 @@ import { groupsAbove } from '../../services/shennong/core/job-message.ts';
 
 export interface ScheduleServices {
   schedules: {
-    /** Returns undefined if there is no such schedule. `timezone` is the job's time zone, if it has one. */
+    /** Returns a Temporal schedule's fields, or undefined if it does not exist. `timezone` is the job's time zone, if it has one. */
     fieldsOf(scheduleId: string, timezone: string | undefined): Promise<ScheduleFields | undefined>;
     hasStarted(workflowId: string): Promise<boolean>;
   };
@@ -17,7 +17,10 @@ const TEAMS_MS_MAX = 1_000;
 
 export function createScheduleActivities({ schedules, shennong }: ScheduleServices) {
   return {
-    /** Reads the fields that determine a job's date from the schedule that started it. `isUntold`: no team is notified if the job fails. */
+    /**
+     * For a job that a Temporal schedule started: reads the schedule's fields that determine which date the job processes. `isUntold`: no team in
+     * Shennong is responsible for the job's quota group, so nobody is notified if it fails.
+     */
     async readSchedule(request: {
       scheduleId: string;
       timezone?: string | undefined;

@@ -11,7 +11,7 @@ import type { Submitters } from './check-submitter.ts';
 /** Dependencies of Fuxi's activities on the task queue `feitian`. */
 export interface FuxiServices {
   pangu: PanguClient;
-  /** Files outside Pangu. */
+  /** Files in directories that all nodes mount (`file://` paths). */
   sharedFiles: SharedStore;
   ossFiles: ServiceClient<typeof ossFilesService>;
   nuwa: Pick<NuwaClient, 'create' | 'transact'>;

@@ -15,7 +15,7 @@ export interface TaskInputs {
 /** 96 bits make a collision negligible and keep the plan small. */
 const FINGERPRINT_LENGTH = 16;
 
-/** Failures: InputNotFound. */
+/** Finds a task's main input and side inputs (extra files that each instance reads in full), and fingerprints them. Failures: InputNotFound. */
 export async function findTaskInputs(services: InputServices, task: Task): Promise<TaskInputs> {
   const { name, input, program } = task;
   const isCopy = 'operator' in program && program.operator === 'copy';
@@ -34,7 +34,7 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
   return { files, sideInputs, fingerprints: Object.fromEntries(fingerprints) };
 }
 
-/** The archive `programs` is left out: its name is the hash of its content. */
+/** The files in Pangu that hold a task's code. The uploaded archive `programs` is left out, because its name is the hash of its content. */
 function programFiles({ program, package: archive, image }: Task): string[] {
   const module = 'module' in program && program.module.startsWith('pangu://') ? program.module.split('#')[0] : undefined;
   return [archive, image, module].filter((path) => path !== undefined);

@@ -1,6 +1,6 @@
 /**
- * Runs `work` on each item, `width` at a time, and yields the results in the order of completion. After the first error, or when the caller stops iterating,
- * it aborts `ending` and waits for the running calls.
+ * Runs `work` on each item, at most `width` calls at a time, and yields the results in the order of completion. After the first error, or when the
+ * caller stops iterating, it aborts the controller `ending`, which `work` should observe, and waits for the running calls.
  */
 export async function* asCompleted<T, R>(
   items: AsyncIterable<T> | Iterable<T>,

@@ -9,7 +9,7 @@ export interface BackoffOptions {
   factor?: number;
 }
 
-/** Delay before retry number `attempt`, starting at 1. It grows exponentially. A random half of it spreads out callers that fail at the same time. */
+/** Delay before retry number `attempt`, from 1. It grows exponentially; half of it is jitter, to spread out callers that fail together. */
 export function backoffMs(attempt: number, random: Random, options: BackoffOptions = {}): number {
   const { firstMs = 50, maxMs = 5_000, factor = 2 } = options;
   const ceiling = Math.min(maxMs, firstMs * factor ** Math.max(0, attempt - 1));

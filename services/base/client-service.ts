@@ -2,8 +2,8 @@ import { counter, gauge, histogram } from './declare-metric.ts';
 import type { MetricSpecs } from './metrics.ts';
 
 /**
- * Describes a service that external clients use to store resources, such as buckets. Its metrics, dashboard and alerts are generated from this
- * declaration (dashboards/client-service.ts).
+ * Describes a service, such as OSS, in which external clients store resources, such as buckets. Its metrics, dashboard and alerts are generated from
+ * this declaration (dashboards/client-service.ts).
  */
 export interface ClientService<Thing extends string = string> {
   /** Used in metric names. */

@@ -49,7 +49,7 @@ export function cronCalendars(cron: Cron, year: number): CronCalendars {
   return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, late);
 }
 
-/** Like `cronCalendars`, for a schedule whose times stand for periods of data, so that no two runs may be merged (cron-changes.ts). */
+/** Like `cronCalendars`, for a schedule in which each run processes one period of data, so that no two runs may be merged (cron-changes.ts). */
 export function periodCalendars(cron: Cron, year: number): CronCalendars & { intervals?: Interval[] } {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const inUtc = changes.every(isWholeHours) && hourlyInUtc(cron, changes);
@@ -76,7 +76,10 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
   return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
 }
 
-/** `changing`: the clock changes whose repeated times are skipped. `late`: the changes that get a catch-up run at their end. */
+/**
+ * Builds the calendars in local time. `deduplicated`: the clock changes whose repeated times are excluded. `caughtUp`: those that get a catch-up run
+ * at their end.
+ */
 function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };

@@ -1,7 +1,7 @@
 /**
- * Computes the runs of a schedule around a clock change, when each scheduled time stands for a period of data. Every existing local time gets exactly
- * one run, even if it occurs twice. Skipped local times share one run, unless the schedule is hourly around the change, because an hour that does not
- * exist has no data. Local times are encoded as if they were UTC timestamps.
+ * Computes the runs of a cron schedule around a clock change (daylight saving time), when each run processes one period of data. Every existing local
+ * time gets exactly one run, even if it occurs twice. Skipped local times share one catch-up run, unless the schedule is hourly around the change,
+ * because an hour that does not exist has no data. Local times are encoded as if they were UTC timestamps.
  */
 
 import type { ClockChange } from './clock-changes.ts';
@@ -32,7 +32,7 @@ export function timesWithin(cron: Cron, { fromMs, untilMs }: ClockChange): numbe
 /** End of the skipped or repeated times, in UTC. */
 export const endOf = ({ untilMs, offsetMs }: ClockChange): number => untilMs - offsetMs;
 
-/** Not true everywhere: clocks change by half an hour on Lord Howe Island, and at 02:45 on the Chatham Islands. */
+/** False for a few time zones: clocks change by half an hour on Lord Howe Island, and at 02:45 on the Chatham Islands. */
 export const isWholeHours = ({ fromMs, untilMs }: ClockChange): boolean => fromMs % HOUR_MS === 0 && untilMs % HOUR_MS === 0;
 
 const isOneWholeHour = (change: ClockChange): boolean => isWholeHours(change) && change.untilMs - change.fromMs === HOUR_MS;
@@ -62,7 +62,7 @@ export function unreliableTimes(change: ClockChange): ClockChange {
   return { ...change, fromMs, untilMs };
 }
 
-/** The runs for the times that are missing or unreliable. */
+/** The runs to start explicitly for the scheduled times that a clock change skips, or that Temporal gets wrong (`unreliableTimes`). */
 export function runsOfChange(cron: Cron, change: ClockChange): ChangeRun[] {
   const times = timesWithin(cron, unreliableTimes(change));
   if (times.length === 0) return [];
