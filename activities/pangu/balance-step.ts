@@ -17,9 +17,8 @@ interface BalanceRequest extends Omit<StepRequest, 'bytesPerSecond'> {
 }
 
 /**
- * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page and plans moves for each page; the
- * next page is read when no replica of the current one can move. The balance is done after the last page. Under-replicated chunks are not moved,
- * because a repair will copy them.
+ * One step of rebalancing, which makes all nodes equally full. Lists the replicas of overfull nodes page by page and plans moves for each page, until
+ * none of its replicas can move. The balance is done after the last page. Under-replicated ("lacking") chunks are left to repair.
  */
 export function createBalanceStep({ panguMaster }: PanguServices) {
   return async function balanceStep(request: BalanceRequest): Promise<WorkStep> {

@@ -20,7 +20,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
     const { node, stepMs, sealAfterMs } = request;
     const bytesPerSecond = request.bytesPerSecond ?? (await panguMaster.healingSettings({})).repairBytesPerSecond;
 
-    /** One pass over all replicas on the node. */
+    /** One pass over all replicas on the node. `waiting` counts those that could not move, by reason. */
     const round = async (step: Stepping) => {
       const waiting = new Map<string, number>();
       let moved = 0;

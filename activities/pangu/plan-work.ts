@@ -5,10 +5,10 @@ import type { ChunkServerState } from '../../services/pangu/master-contract.ts';
 import type { WorkKind, WorkNode, WorkPlan } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
 
-/** Maximum number of under-replicated chunks to list. The plan's `byCopies` counts only these. */
+/** Maximum number of under-replicated ("lacking") chunks to list. The plan's `byCopies` (chunks by live replica count) covers only these. */
 const LIST_LIMIT = 10_000;
 
-/** Examines the cluster and returns a plan before anything is changed. Refuses work that can't be completed, with the reason. */
+/** Plans a repair, rebalance or drain of Pangu's replicas, without changing anything. Refuses work that can't be completed, with the reason. */
 export function createPlanWork({ panguMaster }: PanguServices) {
   return async function planWork({ kind, nodes }: { kind: WorkKind; nodes: string[] }): Promise<WorkPlan> {
     const { servers, replicasMax, replicasMaxPath } = await panguMaster.servers({});

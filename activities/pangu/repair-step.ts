@@ -4,7 +4,7 @@ import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
 import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
 
-/** Number of under-replicated chunks listed at a time. */
+/** Number of under-replicated ("lacking") chunks listed at a time. */
 const LIST_LIMIT = 1_000;
 /** Duration of the repair claim, during which the masters' control loop copies nothing. It is renewed every 20 s. */
 export const CLAIM_MS = 60_000;

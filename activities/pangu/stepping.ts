@@ -3,8 +3,8 @@ import { Pace, ratePerCopy } from '../../services/pangu/core/pace.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 
 /**
- * Shared by the steps of repair, balance and drain: heartbeats, a time limit and a rate limit. A step may be told to stop, because of a pause, a new rate or
- * a cancellation. It then starts nothing new, waits for running copies and returns its counts, so everything that was copied is counted.
+ * Gives one step (activity call) of a repair, balance or drain its heartbeats, time limit and rate limit. When a pause, a new rate or a cancellation
+ * stops the step, it starts nothing new, waits for running copies and returns its counts, so every copy is counted.
  */
 export interface Stepping {
   /** Whether the step may start more work: it has time left and is not cancelled. */

@@ -9,7 +9,7 @@ export const ADMIN_PATH = { operation: 'admin', on: resourceOfPath } as const;
 export const ADMIN = { operation: 'admin', on: wholeOf('pangu') } as const;
 /** Only masters and chunk servers. */
 export const PEER = { operation: 'peer', on: wholeOf('pangu') } as const;
-/** The request names a file or chunk by its id. The master looks up the path and checks the permission for it (master/access/file-access.ts). */
+/** The caller only has to be authenticated. The master then checks its permission on the path of the file or chunk (master/access/file-access.ts). */
 export const BY_FILE_ID = 'identified';
-/** A chunk server does not know a chunk's file, so callers need a ticket (chunk/permission.ts). */
+/** A chunk server knows no paths, so it checks the caller's ticket, a master's signed permission for the chunk (chunk/permission.ts). */
 export const WITH_TICKET = 'identified';

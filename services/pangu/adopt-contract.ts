@@ -12,7 +12,7 @@ const nodesSchema = z.array(nodeSchema).min(1).max(4096);
 export const adoptMethods = {
   /**
    * Lists a node's chunk files that have no row in the database, ordered by id, after `after`. Leftovers of files that the database knows are not
-   * listed: the sweep deletes those. Errors: EIO (the node's chunk server is down).
+   * listed: the masters' periodic cleanup deletes those. Errors: EIO (the node's chunk server is down).
    */
   unknownChunks: idempotentMethod({
     request: z.object({ node: nodeSchema, after: idSchema.optional(), limit: z.int().min(1).max(HEADERS_MAX) }),

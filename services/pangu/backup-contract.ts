@@ -35,9 +35,9 @@ export const backupMethods = {
       kind: z.enum(FILE_KINDS).optional(),
       /** How many bytes are safe to read; for a log's open chunk, all acknowledged records. Absent if the file is removed. */
       length: bytesSchema.optional(),
-      /** The version of a chunk. Only chunks of `random` files have one. */
+      /** Raised by a master when the chunk's replicas change. Only chunks of random-access files have one. */
       version: z.int(),
-      /** The stamp (write counter) that a replica of a `random` file must have. */
+      /** The stamp (write sequence number) that a replica of a random-access file must have reached. */
       stamp: z.int().optional(),
       /** Valid replicas come first. */
       replicas: z.array(replicaSchema),

@@ -26,9 +26,9 @@ export const CHUNK_CODES = [
   'NoTicket', // the caller has no valid ticket for this chunk; masters issue tickets
   'Draining', // the server is being drained and takes no new chunks
   'SourceFailed', // the source server did not return the bytes; details.node, details.cause (its code)
-  'StaleVersion', // chunk of a random file: the caller and this server have different versions, so one of them missed a change; details.version
-  'Copying', // chunk of a random file: it is shared with a clone, and the copy before its first change is not finished yet
-  'WrongStorage', // a disk belongs to another storage than the caller's database, or has seen a newer state of it; nothing is deleted
+  'StaleVersion', // chunk of a random-access file: the caller or this server missed a change of its version; details.version
+  'Copying', // chunk of a random-access file: it is shared with a clone, and its copy-on-write is not finished yet
+  'WrongStorage', // a disk belongs to another database than the caller's, or has seen a newer state of it; nothing is deleted
   'ChainBroken', // the bytes are stored here, but a later server in the chain failed; details.node, details.cause (its code)
 ] as const;
 export type ChunkCode = (typeof CHUNK_CODES)[number];
@@ -47,10 +47,10 @@ export const DELETE_MAX = 1_000;
 export const INSPECT_MAX = 2_000;
 export const CHUNK_SERVICE = 'pangu-chunk';
 
-/** CRC32C of each piece of an attachment. Pieces end where blocks of the chunk end. */
+/** CRC32C of each piece of the RPC's binary attachment, which is cut at the chunk's block boundaries. */
 const crcsSchema = z.array(crcSchema).max(READ_BYTES_MAX / BLOCK_BYTES + 1);
 
-/** The offset of the records of a log writer's last executed call in this chunk. It tells a writer that got no reply whether the call ran. */
+/** Where the records of a log writer's last executed call begin in this chunk. It tells a writer that got no reply whether the call ran. */
 export const logMarkSchema = z.object({
   writer: idSchema,
   /** The writer's own call counter. */
@@ -62,7 +62,7 @@ export type LogMark = z.infer<typeof logMarkSchema>;
 
 const diskMarkSchema = z.object({
   disk: z.string(),
-  /** The storage mark that the disk had before this call. */
+  /** The storage mark (a database's id and generation) that the disk had before this call. */
   before: storageMarkSchema.optional(),
   /** Whether the disk accepted the new mark. */
   marked: z.boolean(),
@@ -115,7 +115,7 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
         length: offsetSchema.optional(),
         durable: z.boolean(),
         ticket: ticketSchema,
-        /** Set for a log's chunk once a master has stored the writers' marks, so that this server may drop them. */
+        /** Set for a log's chunk once a master has stored the writers' last calls (`logMarkSchema`), so that this server may drop them. */
         forget: z.boolean().optional(),
       }),
       response: z.object({ length: z.int(), marks: z.array(logMarkSchema).optional(), ...endFields }),
@@ -186,15 +186,15 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
       response: z.object({ place: z.object({ path: z.string(), dataOffset: z.int() }).optional() }),
       access: WITH_TICKET,
     }),
-    /** Reads the first `length` bytes from disk and verifies their checksums. A chunk of a random file must also have `stampMin`. */
+    /** Reads the first `length` bytes from disk and verifies their checksums. A chunk of a random-access file must also have reached `stampMin`. */
     verify: idempotentMethod({
       request: z.object({ node: nodeSchema, chunk: idSchema, length: offsetSchema, stampMin: stampSchema }),
       access: PEER,
     }),
     /**
-     * Checks many replicas without reading their data: each must have a file with a valid header and at least `length` bytes. Chunks of random
-     * files have no recorded length; they must match their own header, and have the given `version` and `stampMin`. The reply lists only replicas with a problem, with the code that `verify`
-     * would fail with.
+     * Checks many replicas without reading their data: each must have a file with a valid header and at least `length` bytes. Chunks of random-access
+     * files have no recorded length; they must match their own header, and have the given `version` and `stampMin`. The reply lists only replicas
+     * with a problem, with the code that `verify` would fail with.
      */
     inspect: idempotentMethod({
       request: z.object({
@@ -224,14 +224,14 @@ export const chunkServerService = defineService(CHUNK_SERVICE, {
     }),
     ...logChunkMethods,
     /**
-     * Writes the storage's current mark to the disks, and returns which disks belong to another storage or have seen a newer state
-     * (core/storage-mark.ts).
+     * Writes the database's id and generation (core/storage-mark.ts) to the disks, and returns which of them belong to another database or have seen
+     * a newer generation.
      */
     mark: idempotentMethod({
       request: z.object({
         node: nodeSchema,
         mark: storageMarkSchema,
-        /** Disks that take the mark even if they have the mark of another storage. */
+        /** Disks that take the mark even if they have the mark of another database. */
         claim: z.array(z.string()).default([]),
       }),
       response: z.object({ disks: z.array(diskMarkSchema) }),

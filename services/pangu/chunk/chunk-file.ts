@@ -21,8 +21,8 @@ export type Finish = 'none' | 'sync' | 'seal';
 type SyncDirectory = () => Promise<void>;
 
 /**
- * One chunk: its file and its state in memory (see core/chunk-format.ts for the layout). Invariants:
- *
+ * One chunk's file and its state in memory. The file has records (two header slots with the length and the sealed flag), block checksums and data
+ * (core/chunk-format.ts). Invariants:
  * - protected (bytes in the last synced record) ≤ length (written and verified) ≤ accepted (queued) ≤ capacity
  * - Appends are accepted in order of offset and written one after another. Reads run in parallel, up to `length`.
  * - After a failed write no more appends are possible, but the chunk can still be sealed at its length.
@@ -32,7 +32,7 @@ export class ChunkFile {
   readonly chunk: string;
   readonly capacityBytes: number;
   readonly #disk: DiskCalls;
-  /** For a log's chunk, the index of which bytes belong to which records. */
+  /** For a chunk of a log file, the index of which bytes belong to which writers' calls. */
   readonly log: LogRegion;
   readonly #fd: number;
   readonly #dataOffset: number;
@@ -182,7 +182,7 @@ export class ChunkFile {
     this.#lost ??= error;
   }
 
-  /** Removes the log region of a sealed chunk, once a master has stored the writers' marks. */
+  /** Removes the log index of a sealed chunk, once a master has stored each writer's last call. */
   dropLog(): Promise<void> {
     return this.#enqueue(async () => {
       if (this.#sealed) await this.log.drop(this.#dataOffset + this.#length);
@@ -330,7 +330,7 @@ export class ChunkFile {
     await this.#writeRecord(true, false);
   }
 
-  /** Truncates the log after the last frame that is valid and has valid data. */
+  /** Truncates a log's chunk after the last frame (the index entry of one batch) that is valid and has valid data. */
   async #recoverLog(): Promise<void> {
     const { length, tailCrc, wasCut } = await this.log.verify(this.#dataOffset, this.#table);
     this.#completeness = wasCut ? 'cut' : 'synced';

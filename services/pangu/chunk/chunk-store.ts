@@ -101,7 +101,7 @@ export class ChunkStore {
         try {
           return await this.#find(chunk);
         } catch (error) {
-          // If the chunk was not found because a disk is unavailable, create it here: had it been started on that disk, the cache would say so.
+          // If the chunk was not found because a disk is unavailable, create it here: had it been started there, `disks.isKnown` would say so.
           const elsewhere = hasCode(error, 'DiskFailed') && this.disks.isIncomplete && !this.disks.isKnown(chunk);
           if (!hasCode(error, 'NoChunk') && !elsewhere) throw error;
         }
@@ -163,7 +163,7 @@ export class ChunkStore {
   ): Promise<T | undefined> {
     return this.use(chunk, async ({ sealed, length, log }) => {
       const entry = this.#entries.get(chunk);
-      // Do not move a chunk with a log region: log records that no master has stored yet would be lost.
+      // Do not move a chunk that still has its log index: the writers' last calls, which no master has stored yet, would be lost.
       if (!sealed || !entry || (await log.exists())) return undefined;
       const { file, disk } = await entry.open;
       const switchTo = (to: ChunkDisk): boolean => {
@@ -294,7 +294,7 @@ function* laterThan(after: string, lists: readonly string[][]): Iterable<string>
   for (const names of lists) for (const name of names) if (name > after) yield name;
 }
 
-/** Ignores the error if the disk has failed: a failed disk restores nothing. */
+/** Ignores the error if the disk has failed: a deleted chunk cannot come back from a failed disk. */
 function ignoreIfFailed(disk: ChunkDisk): (error: unknown) => boolean {
   return (error) => {
     if (disk.failed) return false;

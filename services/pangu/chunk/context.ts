@@ -8,10 +8,10 @@ import type { Logs } from './log/logs.ts';
 import type { ChunkPermission } from './permission.ts';
 import type { RandomStore } from './random/random-store.ts';
 
-/** Attributes of this server in its registration. */
+/** What this chunk server publishes about itself in its Nuwa registration, such as its free space. */
 export type Attributes = Record<string, number | boolean | string>;
 
-/** Shared by all operations of a chunk server. */
+/** Shared by all operations of a chunk server. `store` holds ordinary and log chunks, `random` those of random-access files. */
 export interface ChunkServerContext {
   readonly node: string;
   readonly store: ChunkStore;

@@ -1,3 +1,7 @@
+/**
+ * Moves chunks from fuller disks of a chunk server to emptier ones, and off a disk that is being retired, until core/disk-balance.ts finds the disks
+ * balanced. It is slow on purpose: nothing is at risk, and each moved byte takes disk time from other requests.
+ */
 import { opendir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
@@ -9,10 +13,6 @@ import type { ChunkStore } from '../chunk-store.ts';
 import type { ChunkDisk } from '../disks/chunk-disk.ts';
 import { createPace, moveChunk, type Pace } from '../disks/move-chunk.ts';
 
-/**
- * Moves chunks from fuller disks of this server to emptier ones, and from a retiring disk to all others, until core/disk-balance.ts finds the
- * disks balanced. It is slow on purpose: nothing is at risk, and each moved byte takes disk time from other requests.
- */
 export interface BalanceDisksOptions {
   /** @default 60_000 */
   intervalMs?: number;
@@ -49,7 +49,7 @@ function balanceDisk(disk: ChunkDisk): Parameters<typeof planDiskMove>[0][number
   return { id, state: disk.retiring ? 'retiring' : 'healthy', device, freeBytes, totalBytes };
 }
 
-/** @returns the number of moved chunks */
+/** Moves up to `BATCH` chunks between two disks, and returns how many it moved. */
 async function moveSome(store: ChunkStore, { from, to, bytesMax }: DiskMove, pace: Pace, log: Logger): Promise<number> {
   const byId = new Map(store.disks.usable.map((disk) => [disk.id, disk]));
   const [source, target] = [byId.get(from), byId.get(to)];

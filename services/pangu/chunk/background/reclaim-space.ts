@@ -14,12 +14,12 @@ const CHECK_MS = 2_000;
 /** The check interval grows in proportion to the free space, up to this limit. */
 const CHECK_MS_MAX = 30_000;
 
-/** When a disk is nearly full, deletes quarantined chunks before they expire, oldest first. */
+/** When a disk is nearly full, deletes quarantined chunks (unknown to the database, and kept for a while as a precaution) early, oldest first. */
 export function startReclaimingSpace(context: { store: ChunkStore; random: RandomStore; clock: Clock; log: Logger }): Loop {
   return startLoop({ name: 'quarantine', intervalMs: CHECK_MS, ...context, round: () => reclaimSpace(context) });
 }
 
-/** @returns the time until the next check */
+/** One check of all disks. `random` is the store for chunks of random-access files. Returns the time until the next check. */
 export async function reclaimSpace({ store, random, log }: { store: ChunkStore; random: RandomStore; log: Logger }): Promise<number> {
   let pauseMs = CHECK_MS_MAX;
   for (const { directory, quarantine } of quarantinesOf(store, random)) {

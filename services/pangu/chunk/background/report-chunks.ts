@@ -1,3 +1,9 @@
+/**
+ * Compares, page by page, the replicas that the database records for this chunk server with its disks, and reports missing ones: at startup, after a
+ * disk failure, and at intervals. Masters drop these replicas and create new ones elsewhere.
+ * The server fetches the rows instead of sending a list of its chunks. So each page is a query by key, its reply fits in a message, and nothing is
+ * kept in memory: a million chunks cost a million file lookups, spread over 15 minutes. Masters find chunks that have no row themselves (`list`).
+ */
 import type { Clock } from '../../../base/clock.ts';
 import type { Logger } from '../../../base/log.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
@@ -5,14 +11,6 @@ import type { ServiceClient } from '../../../kuafu/contract.ts';
 import type { MasterContract } from '../../master-contract.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 
-/**
- * Compares, page by page, the replicas that the database records for this server with its disks, and reports missing ones: at startup, after a disk
- * failure, and at intervals. Masters drop these replicas and create new ones elsewhere.
- *
- * The server fetches the rows instead of sending a list of its chunks. So each page is a query by key, its reply fits in a message, and nothing is
- * kept in memory: a million chunks cost a million file lookups, spread over a quarter of an hour. Masters find chunks that have no row themselves
- * (`list`).
- */
 export interface ReportChunksOptions {
   /** @default 1_800_000 */
   intervalMs?: number;

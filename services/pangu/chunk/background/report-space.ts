@@ -6,7 +6,7 @@ import type { ChunkStore } from '../chunk-store.ts';
 import type { Attributes, ChunkServerContext } from '../context.ts';
 import type { RandomStore } from '../random/random-store.ts';
 
-/** Interval between measurements. Placement only needs approximate numbers, and each report wakes every master. */
+/** Interval between measurements. Replica placement only needs approximate numbers, and each report wakes every master. */
 const REPORT_MS = 3_000;
 const CHANGE_MIN = 0.01;
 /** Smallest reported change of a disk's queue length. It only shifts the probabilities of placement, so only large differences matter. */
@@ -14,7 +14,7 @@ const BUSY_CHANGE_MIN = 4;
 
 type Stores = { store: ChunkStore; random: Pick<RandomStore, 'freeBytes'> };
 
-/** Disk space as reported in the server's registration. If the space of a disk cannot be determined, it counts as full. */
+/** Disk space for the chunk server's registration in Nuwa. `random` stores chunks of random-access files. An unmeasurable disk counts as full. */
 export async function spaceAttributes({ store: { disks }, random }: Stores) {
   const randomFreeBytes = await random.freeBytes().catch(() => 0);
   return { ...disks.space, randomFreeBytes, disks: disksToText(disks.measured) } satisfies Attributes;

@@ -1,3 +1,10 @@
+/**
+ * Data on disks can decay unnoticed, until the other replicas are lost too. So each chunk server continuously reads all its chunks, slowly enough
+ * that readers do not notice, and reports damaged ones. A master verifies the damage, finds a good replica, and replaces the bad one.
+ * A round goes through the chunks by id from a random position, so that a server that restarts often does not always check the same ones. Open chunks
+ * are read up to their current length, because the last chunk of an idle log stays open. Chunks of random-access files (the store `random`) are never
+ * sealed and come at the end of a round.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/log.ts';
@@ -10,15 +17,6 @@ import { PANGU_SCRUB_METRICS } from '../../metrics.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 import type { RandomStore } from '../random/random-store.ts';
 
-/**
- * Data on disks can decay unnoticed. If a replica is not read for months, its damage may be found only when the other replicas are lost. So each
- * chunk server continuously reads all its chunks, slowly enough that readers do not notice, and reports damaged ones to the masters. A master
- * verifies the damage, finds a good replica, drops the bad one and creates a new one.
- *
- * A round goes through the chunks ordered by id and starts at a random position, so that a server that restarts often does not always check the same
- * ones. Open chunks are read up to their current length, because the last chunk of an idle log stays open. Chunks of random files are never sealed
- * and come at the end of a round.
- */
 export interface ScrubOptions {
   /** Read rate; 4 MiB/s read 4 TiB in twelve days. @default 4 MiB */
   bytesPerSecond?: number;
