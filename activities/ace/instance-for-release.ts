@@ -2,8 +2,8 @@ import { shellLine } from '../../services/ace/core/dockerfile.ts';
 import type { Application, Instance } from '../../services/dayu/contract.ts';
 
 /**
- * Finds a healthy instance that has the app's newest secrets, so that the release command can run beside it. Undefined if the app has no secrets.
- * With outdated secrets, the command could change a different database than the app uses.
+ * Finds a healthy instance with the app's newest secrets, so that the Procfile's `release` command can run beside it. Undefined if the app has no
+ * secrets. With outdated secrets, the command could change a different database than the app uses.
  */
 export async function instanceForRelease(
   { application, placements, configuration }: Application,

@@ -5,7 +5,7 @@ import { packagePath } from '../../services/dayu/contract.ts';
 import { explainDayu } from '../dayu/failures.ts';
 import type { DayuServices } from '../dayu/services.ts';
 
-/** Plans the job for one run of a scheduled command, with the app's current version and variables. */
+/** Activity that plans the job for one scheduled run of an app's command (`aceCron`), with the app's current version and variables. */
 export function createPlanCron({ dayuMaster }: DayuServices) {
   return async function planCron(cron: Cron): Promise<object> {
     try {

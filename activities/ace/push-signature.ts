@@ -8,7 +8,7 @@ import { refuse } from '../fuxi/failures.ts';
 import { assertPermitted, type RequiredPermission, signerOf } from '../signed-by.ts';
 import type { AceServices } from './services.ts';
 
-/** Domain separation: jobs and connections use other bindings, so their signatures are not valid for a push. */
+/** Separates the signatures of pushes (`feitian app push`) from those of jobs and connections, which use other bindings. */
 const BINDING = createHash('sha256').update('feitian push 1').digest();
 
 function challengeOf(cluster: string, { pusher: _, ...signedFields }: Push, expires: number): Challenge {
@@ -16,6 +16,7 @@ function challengeOf(cluster: string, { pusher: _, ...signedFields }: Push, expi
   return { cluster, nonce: createHash('sha256').update(text).digest(), binding: BINDING };
 }
 
+/** Signs the input of `acePush` with the user's identity, so that its activities can check who pushed. */
 export function signedPush(identity: Pick<Identity, 'present'>, push: Push): Push {
   const expires = Math.floor((Date.now() + STATEMENT_MS) / 1000);
   const { token, proof } = identity.present(challengeOf(push.cluster, push, expires));

@@ -1,4 +1,4 @@
-/** Two activities turn the output of a build into a Dayu release. Each can be retried if its worker dies. */
+/** Two activities turn the output of an app's build job into a Dayu release: one hashes the package, one registers it. Both can be retried. */
 import { createHash } from 'node:crypto';
 import { ApplicationFailure } from '@temporalio/activity';
 import type { BuiltPackage, Push } from '../../services/ace/contract.ts';

@@ -25,7 +25,7 @@ interface Released {
   digest: string;
 }
 
-/** A job, or the instance beside which the command has to run. */
+/** Where the release command runs: in a job, or beside a running instance. */
 export type ReleasePlan = { job: object } | { instance: string; node: string };
 
 /** A node that does not list its instances in this time is skipped. */

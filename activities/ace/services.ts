@@ -5,7 +5,7 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { DayuServices } from '../dayu/services.ts';
 import type { Submitters } from '../fuxi/check-submitter.ts';
 
-/** Dependencies of the activities for web apps. */
+/** Dependencies of ACE's activities. A push is one run of `feitian app push`, which builds and deploys a new version of a web app. */
 export interface AceServices extends Pick<DayuServices, 'dayuMaster'> {
   pangu: PanguClient;
   dayuAgent(node: string): Pick<ServiceClient<typeof dayuAgentService>, 'instances' | 'exec'>;

@@ -22,7 +22,7 @@ const LOCK_PATH = '/pangu/backup/running';
 const LOCK_RETRY_MS = 1_000;
 
 /**
- * Opens the store and starts the backup set of one workflow run. Only one backup of a cluster runs at a time: the chunks of an unfinished set are not
+ * Opens the store and starts a backup set (one backup of the whole cluster). Only one backup runs at a time: the chunks of an unfinished set are not
  * referenced yet, so another run that removes old sets would delete them as garbage. Unfinished sets of earlier runs are removed here.
  */
 export function createBeginBackup({ backupSources, isRunning, nuwa }: BackupServices) {

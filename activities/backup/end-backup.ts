@@ -19,12 +19,12 @@ import type { BackupServices } from './services.ts';
 interface EndRequest {
   to: string;
   set: string;
-  /** Whether chunks were copied. */
+  /** Whether the chunks of Pangu's files were copied. */
   files: boolean;
   keep?: number | undefined;
 }
 
-/** Writes the manifest, which completes the set, and then removes the oldest sets beyond `keep`. */
+/** Last step of a backup: writes the manifest, which completes the backup set (`set` is its id), then removes the oldest sets beyond `keep`. */
 export function createEndBackup(services: BackupServices) {
   return async function endBackup({ to, set, files, keep }: EndRequest): Promise<{ removed: string[] }> {
     return await withHeartbeats(async (beat) => {
@@ -61,7 +61,7 @@ async function copiedFiles(store: BackupStore, set: string): Promise<FilesPart> 
   return all;
 }
 
-/** Validates the manifest. A successful activity wrote the record of each part, so a missing record must have been deleted since. */
+/** Validates the manifest. Each part of the backup (Postgres, Nuwa, …) was recorded when it was saved, so a missing record was deleted since. */
 function asManifest(value: unknown): Manifest {
   const parsed = manifestSchema.safeParse(value);
   if (parsed.success) return parsed.data;

@@ -4,8 +4,8 @@ import { FIXABLE } from '../../services/backup/contract.ts';
 import { reasonOf } from '../../services/base/errors.ts';
 
 /**
- * Converts an error to a non-retryable failure, so that the workflow sees it at once instead of Temporal retrying silently. The workflow shows the
- * reason and retries itself, unless the error is permanent (for example, the directory contains other data).
+ * Converts a backup activity's error to a non-retryable failure, so that the workflow sees it at once instead of Temporal retrying silently. The
+ * workflow shows the reason and retries itself, unless the error is permanent. `PlaceFailed` (store full or unreachable) is not.
  */
 export function explainBackup(error: unknown): unknown {
   if (error instanceof ApplicationFailure || error instanceof CancelledFailure) return error;

@@ -1,9 +1,9 @@
 import type { BackupServices } from './services.ts';
 
-/** Duration of a hold on deletions. Longer than any step, and than the interval at which a paused backup renews the hold. */
+/** Duration of a hold, during which Pangu keeps deleted chunks. Longer than any backup step, and than a paused backup's renewal interval. */
 export const HOLD_MS = 3_600_000;
 
-/** Name under which Pangu's masters record the hold of a backup set. */
+/** Name under which Pangu's masters record the hold of a backup. `set` is the backup's id. */
 export const holderOf = (set: string): string => `backup ${set}`;
 
 /** Keeps the chunks of deleted files on disk while a backup needs them. `forMs: 0` releases them. */

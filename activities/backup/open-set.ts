@@ -5,8 +5,9 @@ import { begunFile, manifestFile, OWNER_FILE } from '../../services/backup/core/
 import type { BackupServices } from './services.ts';
 
 /**
- * Opens the store of an unfinished set. Errors: PlaceFailed, NotStored if the set was deleted, and RESTORED. A backup saves Temporal's database while
- * its own workflow is running, so that workflow also resumes in a cluster restored from the backup; RESTORED tells it to stop.
+ * Opens the store at `to` for the unfinished backup with the id `set`. Errors: PlaceFailed (store unavailable), NotStored (backup deleted), RESTORED.
+ * A backup saves Temporal's database while its own workflow is running, so that workflow also resumes in a cluster restored from the backup; RESTORED
+ * tells it to stop.
  */
 export async function openSet({ backupSources }: Pick<BackupServices, 'backupSources'>, to: string, set: string): Promise<BackupStore> {
   const store = openStore(to);

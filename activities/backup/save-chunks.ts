@@ -20,8 +20,8 @@ export interface ChunksRequest {
 }
 
 /**
- * One step of copying the chunks that the saved tables reference. Chunks that an earlier backup stored are not copied again. The step's record is
- * stored under its start position, so a retry replaces it. After a cancellation, partly copied chunks remain, and the next step resumes them.
+ * One step of copying to the store `to` the Pangu chunks that backup `set` references, except those that an earlier backup stored. The step's record
+ * is stored under its start position, so a retry replaces it. The next step resumes chunks that a cancellation left partly copied.
  */
 export function createSaveChunks(services: BackupServices) {
   return async function saveChunks({ to, set, position, stepMs, bytesPerSecond }: ChunksRequest): Promise<ChunksStep> {

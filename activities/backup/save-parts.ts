@@ -18,7 +18,7 @@ interface SaveRequest {
 
 type SavedParts = { [Part in keyof Parts]?: SavedPart };
 
-/** Saves the parts of a set that belong to one step, and records them. Parts that are already recorded are not saved again. */
+/** Saves and records one step's parts (Temporal, Postgres, Nuwa or configuration) of the backup `set`. Recorded parts are not saved again. */
 export function createSaveParts(services: BackupServices) {
   return async function saveParts({ to, set, step, files }: SaveRequest): Promise<SavedParts> {
     return await withHeartbeats(async () => {

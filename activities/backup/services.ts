@@ -11,17 +11,17 @@ export interface BackupServices {
   panguMaster: ServiceClient<MasterContract>;
   /** Makes the RDS databases archive their newest WAL. */
   flushDatabaseLogs(): Promise<void>;
-  /** Runs `readTables` while the disks of ECS guests have frozen clones. */
+  /** Runs `readTables` while the disks of ECS guests have point-in-time clones. `set` is the backup's id. */
   withClonedDisks<T>(set: string, readTables: () => Promise<T>): Promise<T>;
   isRunning(workflowId: string, runId: string): Promise<boolean>;
 }
 
-/** The cluster-specific functions that a backup reads its parts through. */
+/** Reads the parts of a backup (Temporal, Postgres, Nuwa, configuration) from this cluster. Implemented in infra/backup. */
 export interface BackupSources {
   readonly cluster: string;
   /** The id of the cluster's storage. */
   storage(): Promise<string>;
-  /** The set that this cluster was restored from, if any. */
+  /** The id of the backup that this cluster was restored from, if any. */
   restoredFrom(): Promise<string | undefined>;
   /** One function per step, which saves the parts of that step. An interrupted function is called again. */
   readonly save: { readonly [Step in SaveStep]: (target: PartTarget) => Promise<Pick<Parts, (typeof SAVE_STEPS)[Step][number]>> };

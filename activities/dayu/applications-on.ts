@@ -11,7 +11,7 @@ interface Request {
   untilFree?: boolean;
 }
 
-/** The applications that are assigned to a node. */
+/** Activity that lists the applications assigned to a node, so that a shrink can move them off it. */
 export function createApplicationsOn({ dayuMaster, isRunning }: Pick<DayuServices, 'dayuMaster'> & Pick<NodeServices, 'isRunning'>) {
   const read = async (node: string): Promise<Application[]> => {
     const { applications } = await dayuMaster.applications({});

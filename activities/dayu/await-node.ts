@@ -41,13 +41,11 @@ export function createAwaitNodeGone({ nuwa }: Pick<NodeServices, 'nuwa'>) {
 
 const NODE_SERVICES = [CHUNK_SERVICE, TUBO_SERVICE];
 
-/** The services of a node that are registered. */
 async function registeredOn(nuwa: NuwaClient, node: string): Promise<string[]> {
   const registered = await Promise.all(NODE_SERVICES.map((service) => isRegistered(nuwa, service, node)));
   return NODE_SERVICES.filter((_, i) => registered[i]);
 }
 
-/** The services of a node that are not registered. */
 async function missingOn(nuwa: NuwaClient, node: string): Promise<string[]> {
   const registered = await registeredOn(nuwa, node);
   return NODE_SERVICES.filter((service) => !registered.includes(service));

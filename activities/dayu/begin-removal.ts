@@ -4,9 +4,10 @@ import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
 
 /**
- * Locks the application for one workflow run, like a rollout does, so that no rollout can start meanwhile. Idempotent for the same run.
+ * First step of removing an application: takes the lock of its rollouts, so that none can start meanwhile. Idempotent for the same run.
  *
- * @returns the application's placements. If there are none, the application is not locked. Failures: UnknownApplication, UnknownNode, RolloutInProgress.
+ * @returns the application's placements (which version each node runs). If there are none, the application is not locked. Failures:
+ * UnknownApplication, UnknownNode, RolloutInProgress.
  */
 export function createBeginRemoval({ dayuMaster }: Pick<DayuServices, 'dayuMaster'>) {
   return async function beginRemoval({ removal, ...self }: { workflowId: string; runId: string; removal: Removal }): Promise<Placement[]> {

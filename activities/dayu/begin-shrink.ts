@@ -7,7 +7,7 @@ import { readClusterFacts } from './cluster-facts.ts';
 import { refuseNodes } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
-/** Checks whether these nodes may leave. If so, no other shrink can start until `endShrink`. Failures: InvalidShrink. */
+/** First step of a shrink (removing nodes): checks that they may leave, and locks out other shrinks until `endShrink`. Failures: InvalidShrink. */
 export function createBeginShrink(services: NodeServices) {
   return async function beginShrink({ holder, document }: { holder: Holder; document: Shrink }): Promise<ShrinkFacts> {
     // Shrinks exclude each other, because each checks the remaining nodes as if no other nodes were leaving.

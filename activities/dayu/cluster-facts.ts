@@ -4,6 +4,7 @@ import { NODES_PATH } from '../../services/fuxi/contract.ts';
 import type { ChunkServerState } from '../../services/pangu/master-contract.ts';
 import type { NodeServices } from './node-services.ts';
 
+/** Reads the cluster's nodes (from Nuwa) and chunk servers (from Pangu), against which adding or removing nodes is validated. */
 export async function readClusterFacts({
   nuwa,
   panguMaster,

@@ -7,7 +7,7 @@ import type { NodeServices } from './node-services.ts';
 const COPIES_AT_ONCE = 4;
 const PAGE = 200;
 
-/** One step of re-replicating under-replicated chunks. A retry continues with the replicas that are still missing. */
+/** One time-limited step of re-replicating under-replicated Pangu chunks. A retry continues with the replicas that are still missing. */
 export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMaster'>) {
   return async function mendReplicas({ stepMs }: { stepMs: number }): Promise<RepairStep> {
     const untilMs = Date.now() + stepMs;

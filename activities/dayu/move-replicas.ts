@@ -4,7 +4,7 @@ import { createBalanceStep } from '../pangu/balance-step.ts';
 import { createDrainStep } from '../pangu/drain-step.ts';
 import type { PanguServices } from '../pangu/services.ts';
 
-/** One step of moving all replicas off a node. */
+/** One time-limited step of moving all chunk replicas off a node that is leaving the cluster. */
 export function createDrainNode(services: PanguServices) {
   const drainStep = createDrainStep(services);
   return async function drainNode(request: Parameters<typeof drainStep>[0]): Promise<MoveStep> {

@@ -3,7 +3,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { MasterContract } from '../../services/pangu/master-contract.ts';
 
-/** Dependencies of the activities for expanding and shrinking. */
+/** Dependencies of the activities that add nodes to the cluster (expand) and remove them (shrink). */
 export interface NodeServices {
   panguMaster: ServiceClient<MasterContract>;
   nuwa: NuwaClient;
@@ -11,7 +11,7 @@ export interface NodeServices {
   isRunning(workflowId: string, runId: string): Promise<boolean>;
 }
 
-/** Starts and stops the roles of a node. All methods are idempotent. */
+/** Starts and stops the roles of a node, through the launcher (the supervisor process of a local cluster). All methods are idempotent. */
 export interface NodeProvider {
   /** Returns `launcher` if the roles are started and ready, or `manual` if there is no launcher and an operator must start them. */
   add(node: { id: string; rack: string }): Promise<NodeKeeper>;

@@ -14,7 +14,7 @@ export interface PlaceRequest {
   why: string;
 }
 
-/** Records which version a node should run, and why. Idempotent. Failures: RolloutInProgress, if another run has locked the application. */
+/** Stores a placement: which version a node should run, and why. Idempotent. Failures: RolloutInProgress, if another run holds the lock. */
 export function createPlace({ dayuMaster }: Pick<DayuServices, 'dayuMaster'>) {
   return async function place(request: PlaceRequest): Promise<void> {
     try {

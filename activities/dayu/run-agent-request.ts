@@ -2,7 +2,6 @@ import { ApplicationFailure, CancelledFailure, Context } from '@temporalio/activ
 import type { DayuControl } from '../../services/dayu/contract.ts';
 import { explainDayu } from './failures.ts';
 
-/** Interval between heartbeats. An activity times out after a few seconds without one. */
 const HEARTBEAT_MS = 1_000;
 
 /**

@@ -1,4 +1,7 @@
-/** Dependencies of the activities of `shennongRemedy`, the workflow that reacts to alerts automatically. */
+/**
+ * The activities of `shennongRemedy`, the workflow that reacts to an alert with a remedy: it drains a sick node, retires a slow disk, or kills a hung
+ * process. A `Trouble` is such an alert with the node, disk or process that it is about.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';

@@ -2,7 +2,7 @@ import { hasCode } from '../base/errors.ts';
 import { checkCapabilities, parseResource } from '../zhongkui/client.ts';
 import { type AccessKey, AccessKeyError } from './contract.ts';
 
-/** Errors: InvalidRights, unless all capabilities name resources of this cluster in canonical form. The resources can belong to any service. */
+/** Validates the rights (capabilities) for an access key: each must name a resource of this cluster in canonical form. Errors: InvalidRights. */
 export function checkRights(capabilities: AccessKey['capabilities'], cluster: string): void {
   try {
     checkCapabilities(capabilities);

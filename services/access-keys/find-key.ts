@@ -6,7 +6,7 @@ import { secretOf } from './secret.ts';
 import { accessKeys } from './tables.ts';
 import { parentOf, temporaryHolder } from './temporary-key.ts';
 
-/** The identity and rights behind an access key. */
+/** The identity and rights behind an access key (the id and secret with which an S3, DynamoDB or SQL client authenticates). */
 export interface KeyHolder {
   readonly accessKeyId: string;
   readonly name: string;

@@ -4,7 +4,7 @@ import type { AccessKey } from './contract.ts';
 
 type Caller = CallContext['caller'];
 
-/** The reason why the caller is denied the operation, if it is. In a cluster without keys (caller `NOBODY`), everything is allowed. */
+/** Why the caller of a key management call is denied the operation, if it is. In an unsecured cluster (caller `NOBODY`), all is allowed. */
 function refusalOf(caller: Caller, operation: string, resource: string): string | undefined {
   return caller === NOBODY ? undefined : caller.refusal(operation, resource);
 }

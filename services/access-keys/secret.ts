@@ -5,7 +5,7 @@ const ID_CHARACTERS = 20;
 const SECRET_CHARACTERS = 40;
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-/** Random, 90 bits. */
+/** A random id of 90 bits. */
 export function newAccessKeyId(): string {
   let id = 'FT';
   for (const byte of randomBytes(ID_CHARACTERS - id.length)) id += ALPHABET[byte & 31];

@@ -4,7 +4,7 @@ import { z } from 'zod';
  * Types and constants shared by the command line, the build job and app packages.
  *
  * - An *app* is a source directory, such as an Express or a Django project. It becomes a Dayu application with the role `web`.
- * - A *build* is a Fuxi job that turns the sources of an app into a package.
+ * - A *push* uploads, builds and deploys a new version. Its *build* is a Fuxi job that turns the sources into a package.
  */
 
 /** The role of an app's web server. The router sends an application's requests to the role of this name. */

@@ -1,4 +1,4 @@
-/** Backups for other subsystems: where they are stored, and the sets in a store. */
+/** Backups for other subsystems: opens a store (a directory or object storage), and lists and manages the backup sets in it. */
 import { resolve } from 'node:path';
 import type { BackupStore } from './contract.ts';
 import { DirectoryStore, directoryOf } from './directory-store.ts';

@@ -1,6 +1,6 @@
 /**
- * A store in a directory. Each file is written to `tmp/`, synced and renamed, so a crash never leaves an incomplete file under its final name. Backups
- * contain keys, so only the owner can access files (0600) and directories (0700).
+ * A backup store in a directory. Each file is written to `tmp/`, synced and renamed, so a crash never leaves an incomplete file under its final name.
+ * Backups contain keys, so only the owner can access files (0600) and directories (0700).
  */
 import { randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';

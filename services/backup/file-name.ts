@@ -1,6 +1,6 @@
 import { BackupError } from './errors.ts';
 
-/** Splits a file name into its parts. Rejects names that could lead outside the store, for every kind of store. Errors: BadStore. */
+/** Splits the name of a file in a backup store at its slashes. Rejects names that could lead outside the store. Errors: BadStore. */
 export function partsOfName(name: string): string[] {
   const parts = name.split('/');
   if (parts.some((part) => part === '' || part === '.' || part === '..')) throw badName(name);

@@ -1,11 +1,11 @@
-/** Reads and writes long lists in a store: one line of JSON per entry, compressed with gzip. */
+/** Reads and writes long lists in a backup store, such as the index of saved chunks: one line of JSON per entry, compressed with gzip. */
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip, createGzip } from 'node:zlib';
 import type { BackupStore } from './contract.ts';
 import type { StoredFile } from './core/manifest.ts';
 import { readStored, storeFile } from './stored-files.ts';
 
-/** The object that contains a chunk's bytes. The other fields of an entry are defined by Pangu. */
+/** An entry of a chunk index. `object` names the stored file with the chunk's bytes. The other fields are defined by Pangu. */
 export interface IndexEntry {
   object: string;
 }

@@ -1,4 +1,4 @@
-/** A store in a directory of Pangu. A file appears when it is closed, so it is always complete. */
+/** A backup store in a directory of Pangu, for the archives of databases. A file appears when it is closed, so it is always complete. */
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { hasCode, unless } from '../base/errors.ts';

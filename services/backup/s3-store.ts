@@ -1,6 +1,6 @@
 /**
- * A store in S3-compatible object storage. An object becomes visible only when it is complete, and is listed at once. Settings that the address omits
- * come from the standard AWS sources: the environment, `~/.aws`, or the host's IAM role.
+ * A backup store in S3-compatible object storage. An object becomes visible only when it is complete, and is listed at once. Settings that the
+ * address omits come from the standard AWS sources: the environment, `~/.aws`, or the host's IAM role.
  */
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';

@@ -1,6 +1,6 @@
 /**
- * Inputs of the canonical request, the text that client and server both sign. Clients may encode a URL in several ways, so it is decoded and
- * re-encoded canonically. See "Create a signed AWS API request" in the IAM documentation.
+ * Builds the canonical request of AWS Signature Version 4, the text that client and server both sign. Clients may encode a URL in several ways, so it
+ * is decoded and re-encoded canonically. See "Create a signed AWS API request" in the IAM documentation.
  */
 export interface SignedParts {
   readonly method: string;

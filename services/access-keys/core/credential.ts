@@ -1,4 +1,4 @@
-/** `<access key id>/<yyyymmdd>/<region>/<service>/aws4_request`: who signed, and where and on which day the signature is valid. */
+/** The credential of an AWS signature, `<access key id>/<yyyymmdd>/<region>/<service>/aws4_request`: who signed, for where and which day. */
 export interface Credential {
   readonly accessKeyId: string;
   readonly date: string;

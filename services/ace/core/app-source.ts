@@ -1,6 +1,6 @@
 import { PROCFILE_NAME } from './procfile.ts';
 
-/** The parts of an app's directory that detection reads. */
+/** The parts of an app's directory from which `detectApp` finds its runtime, build steps and start command. */
 export interface AppSource {
   /** All files that are uploaded, relative to the directory. */
   paths: readonly string[];

@@ -4,7 +4,6 @@ import { commandTask } from './command-task.ts';
 export interface CronFacts {
   /** Path in Pangu of the app's current package. */
   package: string;
-  /** The app's current environment variables. */
   variables: Readonly<Record<string, string>>;
 }
 

@@ -5,7 +5,7 @@ interface Versions {
   releases: readonly { version: string }[];
 }
 
-/** The version that an app runs, or ran last. */
+/** The version that an app runs, or ran last. `placements` say what its nodes are assigned, and `desired` what Dayu should keep running. */
 export function currentVersion({ placements, desired, rollout, releases }: Versions): string {
   return placements[0]?.version ?? desired?.version ?? rollout?.version ?? releases[0]!.version;
 }

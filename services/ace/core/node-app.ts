@@ -4,9 +4,8 @@ import { nodePackages } from './node-packages.ts';
 import { objectOf } from './object-of.ts';
 import { wantedNode } from './runtime-version.ts';
 
-/** The Node.js side of an app: how it is built and started. */
+/** How a Node.js app is built and started, as detected from its package.json. */
 export interface NodeApp {
-  /** The `name` in package.json, unchanged. */
   name?: string;
   build: string[];
   notes: string[];

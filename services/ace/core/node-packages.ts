@@ -8,7 +8,6 @@ import type { AppSource } from './app-source.ts';
 import { objectOf } from './object-of.ts';
 
 export interface NodePackages {
-  /** Shell commands. */
   build: string[];
   notes: string[];
 }

@@ -3,7 +3,7 @@ import { shellLine } from './dockerfile.ts';
 import { pythonPackages } from './python-packages.ts';
 import { wantedPython } from './runtime-version.ts';
 
-/** The Python side of an app: how it is built and started. */
+/** How a Python app is built and started, as detected from its files. */
 export interface PythonApp {
   framework?: 'Django' | 'Flask' | 'FastAPI';
   build: string[];

@@ -5,7 +5,6 @@
 import type { AppSource } from './app-source.ts';
 
 export interface PythonPackages {
-  /** Shell commands. */
   build: string[];
   notes: string[];
 }

@@ -8,14 +8,13 @@ export interface Release {
   command: string;
   /** `pangu://` URL of the new version's package. */
   package: string;
-  /** The app's current environment variables. */
   variables: Readonly<Record<string, string>>;
   user: string;
 }
 
 export const releaseId = ({ app, version }: Pick<Release, 'app' | 'version'>): string => `release-${app}-${version}`;
 
-/** The job that prepares a new version before it gets requests, for example by migrating its database. */
+/** The job that runs the Procfile's `release` command before a new version of an app gets requests, for example to migrate its database. */
 export function releaseJob({ app, version, command, package: archive, variables, user }: Release): object {
   const environment = { ...variables, FEITIAN_APPLICATION: app, FEITIAN_VERSION: version };
   return { name: `release-${app}`, user, tasks: { release: commandTask(shellCommand(command), archive, environment) } };

@@ -2,7 +2,7 @@ import { alignColumns } from '../../base/columns.ts';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { BackupProgress } from '../contract.ts';
 
-/** The text that Temporal's Web UI shows as current details. */
+/** Formats a backup's progress as Markdown, which Temporal's Web UI shows as the workflow's current details. `set` is the backup's id. */
 export function backupDetails(progress: BackupProgress, to: string): string {
   const { phase, set, message, chunksLeft } = progress;
   const lines = [`**Backup of the cluster**: ${phase}`, '', `Set \`${set}\` in \`${to}\``, ''];

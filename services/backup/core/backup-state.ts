@@ -2,7 +2,7 @@ import { LongState } from '../../base/long-state.ts';
 import { quantity } from '../../base/units.ts';
 import type { BackupPart, BackupPhase, BackupProgress, ChunksStep, SavedPart } from '../contract.ts';
 
-/** Progress of a running backup, kept by its workflow. */
+/** Progress of a running backup, kept by its workflow. `set` is the backup's id; its parts are Temporal, Postgres, Nuwa, configuration, files. */
 export class BackupState extends LongState<BackupPhase> {
   readonly set: string;
   #parts: Partial<Record<BackupPart, SavedPart>> = {};
@@ -27,7 +27,7 @@ export class BackupState extends LongState<BackupPhase> {
     this.saved('files', { bytes: this.#chunks.bytes, summary: `${quantity(this.#chunks.chunks, 'chunk')}${lost}` });
   }
 
-  /** `reason`: why the last step failed and will be retried. Empty once it has succeeded. */
+  /** Shows why the last step failed and will be retried. An empty `reason` clears the message. */
   waits(reason: string): void {
     this.message = reason === '' ? '' : `waiting, then trying again: ${reason}`;
   }

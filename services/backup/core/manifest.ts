@@ -1,4 +1,4 @@
-/** The manifest of a backup set describes its contents. It is written last, so a set without a manifest is incomplete. */
+/** The manifest of a backup set (one backup of a cluster) describes its parts. It is written last, so a set without one is incomplete. */
 
 import { z } from 'zod';
 import { quantity } from '../../base/units.ts';

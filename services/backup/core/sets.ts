@@ -1,5 +1,5 @@
 /**
- * Names in a store:
+ * The file names in a backup store. A *set* is one backup of the cluster, and its *parts* are Temporal, Postgres, Nuwa and so on.
  *
  *     backup.json                 format, and the cluster that owns the backups
  *     sets/<set>/begun.json       start time of a set that is being written
@@ -16,7 +16,7 @@ export const begunFile = (set: string): string => `${setPrefix(set)}begun.json`;
 export const manifestFile = (set: string): string => `${setPrefix(set)}manifest.json`;
 export const partFile = (set: string, part: string): string => `${setPrefix(set)}parts/${part}.json`;
 
-/** The record of the copying step that started at this position in the list of chunks. */
+/** Names the record of the chunk-copying step that started at this position in the list of chunks. */
 export const piecePart = (position: number): string => `${PIECE}${String(position).padStart(12, '0')}`;
 export const isPiece = (file: string): boolean => file.includes(`/parts/${PIECE}`);
 const PIECE = 'chunks-';
