@@ -32,7 +32,7 @@ export function createRecordActivities(services: RdsServices) {
     /** Failures: DatabaseExists, NoRoom. */
     async addDatabase({ draft, id, nodes }: { draft: Draft; id: string; nodes: string[] }): Promise<Database> {
       const found = await records.find(draft.name);
-      if (found) return found;
+      if (found) return found; // created by an earlier attempt
       await assertNoOtherService(services, applicationOf(draft.name), (why) => new RdsError('DatabaseExists', `the database ${why}`));
       const port = await choosePort(services, draft, id);
       if (draft.origin && replacesSource(draft.name, draft.origin)) {

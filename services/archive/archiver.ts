@@ -48,6 +48,7 @@ export interface ArchiverOptions {
   /** The user that Postgres runs as, if it differs from this process's user. */
   runAs: UserIds | undefined;
   store: BackupStore;
+  /** Retention period for point-in-time restores. */
   keepMs(): number;
   /** The series to continue. @default a new one */
   series?: string;
