@@ -20,11 +20,10 @@ export interface BaseBackup {
 }
 
 export interface LogFile {
-  /** The file's name in `pg_wal`. */
+  /** `file` is the name in `pg_wal`; `name` is the name in the store. */
   file: string;
   /** When Postgres last wrote to the file. Everything that was committed before is in this file or in earlier ones. */
   writtenMs: number;
-  /** The file's name in the store. */
   name: string;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Layout of an archive in its backup store:
+ * Layout of a Postgres archive in its backup store. A series is what one database wrote during a period of uninterrupted archiving.
  *
  *     archive/archive.json                                              created when archiving is enabled; identifies the archive
  *     archive/<series>/series.json                                      the series' cluster and database
@@ -56,7 +56,6 @@ function timeOf(stamp: string): number {
   return Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
 }
 
-/** Ids sort by age. */
 export const newSeriesId = (nowMs: number): string => `${stampOf(nowMs)}-${newId().slice(0, 6)}`;
 
 export const writeSeries = (store: BackupStore, id: string, facts: SeriesFacts): Promise<void> =>

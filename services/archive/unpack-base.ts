@@ -1,3 +1,7 @@
+/**
+ * The first step of a point-in-time restore. A span is a restorable time range: one base backup and the WAL after it. Its series is the period of
+ * uninterrupted archiving that it belongs to, and names its directory in the store.
+ */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { chown, mkdir, writeFile } from 'node:fs/promises';
@@ -20,7 +24,7 @@ const prefixOfBase = ({ series, base }: Span): string => `${prefixOf(series.id)}
 export const readManifest = async (store: BackupStore, span: Span): Promise<BaseManifest> =>
   (await readJson(store, `${prefixOfBase(span)}${MANIFEST}`, baseManifestSchema))!;
 
-/** Unpacks a span's base backup into a data directory, ready for WAL replay, and verifies every checksum. Errors: Damaged, NotPossible. */
+/** Unpacks the base backup of `span` into a data directory, and verifies every checksum. Errors: Damaged, NotPossible. */
 export async function unpackBase(store: BackupStore, span: Span, dataDir: string, runAs: UserIds | undefined): Promise<void> {
   const prefix = prefixOfBase(span);
   const { files } = await readManifest(store, span);

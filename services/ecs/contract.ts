@@ -1,5 +1,5 @@
 /**
- * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names call a guest `guest`.
+ * ECS runs *guests*: VMs and system containers, with their disks in Pangu. Stored fields, error codes and activity names say `machine`.
  *
  * - A guest's *record* in Nuwa holds its desired state.
  * - Its *keeper* is a process that Dayu runs on the guest's node. It serves the disk and the network, and runs the VM or container.
@@ -10,7 +10,7 @@ import { FeitianError } from '../base/errors.ts';
 import { resourceName } from '../keepers/contract.ts';
 
 export const ECS_CODES = [
-  'InvalidMachine', // a document has errors
+  'InvalidMachine', // the workflow's input has errors
   'UnknownMachine',
   'UnknownImage',
   'UnknownSnapshot',
@@ -36,12 +36,12 @@ const ECS_PATH = '/dayu/ecs';
 export const GUEST_RECORDS_PATH = `${ECS_PATH}/machines`;
 /** All quotas. Every change that takes quota, an address or a port also writes this Nuwa node, which serializes such changes. */
 export const QUOTAS_PATH = `${ECS_PATH}/quotas`;
-/** Maps each bridge address to the host that owns it. */
+/** Maps each bridge address to the host that owns it. A bridge links a host to the guests' network. */
 export const BRIDGES_PATH = `${ECS_PATH}/bridges`;
 export const keysPath = (id: string): string => `${ECS_PATH}/keys/${id}`;
 export const lockPath = (name: string): string => `${ECS_PATH}/locks/${name}`;
 
-/** Directories in Pangu. Disks, snapshots and images are `random` files with the raw bytes of a disk. */
+/** Directories in Pangu. Disks, snapshots and images are random-access files with the raw bytes of a disk. */
 export const IMAGES_DIRECTORY = '/.ecs/images';
 export const imagePath = (image: string): string => `${IMAGES_DIRECTORY}/${image}`;
 export const DISKS_DIRECTORY = '/.ecs/machines';

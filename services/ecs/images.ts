@@ -1,4 +1,4 @@
-/** An image is one `random` file in Pangu with the raw bytes of a disk. Nothing else is stored about it. */
+/** ECS images, from which guests are cloned. An image is one random-access file in Pangu with the raw bytes of a disk, and nothing else. */
 import { posix } from 'node:path';
 import { hasCode, unless } from '../base/errors.ts';
 import type { FileStat, PanguClient } from '../pangu/contract.ts';
@@ -13,7 +13,7 @@ export interface Image extends DiskLayout {
   problem?: string;
 }
 
-/** Errors: BadImage. */
+/** Finds how a disk can be booted: whether it has boot code, and where its root file system is. Errors: BadImage. */
 export async function findLayout(read: (position: number, length: number) => Promise<Uint8Array>, size: number): Promise<DiskLayout> {
   const steps = inspectDisk(size);
   let step = steps.next();

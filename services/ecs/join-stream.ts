@@ -1,4 +1,4 @@
-/** Tunnels a socket over a Kuafu stream, with half-close and backpressure in both directions. */
+/** Tunnels a socket over a Kuafu stream, with half-close and backpressure. Used for guests' consoles, connections and migrations. */
 import type { Duplex } from 'node:stream';
 import type { StreamCall, StreamContext, StreamMessage } from '../kuafu/contract.ts';
 import type { TunnelMessage } from './keeper-contract.ts';

@@ -35,7 +35,7 @@ export const keeperStatusSchema = z.object({
   wasCutOff: z.boolean().optional(),
   /** The ports of other guests that this guest can reach, as `name:port`. */
   links: z.array(z.string()),
-  /** Why the nodes cannot reach the guest, although a rule allows it. */
+  /** Why the cluster's hosts cannot reach the guest through their bridge, although a rule allows it. */
   unbridged: z.string().optional(),
   /** Memory sent so far by an outgoing migration. */
   sentBytes: z.number().optional(),
@@ -76,7 +76,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
     attach: streamMethod({ request: named.extend({ to: z.enum(['console', 'screen']) }), ...connection, access: access('run') }),
     /** Connects the guest with the id `from` to a port of this guest, if a rule allows it. */
     link: streamMethod({ request: named.extend({ from: z.string(), port: portNumber }), ...connection, access: access('peer') }),
-    /** Receives the memory of an incoming migration. Replies once it is loaded, with the token for the record's `owner`. */
+    /** Receives the memory of an incoming migration. Replies once it is loaded, with the fencing token to store as the record's `owner`. */
     receive: streamMethod({
       request: named.extend({ boot: bootSchema }),
       ...connection,
@@ -86,7 +86,7 @@ export const keeperService = defineService(KEEPER_SERVICE, {
   },
 });
 
-/** Which engines a node supports. */
+/** Which engines (ways to run a guest) a node supports. */
 export interface NodeCapabilities {
   /** What the node lacks, for each engine that does not work there. */
   lacks: Partial<Record<(typeof ENGINES)[number], string>>;

@@ -7,7 +7,7 @@ import type { GuestRef } from './contract.ts';
 import type { MaintenanceFacts } from './core/maintenance.ts';
 import { Keepers } from './keepers.ts';
 
-/** Reads the state of the nodes once. @returns a function that gives the maintenance facts of a guest */
+/** Reads which nodes are up or drained, and where keepers run. @returns a lookup by guest, for deciding on its failover or evacuation */
 export async function readMaintenanceFacts(member: {
   nuwa: NuwaClient;
   kuafu: KuafuClient;

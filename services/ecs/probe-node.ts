@@ -1,4 +1,4 @@
-/** Probes which engines (KVM, container, emulation) work on this node. */
+/** Probes which engines (ways to run a guest: KVM, container, emulation) work on this node, and what it lacks for the others. */
 import { createHash } from 'node:crypto';
 import { access, constants, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ export async function probeNode(): Promise<NodeCapabilities> {
   return { lacks, models: { kvm: await modelIfAble('kvm'), emulation: await modelIfAble('emulation') } };
 }
 
-/** Two nodes with the same model give a guest the same devices and processor. */
+/** The VM model: QEMU's version and the processor. Two nodes with the same model give a guest the same hardware, so it can migrate. */
 export async function modelOf(engine: Engine): Promise<string> {
   const version = /\d+\.\d+/.exec((await run(QEMU, '--version')).stdout)?.[0];
   if (engine !== 'kvm') return `QEMU ${version}${V3_MODEL_SUFFIX}`;

@@ -1,8 +1,8 @@
 /**
  * The network bridge of one host. It connects the host, its guests and, over VXLAN, the bridges of other hosts.
  *
- * The bridge lives in a sandbox's network namespace. The host only gets the device `feitian`, with an address and a route, which the kernel removes
- * with the sandbox.
+ * The bridge lives in a sandbox's network namespace. The host only gets the device `feitian` (a veth, whose other end is `computer`), with an address
+ * and a route, which the kernel removes with the sandbox.
  */
 import { readFile } from 'node:fs/promises';
 import { runProgram } from '../../base/run-program.ts';

@@ -1,4 +1,4 @@
-/** Service discovery for bridges: how they find each other, and how a keeper finds the bridge of its host. */
+/** Service discovery for bridges, which link each host to the guests' network: how they find each other, and how a keeper finds its host's. */
 import { readFile, readlink } from 'node:fs/promises';
 import type { Logger } from '../../base/log.ts';
 import { followService } from '../../nuwa/client.ts';
@@ -8,7 +8,7 @@ export const BRIDGE_SERVICE = 'ecs-bridge';
 
 export interface BridgeEntry {
   host: string;
-  /** Identity of the host; see `hostIdentity`. */
+  /** Tells a keeper whether it runs on the bridge's host; see `hostIdentity`. */
   computer: string;
   /** Pid of the init process of the bridge's sandbox. */
   sandbox: number;

@@ -47,7 +47,7 @@ export const start: StartRole = async (config) => {
   });
 };
 
-/** A host keeps its address, so that connections survive a restart of its bridge. */
+/** The host's address in the guest network, reserved in Nuwa for good, so that connections survive a restart of its bridge. */
 async function addressOf(nuwa: NuwaClient, host: string): Promise<string> {
   for (;;) {
     const taken = await childrenOf(nuwa, BRIDGES_PATH);

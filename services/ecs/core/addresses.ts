@@ -1,4 +1,4 @@
-/** Each guest has a /30 subnet of 10.99.0.0/16: the second address is its gateway, the third its own. The end of the range is for bridges. */
+/** Each guest has a /30 of 10.99.0.0/16: the second address is its gateway, the third its own. The range's end is for the hosts' bridges. */
 import { EcsError } from '../contract.ts';
 
 export const GUEST_NETWORK = '10.99.0.0/16';
@@ -9,14 +9,13 @@ const BRIDGES_MAX = 4_094;
 /** Leaves space for the VXLAN header, even in clouds with an MTU of 1,460 bytes. */
 export const BRIDGE_MTU = 1_400;
 
-/** Fixed by slirp4netns. `node` stands for 127.0.0.1 of the node, and `sandbox` is where forwarded connections arrive. */
+/** Fixed by slirp4netns, the user-space NAT. `node` stands for the node's 127.0.0.1; `sandbox` is where forwarded connections arrive. */
 export const SLIRP = { node: '10.0.2.2', dns: '10.0.2.3', sandbox: '10.0.2.100' } as const;
 /** Every guest is alone on its link, so all can share one MAC address. A clone then finds the device that its source has configured. */
 export const GUEST_MAC = '52:54:00:99:00:02';
 /** The same on every node, so that a migrated guest still reaches its gateway. */
 export const GATEWAY_MAC = '52:54:00:99:00:01';
 
-/** Errors: NoRoom. */
 export function freeAddress(taken: ReadonlySet<string>): string {
   for (let i = 0; i < GUESTS_MAX; i++) {
     const address = `10.99.${i >> 6}.${(i % 64) * 4 + 2}`;
@@ -25,7 +24,6 @@ export function freeAddress(taken: ReadonlySet<string>): string {
   throw new EcsError('NoRoom', `a cluster can have ${GUESTS_MAX} guests`);
 }
 
-/** Errors: NoRoom. */
 export function freeBridgeAddress(taken: Pick<ReadonlySet<string>, 'has'>): string {
   for (let i = 1; i <= BRIDGES_MAX; i++) {
     const address = `10.99.${240 + (i >> 8)}.${i % 256}`;

@@ -38,7 +38,7 @@ export const HEAD_BYTES = SUPERBLOCK.offset + SUPERBLOCK.bytes;
 export const beginsLikeDisk = (head: Uint8Array): boolean =>
   head.length >= HEAD_BYTES && (mbrEntries(viewOf(head)).length > 0 || ext4Bytes(viewOf(head.subarray(SUPERBLOCK.offset))) !== undefined);
 
-/** Errors: BadImage. */
+/** `size`: of the disk, in bytes. Errors: BadImage. */
 export function* inspectDisk(size: number): Reading<DiskLayout> {
   if (size < HEAD_BYTES) throw new EcsError('BadImage', `it is no disk: it has only ${size} bytes`);
   const first = yield* read({ offset: 0, bytes: SECTOR_BYTES }, size);

@@ -1,4 +1,4 @@
-/** Derives a guest's displayed state and its problems. */
+/** Derives a guest's displayed state and its problems from its record (desired state) and the status that its keeper reports. */
 import type { Guest } from '../contract.ts';
 import type { KeeperStatus } from '../keeper-contract.ts';
 
@@ -8,7 +8,6 @@ export type GuestState = 'creating' | 'starting' | 'running' | 'migrating' | 'st
 /** Shorter disk stalls are not reported: Pangu replaces a failed server within this time. */
 const DISK_WAIT_MS_MIN = 5_000;
 
-/** `keeper`: the status of the keeper on the record's node, if it answers. */
 export function stateOf({ phase, wanted, node }: Guest, keeper: KeeperStatus | undefined): GuestState {
   if (phase) return phase;
   if (node === undefined) return wanted === 'stopped' ? 'stopped' : 'failed';
@@ -19,7 +18,7 @@ export function stateOf({ phase, wanted, node }: Guest, keeper: KeeperStatus | u
   return keeper.failures > 0 ? 'failed' : 'starting';
 }
 
-/** Message for a guest that still has a `phase` although no workflow is creating or removing it. */
+/** Message for a guest that is still in the `phase` creating or removing, although no workflow is at work on it. */
 export const unfinishedMessage = ({ name, phase }: Guest): string =>
   `${name} is only half ${phase === 'creating' ? 'made' : 'removed'}; this removes it: feitian ecs remove ${name}`;
 

@@ -1,4 +1,4 @@
-/** Configures a new or cloned guest on its first boot: host name, network and ssh keys. */
+/** Configures a new or cloned guest on its first boot: host name, network and ssh keys. A VM uses cloud-init, a container a script. */
 import { shellWords } from '../../base/shell-words.ts';
 import type { Guest } from '../contract.ts';
 import { GUEST_MAC, gatewayOf, PREFIX_LENGTH, SLIRP } from './addresses.ts';

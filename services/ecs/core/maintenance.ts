@@ -1,4 +1,4 @@
-/** Decides which automatic maintenance a guest needs: failover, evacuation or cleanup. */
+/** Decides which automatic maintenance a guest needs: failover, evacuation or cleanup. A worker then starts the workflow for it. */
 import type { Guest } from '../contract.ts';
 
 export interface MaintenanceFacts {
@@ -19,7 +19,7 @@ export const MAINTENANCE = {
   evacuate: { afterMs: 0, againMs: 60_000 },
   /** The guest was shut down from inside, and still holds resources on its node. */
   release: { afterMs: 3_000, againMs: 20_000 },
-  /** A migration was terminated, or the record reports a problem that is over. */
+  /** Cleanup: a migration workflow was terminated, or the record's `stuck` message reports a problem that is over. */
   settle: { afterMs: 10_000, againMs: 20_000 },
 };
 export type Maintenance = keyof typeof MAINTENANCE;

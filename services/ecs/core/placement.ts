@@ -1,4 +1,4 @@
-/** Chooses the engine and the nodes for guests. */
+/** Chooses the engine (KVM, container or emulation) and the nodes for guests that are created, restarted or migrated. */
 import { formatBytes } from '../../base/units.ts';
 import { EcsError, ENGINES, type Engine, type Kind, kindOf, MIB } from '../contract.ts';
 import type { NodeCapabilities } from '../keeper-contract.ts';

@@ -1,3 +1,4 @@
+/** The QEMU command line for one boot of a VM. `isArriving`: it is the target of a live migration. "Nodes" here are QEMU's block nodes. */
 import type { Boot } from '../keeper-contract.ts';
 import { GUEST_MAC } from './addresses.ts';
 

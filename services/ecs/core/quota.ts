@@ -13,7 +13,7 @@ export const AMOUNT_TEXT: Record<keyof QuotaUsage, (amount: number) => string> =
   diskBytes: (bytes) => `${formatBytes(bytes)} of disks and snapshots`,
 };
 
-/** Total resources of the guests in a quota group and its subgroups. */
+/** Total resources of the ECS guests in a quota group and its subgroups. `machines` is their number. */
 export function quotaUsageOf(group: string, all: readonly Counted[]): QuotaUsage {
   const guests = all.filter(({ quotaGroup }) => quotaGroup === group || quotaGroup.startsWith(`${group}/`));
   const sum = (amount: (guest: Counted) => number): number => guests.reduce((total, guest) => total + amount(guest), 0);
@@ -25,7 +25,7 @@ export function quotaUsageOf(group: string, all: readonly Counted[]): QuotaUsage
   };
 }
 
-/** Rejects only increases, so a group that is over its quota can still shrink. Errors: QuotaExceeded. */
+/** Checks a change of the cluster's guests. Only increases are rejected, so a group over its quota can still shrink. Errors: QuotaExceeded. */
 export function assertQuotas(quotas: Quotas, before: readonly Counted[], after: readonly Counted[]): void {
   for (const [group, quota] of Object.entries(quotas)) {
     const [had, has] = [quotaUsageOf(group, before), quotaUsageOf(group, after)];

@@ -1,4 +1,7 @@
-/** Firewall rules: which guest may reach which port. */
+/**
+ * Firewall rules of guests. A record's `ports` are inbound rules, whose sources are guests, groups of guests, NODES (all cluster hosts) or OUTSIDE
+ * (through a `routerPort`). Its `reaches` are outbound rules, to addresses that are otherwise blocked.
+ */
 import { EcsError, type Guest, NODES, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
 import { contains } from './addresses.ts';
@@ -6,7 +9,6 @@ import { contains } from './addresses.ts';
 type Member = Pick<Guest, 'name' | 'group'>;
 type Rules = Pick<Guest, 'ports' | 'reaches'>;
 
-/** Whether `name` is the name of this guest or of its group. */
 export const hasNameOrGroup = (guest: Member, name: string): boolean => guest.name === name || guest.group === name;
 
 export const mayReach = (from: Member, { ports }: Pick<Guest, 'ports'>, port: number): boolean =>
@@ -15,7 +17,7 @@ export const mayReach = (from: Member, { ports }: Pick<Guest, 'ports'>, port: nu
 export const bridgedPorts = ({ ports }: Pick<Guest, 'ports'>): number[] =>
   ports.filter(({ from }) => from.includes(NODES)).map(({ port }) => port);
 
-/** The ports of other guests that a guest may reach. */
+/** The links of a guest: the ports of other guests that it may reach. */
 export function linksOf(from: Guest, all: readonly Guest[]): { to: Guest; port: number }[] {
   return all
     .filter(({ id }) => id !== from.id)

@@ -1,4 +1,4 @@
-/** Describes a guest as a Dayu service, and its routes at the routers. */
+/** Describes a guest's keeper as a Dayu service, and the routes by which the routers forward TCP ports to the guest. */
 import { applicationOf, type Guest, SSH_PORT } from '../contract.ts';
 
 export const KEEPER_ROLE = 'machine';

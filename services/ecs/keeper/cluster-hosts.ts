@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { childrenOf } from '../../dayu/client.ts';
 import { type NuwaClient, SERVICES_PATH } from '../../nuwa/contract.ts';
 
-/** The IPv4 addresses of this node, of Nuwa, and of all hosts with a registered process. Guests must not reach them, even if they are public. */
+/** The IPv4 addresses of this node, of Nuwa, and of all hosts with a registered process. The firewall blocks them for guests, even if public. */
 export async function clusterHosts(nuwa: NuwaClient, nuwaServers: readonly string[]): Promise<string[]> {
   const services = await childrenOf(nuwa, SERVICES_PATH);
   const entries = (await Promise.all(services.map(({ path }) => childrenOf(nuwa, path)))).flat();

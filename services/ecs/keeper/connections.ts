@@ -2,7 +2,7 @@
  * Proxies the connections that a guest's firewall rules allow.
  *
  * - **From outside:** the keeper listens for each routed port, and registers the listener with the routers.
- * - **To other guests:** the firewall redirects the guest to a port of its keeper, which calls the other guest's keeper. That keeper checks the rule.
+ * - **To other guests (links):** the firewall redirects the guest to a port of its keeper, which calls the other's keeper. That checks the rule.
  */
 import type { Socket } from 'node:net';
 import { joinSockets } from '../../base/join-sockets.ts';
@@ -46,7 +46,7 @@ export class Connections {
     this.#inbound = new Listeners(services.host);
   }
 
-  /** Applies the current rules. `isHere`: the guest runs on this node, so routers should forward here. Calls must not overlap. */
+  /** Applies the guests' current rules. `isHere`: the guest runs on this node, so routers should forward here. Calls must not overlap. */
   async update(record: Guest, all: readonly Guest[], isHere: boolean): Promise<void> {
     [this.#record, this.#all] = [record, all];
     for (const [socket, { from, port }] of this.#linked) if (!this.#allows(from, port)) resetSocket(socket);

@@ -1,13 +1,13 @@
 /**
- * The disk of a guest: a `random` file in Pangu.
+ * The disk of a guest: a random-access file in Pangu.
  *
  * **Requests never fail.** A guest treats an I/O error as a broken disk, and makes its file system read-only. So a request is retried until Pangu
  * answers. Each write is durable on its replicas before it is acknowledged, so reopening the file loses nothing. After an outage, writes wait for a
  * second chunk server rather than go to a single replica.
  *
  * **Writers are fenced.** Pangu admits one writer at a time, but a partitioned keeper must not reopen the file after another keeper has changed it.
- * So every keeper first stores its token as the record's `owner`, and checks after each open that it is still the owner. If so, no other keeper can
- * have written.
+ * So every keeper first stores its token as `owner` in the guest's record, and checks after each open that it is still the owner. If so, no other
+ * keeper can have written.
  */
 
 import { backoffMs } from '../../base/backoff.ts';
@@ -94,7 +94,7 @@ export class Disk {
   trim(position: number, length: number): Promise<void> {
     const end = position + length;
     return this.#withRetries(async (file) => {
-      // Pangu masters of the released version cannot discard.
+      // Older Pangu masters cannot discard.
       const isDiscarded = await file.discard(position, length).then(() => true, unless('Unimplemented'));
       const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
       const to = isDiscarded ? Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES) : from;

@@ -9,7 +9,7 @@ import type { Sandbox } from './sandbox.ts';
 /** How a guest ended: by its own request, or with an error. */
 export type GuestEnd = 'poweroff' | 'reboot' | Error;
 
-/** A started VM or container. It is killed with its sandbox. */
+/** What the keeper needs of a started VM or container. It is killed with its sandbox. `use` measures its CPU and memory usage. */
 export interface RunningGuest {
   readonly ended: Promise<GuestEnd>;
   /** Input of the text console. */

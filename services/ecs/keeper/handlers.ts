@@ -10,7 +10,7 @@ import type { Keeper } from './keeper.ts';
 const done = (): Record<string, never> => ({});
 const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
 
-/** The RPC handlers of a keeper. `machine` in a request is the guest's name. */
+/** The RPC handlers of a guest's keeper. `machine` is the guest's name. A run is one boot of it; `running()` throws unless it is running. */
 export function keeperCalls(keeper: Keeper, console: GuestConsole) {
   /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */
   const keeperFor = (machine: string): Keeper => {

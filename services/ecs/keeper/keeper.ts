@@ -1,4 +1,7 @@
-/** Reconciles the guest on this node with its record: boots it, reboots it after a crash, shuts it down, or kills it if it has moved. */
+/**
+ * Reconciles the guest on this node with its record (its desired state in Nuwa): boots it, reboots it after a crash, shuts it down, or kills it if it
+ * has moved. Each boot or incoming migration is a `Run`, which may write the disk only while its fencing token is the record's `owner`.
+ */
 import { EventEmitter, once } from 'node:events';
 import { backoffMs } from '../../base/backoff.ts';
 import { hasCode, messageOf, reasonOf } from '../../base/errors.ts';
@@ -24,7 +27,7 @@ interface ClusterUpdate {
   all?: readonly Guest[];
   /** Addresses of the cluster's hosts, which guests must not reach. */
   hosts?: readonly string[];
-  /** Pid of the sandbox of this host's bridge; null if no bridge runs. */
+  /** Pid of the sandbox of the bridge that links this host to the guests' network; null if no bridge runs. */
   bridge?: number | null;
 }
 
@@ -32,7 +35,6 @@ const REBOOT_BACKOFF = { firstMs: 500, maxMs: 30_000 };
 const STAY_DOWN_MS = 90_000;
 
 export class Keeper {
-  /** The newest record that the keeper has seen. */
   record: Guest;
   run: Run | undefined;
   readonly connections: Connections;
@@ -68,7 +70,6 @@ export class Keeper {
     };
   }
 
-  /** Errors: NotPossible. */
   running(): Run {
     if (!this.run) throw new EcsError('NotPossible', 'its guest does not run');
     return this.run;
@@ -85,7 +86,7 @@ export class Keeper {
     return this.#update(() => undefined);
   }
 
-  /** Runs until `stop`. */
+  /** The reconciliation loop. Runs until `stop`. */
   async keep(): Promise<void> {
     const { signal } = this.#stopping;
     while (!signal.aborted || this.run) {

@@ -1,9 +1,9 @@
 /**
  * Live migration of a VM. QEMU sends the memory through the two keepers, so the transfer uses the cluster's keys and TLS.
  *
- * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and makes the target the
- * record's `node` and `owner` in one write. Only then does the target open the disk and resume. If the record is not changed, the source resumes. So
- * the two never run at the same time.
+ * The target stays paused, with read-only access to the disk. When it has all the memory, the source closes the disk and makes the target the `node`
+ * and `owner` (fencing token) of the guest's record in one write. Only then does the target open the disk and resume. If the record is not changed,
+ * the source resumes. So the two never run at the same time.
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
@@ -33,7 +33,7 @@ export interface OutgoingMigration {
   handOver(owner: string): Promise<boolean>;
 }
 
-/** Errors: GuestFailed, in which case the guest keeps running here. */
+/** The source's side. Errors: GuestFailed, in which case the guest keeps running here. */
 export async function sendGuest(run: Run, migration: OutgoingMigration): Promise<void> {
   run.state = 'leaving';
   try {
@@ -84,7 +84,7 @@ async function sendMemory(run: Run, { machine, target, signal, onProgress }: Out
   }
 }
 
-/** Resolves when the guest is loaded. It stays paused. Errors: GuestFailed. */
+/** The target's side. Resolves when the guest is loaded. It stays paused. Errors: GuestFailed. */
 export async function receiveGuest(run: Run, stream: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
   try {
     const { sandbox, vm } = await run.started;

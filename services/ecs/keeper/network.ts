@@ -1,6 +1,6 @@
 /**
- * The network of one boot. slirp4netns connects the sandbox to the internet from user space, so the node's own network is unchanged and no root is
- * needed. The firewall is in the sandbox, outside the guest (core/firewall.ts).
+ * The network of one boot of a guest. slirp4netns connects its sandbox (Linux namespaces) to the internet from user space, so the node's own network
+ * is unchanged and no root is needed. The firewall is in the sandbox, outside the guest (core/firewall.ts).
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -50,7 +50,7 @@ export class Network {
     this.#rules = rules;
   }
 
-  /** Connects the guest to the bridge whose sandbox has the pid `bridge`, or disconnects it. Calls must not overlap. */
+  /** Connects the guest to its host's bridge (`bridge` is the pid of that one's sandbox), or disconnects it. Calls must not overlap. */
   async plug(address: string, bridge: number | undefined): Promise<void> {
     if (bridge === this.#plugged) return;
     this.#plugged = undefined;

@@ -11,9 +11,8 @@ interface Message {
   data?: unknown;
 }
 
-/** A client of the QEMU Machine Protocol. */
+/** A client of the QEMU Machine Protocol, with which a keeper controls its VM. */
 export class Qmp {
-  /** QEMU's events by name, with their data. */
   readonly events = new EventEmitter();
   readonly #socket: Socket;
   readonly #waiting = new Map<number, (answer: Message) => void>();
@@ -34,7 +33,6 @@ export class Qmp {
     });
   }
 
-  /** Errors: GuestFailed. */
   async call<Result = unknown>(execute: string, args: object = {}): Promise<Result> {
     if (this.#socket.destroyed) throw new EcsError('GuestFailed', `${execute}: QEMU has ended`);
     const id = ++this.#lastId;

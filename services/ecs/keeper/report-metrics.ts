@@ -2,7 +2,7 @@ import { collectOnScrape, createMetrics, type Sample } from '../../base/metrics.
 import { GUEST_METRICS } from '../metrics.ts';
 import type { Keeper, KeeperServices } from './keeper.ts';
 
-/** Registers the guest's metrics. @returns the callbacks through which the keeper counts boots and disk requests */
+/** Registers the Prometheus metrics of the guest `machine`. @returns the callbacks through which its keeper counts boots and disk requests */
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
   const metrics = createMetrics(GUEST_METRICS);
   const one = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);

@@ -26,7 +26,7 @@ export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> 
   nuwa: NuwaClient;
   console: GuestConsole;
   firewall(): FirewallFacts;
-  /** Sandbox pid of the bridge to connect to, even without a rule, so that the guest's firewall can reject traffic. Errors: NotPossible. */
+  /** Sandbox pid of the host's bridge. It is connected even without a rule, so that the firewall can reject traffic. Errors: NotPossible. */
   bridge(): number | undefined;
   log: Logger;
 }
@@ -55,7 +55,7 @@ export class Run {
   unbridged: string | undefined;
   /** Whether sshd has ever answered. */
   wasUp = false;
-  /** This run's fencing token, stored as the record's `owner`. */
+  /** This run's fencing token for the disk, stored as `owner` in the guest's record. */
   readonly owner: string;
   readonly boot: Boot;
   readonly disk: Disk;
@@ -187,7 +187,7 @@ export class Run {
     }
   }
 
-  /** Errors: NotPossible. */
+  /** The started sandbox, network and guest. Errors: NotPossible, if the guest is not running. */
   running(): Started {
     if (!this.parts || this.disk.ended.aborted || this.state === 'arriving') throw new EcsError('NotPossible', 'its guest does not run');
     return this.parts;

@@ -21,7 +21,7 @@ export const NAMESPACES = [
   ...['--net', '--ipc', '--mount', '--propagation=slave', '--pid', '--fork', '--kill-child', '--mount-proc'],
 ];
 
-/** The wrapper shell. Init needs no trap: like every pid 1, it ignores SIGTERM and similar signals. */
+/** The wrapper shell, or guard. Init needs no trap: like every pid 1, it ignores SIGTERM and similar signals. */
 const GUARD = `trap '' TERM INT HUP PIPE; unshare ${NAMESPACES.join(' ')} sh -c 'echo; read -r _'
 rm -rf --one-file-system "$1"; find /sys/fs/cgroup/"$2" /sys/fs/cgroup/*/"$2" -depth -type d -delete 2>/dev/null`;
 /** Above the user ids that systemd gives to containers. */

@@ -1,4 +1,4 @@
-/** A VM: an unprivileged QEMU process. If the keeper is root, QEMU runs as its own user. */
+/** Starts a guest as a VM: an unprivileged QEMU process in the guest's sandbox. If the keeper is root, QEMU runs as its own user. */
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
