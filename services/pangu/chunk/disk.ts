@@ -1,7 +1,7 @@
+/** A chunk server's file operations, on raw descriptors: half the cost of Node's FileHandle at these sizes. Errors: `NoSpace`, `DiskFailed`. */
 import * as fs from 'node:fs';
 import { ChunkError } from '../chunk-contract.ts';
 
-/** File operations on raw descriptors: half the cost of Node's FileHandle at these sizes. I/O errors become `NoSpace` or `DiskFailed`. */
 export function diskError(error: unknown, doing: string): ChunkError {
   const { code, message } = error as NodeJS.ErrnoException;
   const noSpace = code === 'ENOSPC' || code === 'EDQUOT';
@@ -58,7 +58,6 @@ export function openFile(path: string, flags: number): Promise<number> {
   });
 }
 
-/** Keeps a file open while `work` runs. */
 export async function withFile<T>(path: string, flags: number, work: (fd: number) => Promise<T>): Promise<T> {
   const fd = await openFile(path, flags);
   return work(fd).finally(() => closeFile(fd));

@@ -6,10 +6,9 @@ import { DirectorySync } from './directory-sync.ts';
 const MARKER = 'draining';
 
 /**
- * Whether this server is being drained. It is stored in a file next to the chunks, because nothing else survives a restart: the registration ends
- * with the process, and masters only know registered servers.
- *
- * While it is set, no chunks are created here. So the number of chunks can only decrease, and draining comes to an end.
+ * Whether this chunk server is being drained (emptied before its node is removed). A marker file stores it, because nothing else survives a restart:
+ * the registration in Nuwa ends with the process, and masters only know registered servers. While it is set, no chunks are created here, so their
+ * number can only decrease and draining comes to an end.
  */
 export class Draining {
   readonly #dataDir: string;

@@ -1,9 +1,9 @@
 import type { ChunkError } from '../chunk-contract.ts';
 import type { DiskCalls } from './disk.ts';
 
-/** A growing chunk is synced in the background after this many bytes, so that the final sync has little left to do. */
 const FLUSH_BYTES = 8 * 1024 * 1024;
 
+/** Syncs a growing chunk file in the background every `FLUSH_BYTES`, so that the final sync has little left to do. */
 export class FlushAhead {
   readonly #disk: DiskCalls;
   readonly #fd: number;

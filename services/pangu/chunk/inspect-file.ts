@@ -31,7 +31,7 @@ export async function inspectFile(disk: ChunkDisk, chunk: string, length: number
   });
 }
 
-/** Works like `inspectFile`, for an open chunk: its length is known, and its file is checked by name without opening another descriptor. */
+/** Works like `inspectFile`, for a chunk whose file is open: its length is known, and the file is checked by name without another descriptor. */
 export async function inspectOpenFile(disk: ChunkDisk, { chunk, capacityBytes, length: known }: ChunkFile, length: number): Promise<void> {
   if (disk.failed) throw disk.failure();
   assertLength(chunk, known, length);

@@ -8,7 +8,7 @@ import type { TicketKey, Tickets } from '../tickets.ts';
 /** Minimum interval between fetches of the ticket keys, which a ticket with an unknown key triggers. */
 const FETCH_PAUSE_MS = 1_000;
 
-/** Controls access to chunks on this server. Peers (masters and other chunk servers) may access all; other callers need a ticket for the chunk. */
+/** Controls access to this server's chunks. Masters and other chunk servers may access all; others need a ticket (a master's signed permission). */
 export class ChunkPermission {
   readonly #peerResource: string;
   readonly #tickets: Tickets;

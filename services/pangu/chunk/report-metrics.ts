@@ -8,7 +8,7 @@ import type { RandomStore } from './random/random-store.ts';
 
 type ChunkMetrics = Metrics<typeof PANGU_CHUNK_METRICS>;
 
-/** Adds the metrics of this chunk server to those of its process. */
+/** Adds the metrics of this chunk server to those of its process. `random` is the store for chunks of random-access files. */
 export function reportChunkServer(store: ChunkStore, random: RandomStore): { outcomes: Outcomes; stop(): void } {
   const metrics = createMetrics(PANGU_CHUNK_METRICS);
   const outcomes = new Outcomes(metrics.operations);

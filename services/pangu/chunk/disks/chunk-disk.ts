@@ -36,9 +36,8 @@ export interface ChunkDiskOptions {
 /**
  * One disk of a chunk server: `<path>/chunks/<chunk>`, `<path>/moving/` for chunks that are being moved from another disk, and `<path>/quarantine/`
  * for chunks that have no row in the database. All chunks are in one directory, so one sync of it covers all files that were created meanwhile. A
- * file system finds a name among millions as quickly as among a few.
- *
- * A failed disk is not used again until the server restarts. Operations on its open chunks fail with `DiskFailed`.
+ * file system finds a name among millions as quickly as among a few. A failed disk is not used again until the server restarts; operations on its
+ * open chunks fail with `DiskFailed`.
  */
 export class ChunkDisk {
   readonly id: string;
@@ -48,7 +47,6 @@ export class ChunkDisk {
   busy = 0;
   /** Number of chunk files; undefined until they have been counted in the background. */
   files: number | undefined;
-  /** Number of I/O errors so far. */
   errors = 0;
   /** Duration of the last health check. */
   checkMs = 0;
@@ -118,7 +116,7 @@ export class ChunkDisk {
     return new ChunkError('DiskFailed', `disk ${this.path} is out: ${this.#failure}`);
   }
 
-  /** Marks which storage the disk belongs to (core/storage-mark.ts); undefined until a master sets it. */
+  /** The id and generation of the database that this disk belongs to (core/storage-mark.ts); undefined until a master sets it. */
   get storage(): StorageMark | undefined {
     return this.#storage;
   }

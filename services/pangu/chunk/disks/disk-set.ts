@@ -22,12 +22,9 @@ export interface DiskSetOptions extends DiskConfig {
 }
 
 /**
- * The disks of one chunk server.
- *
- * There is no index of which disk has a chunk; the directories of the disks are the only source, so it cannot be wrong. When a chunk is first
- * used, its name is looked up on all disks in parallel, which takes some tens of microseconds and is skipped if there is only one disk. The
- * result is cached for recently used chunks.
- * So the start takes the same time for any number of chunks, and a disk can be moved manually while the server is stopped.
+ * The disks of one chunk server. No index says which disk has a chunk, so none can be wrong: when a chunk is first used, its name is looked up on all
+ * disks in parallel, which takes some tens of microseconds and is skipped if there is only one disk. The result is cached for recently used chunks.
+ * So startup takes the same time for any number of chunks, and a disk can be moved manually while the server is stopped.
  */
 export class DiskSet {
   readonly #options: DiskSetOptions;

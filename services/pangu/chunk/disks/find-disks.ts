@@ -5,17 +5,13 @@ import type { DiskState } from '../../core/disk-space.ts';
 import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRecord, writeRecord } from './identity.ts';
 
 /**
- * A disk of a chunk server, as classified at startup. "The record" is the list of known disks in `disks.json`.
- *
+ * Classifies a chunk server's disks at startup. A disk's identity is its `disk.json`; known disks are those in the server's `disks.json`.
  * - Configured, with this node's identity: used, wherever it is mounted now.
- * - Configured, without an identity: a new disk, unless the record has a disk at that path. Then that disk is `missing`: its mount may have failed,
- *   and chunks must not be written to the empty mount point. An empty file system that is mounted there counts as new.
+ * - Configured, without an identity: a new disk, unless a known disk had that path. Then that disk is `missing`: its mount may have failed, and
+ *   chunks must not be written to the empty mount point. An empty file system that is mounted there counts as new.
  * - Configured, with another node's identity: `refused`, because its chunks belong to that node.
- * - In the record but not configured: `retiring` if it is accessible, so its chunks move to the other disks. The same applies to the server's own
- *   directory if it has chunks.
- *
- * If no disks are configured, those in the record are used, or else the server's own directory. A disk that cannot be used is reported and does not
- * stop the server.
+ * - Known but not configured: `retiring` if it is accessible, so its chunks move to the other disks. So is `dataDir` if it has chunks.
+ * If no disks are configured, the known ones are used, or else `dataDir`. An unusable disk is reported and does not stop the server.
  */
 export interface FoundDisk {
   id: string;
@@ -28,7 +24,7 @@ export interface DiskConfig {
   node: string;
   cluster: string;
   dataDir: string;
-  /** @default the disks in the record, else `dataDir` */
+  /** @default the known disks, else `dataDir` */
   disks?: readonly string[];
 }
 
@@ -114,7 +110,7 @@ async function initializeDisk(path: string, state: 'healthy' | 'retiring', owner
   }
 }
 
-/** Updates the record of known disks. Missing disks stay in it, so that their path is not used for a new disk. */
+/** Updates the list of known disks. Missing disks stay in it, so that their path is not used for a new disk. */
 async function updateRecord(dataDir: string, before: DiskRecord, found: readonly FoundDisk[]): Promise<void> {
   const known = found.filter(({ id, path, state }) => state !== 'refused' && id !== path).map(({ id, path }) => ({ id, path }));
   const lost = before.filter((disk) => !found.some(({ id }) => id === disk.id));

@@ -1,16 +1,13 @@
+/**
+ * Quarantine for chunk files that have no row in the database: `<directory>/quarantine/<yyyy-mm-dd>/<chunk>`, by the day (UTC) of the move. Such a
+ * file may be garbage, or the database may come from an old backup and a newer one may be restored next week. So the file is only moved, and deleted
+ * after a period longer than the age of the oldest backup, or when its space is needed. A request for the chunk restores it.
+ */
 import { access, link, mkdir, readdir, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { DirectorySync } from '../directory-sync.ts';
 
-/**
- * Quarantine for chunk files that have no row in the database: `<directory>/quarantine/<yyyy-mm-dd>/<chunk>`, by the day (UTC) on which they were
- * moved.
- *
- * Such a file may be garbage, or the database may come from an old backup and a newer one may be restored next week. So the file is only moved, which
- * costs nothing. It is deleted after a period longer than the age of the oldest backup, or when its space is needed. A request for a quarantined
- * chunk restores it.
- */
 const DAY = /^\d{4}-\d{2}-\d{2}$/;
 const DAY_MS = 24 * 3600_000;
 

@@ -4,7 +4,7 @@ import { unlessErrno } from '../../../base/errno.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 
-/** File next to `disk.json` that holds the disk's storage mark: which storage it belongs to, and the last generation seen (core/storage-mark.ts). */
+/** File next to `disk.json` with the disk's storage mark: the id of the database that it belongs to, and the last generation seen. */
 export const STORAGE_FILE = 'storage.json';
 
 /** Returns undefined if the file does not exist. Fails if it cannot be read. */

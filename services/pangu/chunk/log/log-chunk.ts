@@ -26,7 +26,7 @@ export class LogChunk {
     return this.file.length;
   }
 
-  /** Sequence number and offset of each writer's last started call. A refused call can only be the last one in the chunk. */
+  /** Each writer's mark: the sequence number and offset of its last started call. A refused call can only be the last one in the chunk. */
   get marks(): ReadonlyMap<string, { sequence: number; offset: number }> {
     return this.#marks;
   }
@@ -36,7 +36,7 @@ export class LogChunk {
     return this.#settledLength;
   }
 
-  /** Resolves when the records are on disk. Data and frame are written at the same time, with one sync for both. */
+  /** Writes one batch of records and its frame (the index entry that lists its calls) at the same time. Resolves after one sync of both. */
   async append(offset: number, bytes: Uint8Array, calls: readonly LogCall[], crcs?: readonly number[]): Promise<void> {
     const { file } = this;
     this.#settledLength = offset;

@@ -24,8 +24,8 @@ interface Call {
 }
 
 /**
- * Orders the records of a log's chunk. Records that arrive while a batch is being written form the next batch, so one sync serves all of them.
- * All replicas write a batch at the same time, and it is acknowledged when all have it on disk. If any replica fails, the chunk is ended.
+ * The primary replica of a log file's open chunk: orders the records of all writers. Records that arrive during a write form the next batch, so one
+ * sync serves them all. A batch is acknowledged when all replicas have it on disk. If one fails, the chunk takes no more records.
  */
 export class LogPrimary {
   readonly #chunk: LogChunk;

@@ -3,10 +3,7 @@ import { decodeFrames, type LogFrame } from '../../core/log-frame.ts';
 import { crc } from '../../crc.ts';
 import type { DiskCalls } from '../disk.ts';
 
-/**
- * The part of a chunk file that holds the frames that describe a log's records. It follows the data area (core/log-frame.ts) and is empty for most
- * chunks.
- */
+/** The region after a chunk file's data, empty except in logs. It has one frame (core/log-frame.ts) per batch of records, listing the writers' calls. */
 export class LogRegion {
   readonly #disk: DiskCalls;
   readonly #fd: number;

@@ -13,14 +13,14 @@ interface Open {
   readonly release: () => void;
 }
 
-/** Information on a log's chunk for the reply to `seal` (see chunk-contract.ts). */
+/** Part of the reply to `seal`. `marks`: each writer's last call. Records before `settledLength` were acknowledged. `certain`: none was lost here. */
 export interface LogRecords {
   readonly marks: LogMark[];
   readonly settledLength: number;
   readonly certain: boolean;
 }
 
-/** The open chunks of logs on this server. Each is kept open until it is sealed. */
+/** The chunks of log files that are growing on this chunk server, as primary (`lead`) or secondary (`use`). Each is kept open until it is sealed. */
 export class Logs {
   readonly #store: ChunkStore;
   readonly #chunkServerAt: (address: string) => ServiceClient<ChunkServerContract>;
@@ -38,7 +38,7 @@ export class Logs {
     this.#confirm = confirm;
   }
 
-  /** `make`: create the chunk if it does not exist. Errors: Sealed, Draining, NoSpace, DiskFailed. */
+  /** `mayCreate`: create the chunk if it does not exist. Errors: Sealed, Draining, NoSpace, DiskFailed. */
   async use(chunk: string, capacityBytes: number, make: boolean): Promise<LogChunk> {
     return (await this.#find(chunk, capacityBytes, make)).chunk;
   }
@@ -65,7 +65,7 @@ export class Logs {
     return (await this.#open.get(chunk)?.catch(() => undefined))?.primary?.acknowledgedLength;
   }
 
-  /** The writers' marks and the settled length of a chunk; undefined if it does not belong to a log. */
+  /** Returns undefined if the chunk does not belong to a log. */
   async recordsOf(file: ChunkFile): Promise<LogRecords | undefined> {
     const open = await this.#open.get(file.chunk)?.catch(() => undefined);
     if (open?.chunk.file === file) {
@@ -74,7 +74,7 @@ export class Logs {
     }
     if (!(await file.log.exists())) return undefined;
     const frames = await file.log.read();
-    // Frames beyond the file's length mean that this replica once had more bytes.
+    // Frames (the index entries of batches) beyond the file's length mean that this replica once had more bytes.
     const certain = file.completeness !== 'cut' && !file.log.extendsBeyond(frames, file.length);
     return { marks: marksOf(frames, file.length), settledLength: frames.at(-1)?.offset ?? 0, certain };
   }

@@ -1,7 +1,7 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
 export async function chunkState(context: ChunkServerContext, request: Request<'chunkState'>) {
-  // Without a primary, each server only knows its own length. The caller must ask all replicas to learn the acknowledged length.
+  // Only the primary of a log's chunk knows the acknowledged length. Other servers report their own length, so the caller must ask all replicas.
   const acknowledged = await context.logs.acknowledgedLength(request.chunk);
   return context.store.use(request.chunk, async (file) => {
     const { length, sealed } = file;

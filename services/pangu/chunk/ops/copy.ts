@@ -16,8 +16,8 @@ const READ_TIMEOUT_MS = 10_000;
 const running = new WeakMap<ChunkServerContext, Map<string, Promise<{ copiedBytes: number }>>>();
 
 /**
- * Any two replicas of a chunk start with the same bytes, because one writer creates them and never sends different bytes for the same offset. So
- * a copy can continue after the bytes that an interrupted copy or an append left here.
+ * Copies a sealed chunk from another chunk server to this one, at a master's request. All replicas start with the same bytes, because one writer
+ * creates them. So the copy can continue after the bytes that an interrupted copy or an append left here.
  */
 export function copy(context: ChunkServerContext, request: Request<'copy'>, call: CallContext): Promise<{ copiedBytes: number }> {
   const serverCopies = running.get(context) ?? new Map<string, Promise<{ copiedBytes: number }>>();

@@ -2,6 +2,7 @@ import { smallest } from '../../core/smallest.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import { quarantinesOf } from '../disks/quarantines.ts';
 
+/** Returns one page of this server's chunk ids: ordinary and random-access ones, and on request quarantined ones (unknown to the database). */
 export async function list(context: ChunkServerContext, request: Request<'list'>) {
   const { after = '', limit, quarantined = false } = request;
   const plain = await context.store.list(after, limit);

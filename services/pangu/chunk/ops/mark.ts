@@ -6,12 +6,13 @@ import type { ChunkDisk } from '../disks/chunk-disk.ts';
 /** Number of chunk ids returned for an unmarked disk: enough to decide whether the database knows its chunks. */
 const SAMPLE = 1_000;
 
+/** Writes the storage mark (the database's id and generation) to the disks, so that they can refuse deletions by a foreign or outdated database. */
 export async function mark(context: ChunkServerContext, request: Request<'mark'>) {
   const disks = await Promise.all(context.store.disks.usable.map((disk) => markDisk(disk, request.mark, request.claim.includes(disk.id))));
   return { disks };
 }
 
-/** A disk takes the mark if it belongs to the same storage and has no newer mark, if it is empty, or if it is claimed. */
+/** A disk takes the mark if it has one of the same database that is not newer, if it is empty, or if the master claims it explicitly. */
 async function markDisk(disk: ChunkDisk, mark: StorageMark, isClaimed: boolean): Promise<DiskMark> {
   const { id, storage: before } = disk;
   const sample = before || isClaimed ? [] : (await disk.names()).slice(0, SAMPLE);

@@ -1,7 +1,7 @@
 import { recycleAttachment, recycleWhenSent } from '../../../kuafu/client.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
-/** Whole blocks are sent as they are on disk: the reader verifies them, which also covers the transmission. */
+/** Serves a read of a chunk. Whole blocks are sent unverified, with their checksums: the reader's check covers both disk and network. */
 export async function read(context: ChunkServerContext, request: Request<'read'>) {
   const { bytes, crcs, blocks } = await context.store.use(request.chunk, (file) => file.read(request.offset, request.length, true));
   context.store.traffic.readBytes += bytes.length;

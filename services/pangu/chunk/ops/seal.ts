@@ -2,6 +2,7 @@ import { hasCode } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
+/** Seals a chunk, so that it takes no more appends. For a log it also returns each writer's last call; `forget` then drops that index. */
 export async function seal(context: ChunkServerContext, request: Request<'seal'>) {
   const { node, store, logs, draining } = context;
   try {

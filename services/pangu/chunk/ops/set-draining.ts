@@ -4,7 +4,7 @@ export async function setDraining(context: ChunkServerContext, request: Request<
   const { draining, log } = context;
   if (draining.on !== request.draining) log.info({ draining: request.draining }, 'draining.set');
   await draining.set(request.draining);
-  // Announce it even if nothing changed: the last announcement may have been lost.
+  // Update the server's registration in Nuwa even if nothing changed: the last update may have been lost.
   await context.announce({ draining: request.draining });
   return {};
 }

@@ -5,10 +5,9 @@ import type { ChunkError } from '../../chunk-contract.ts';
 import type { OpenRandomChunks } from './open-random-chunks.ts';
 import type { RandomChunk } from './random-chunk.ts';
 
-/** Pause before a failed checkpoint is repeated. */
 const RETRY_MS = 500;
 
-/** Copies blocks that are in memory and in the journal to the chunk files, so that the journal's segment can be reused. */
+/** Copies buffered blocks of random-access chunks to their chunk files, so that the segment of the write-ahead journal that has them can be reused. */
 export class Checkpointer {
   readonly #syncDirectory: () => Promise<void>;
   readonly #log: Logger;

@@ -6,7 +6,7 @@ import type { ChunkServerContext, Request } from '../context.ts';
 /** Chunks that are cloned at the same time share the syncs of their directories. */
 const AT_ONCE = 32;
 
-/** Clones chunks on this server by sharing their files. A chunk that cannot be cloned does not stop the others. */
+/** Clones chunks of a random-access file on this server, copy-on-write. A chunk that cannot be cloned does not stop the others. */
 export async function clone({ node, random: store, draining, log }: ChunkServerContext, { chunks }: Request<'randomClone'>) {
   if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
   await store.prepareClones(chunks.map(({ from }) => from));

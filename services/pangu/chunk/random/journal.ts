@@ -44,9 +44,9 @@ export interface JournalOptions {
 }
 
 /**
- * The write-ahead journal of one server's random chunks, with group commit: records that arrive during a sync share the next one (see
- * core/random-journal.ts for the format). It rotates between two segment files; each use of a segment is a generation. A writer first waits for space
- * and adds its record in the same tick in which it gets it. So its change in memory and the record belong to the same generation.
+ * The write-ahead journal for one server's chunks of random-access files, with group commit: records that arrive during a sync share the next one
+ * (format: core/random-journal.ts). It rotates between two segment files; each use of a segment is a generation. A writer waits for space and adds
+ * its record in the same event loop tick in which it gets it, so its change in memory and the record have the same generation.
  */
 export class Journal {
   readonly #path: string;

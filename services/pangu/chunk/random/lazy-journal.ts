@@ -2,8 +2,8 @@ import { ChunkError } from '../../chunk-contract.ts';
 import type { Journal } from './journal.ts';
 
 /**
- * Opens the journal of a random store when it is first needed. If this failed for a temporary reason, such as a full disk, the next caller tries
- * again. A damaged journal is not opened again, and its files are kept for inspection.
+ * Opens the write-ahead journal for chunks of random-access files on demand. Only `begin` opens it for the first time; `get` fails before that. After
+ * a temporary failure, such as a full disk, the next caller tries again. A damaged journal is not reopened; its files are kept for inspection.
  */
 export class LazyJournal {
   readonly #open: () => Promise<Journal>;

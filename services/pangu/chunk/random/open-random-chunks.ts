@@ -12,7 +12,7 @@ import type { SharedFiles } from './shared-files.ts';
 /** Maximum number of idle open chunks. Each has a file descriptor and 64 KiB of checksums per 64 MiB. */
 const OPEN_MAX = 256;
 
-/** The open chunks of a directory: those in use, those with changes that are only in memory, and recently used ones. */
+/** Cache of the opened chunks of random-access files in one directory: those in use, those with changes only in memory, and recently used ones. */
 export class OpenRandomChunks {
   readonly #path: string;
   readonly #files: SharedFiles;
@@ -102,7 +102,7 @@ export class OpenRandomChunks {
     if (this.#open.size > OPEN_MAX) this.#evictOldest();
   }
 
-  /** Opens a chunk, or returns it if it is open. `base`: the checkpoint named in a journal record. */
+  /** Opens a chunk, or returns it if it is open. `base`: during journal replay, the sequence number of the checkpoint that the record follows. */
   async load(chunk: string, base?: number): Promise<RandomChunk> {
     if (base !== undefined && !this.#bases.has(chunk)) this.#bases.set(chunk, base);
     const known = this.#opening.get(chunk);

@@ -13,8 +13,8 @@ const BLOCKS_MAX = RANDOM_TRANSFER_BYTES_MAX / RANDOM_BLOCK_BYTES;
 const INCOMPLETE_VERSION = 0;
 
 /**
- * Brings this replica up to date from another one: compares their checksums, then fetches the blocks that differ and writes them through the journal
- * as usual. So it resumes an interrupted pull, and quickly repairs a replica that only lacks the last writes of a failed writer.
+ * Brings a replica of a random-access chunk up to date from another: compares their checksums, then fetches the differing blocks and writes them
+ * through the journal. So it resumes an interrupted pull, and quickly repairs a replica that only lacks a failed writer's last writes.
  */
 export async function pull({ node, random: store, draining, chunkServerAt }: ChunkServerContext, request: Request<'randomPull'>) {
   const { chunk, capacityBytes, from, stampMin = 0, ownVersion } = request;
@@ -44,7 +44,7 @@ export async function pull({ node, random: store, draining, chunkServerAt }: Chu
     await store.write(chunk, { version, offset, bytes, durable: false });
     copiedBytes += length;
   }
-  // Set the stamp last, so that an interrupted pull does not look complete.
+  // Set the stamp (write sequence number) last, so that an interrupted pull does not look complete.
   await store.setEnd(chunk, { version, end: sourceSums.body.end, stamp: Math.max(sourceSums.body.stamp ?? 0, stampMin, FIRST_STAMP) });
   const { stamp, end, digest } = await store.sums(chunk);
   return { stamp, end, digest, copiedBytes };

@@ -5,9 +5,8 @@ import { closeFile, fileBytes, openFile, pread } from '../disk.ts';
 import type { Expected } from './random-chunk.ts';
 
 /**
- * A quick check of a random chunk's file: its size, and the state headers of its two regions, without their checksum tables. True means that the file
- * is valid. False is inconclusive: blocks of zeros are not written, so a valid file may be shorter, which only the tables show. Errors: NoChunk,
- * DiskFailed.
+ * Quickly checks the file of a random-access chunk: its size and its two alternating state headers, without their checksum tables. True means valid.
+ * False is inconclusive: blocks of zeros are not written, so a valid file may be shorter. Errors: NoChunk, DiskFailed.
  */
 export async function quickCheckFile(path: string, chunk: string, capacityBytes: number, expected: Partial<Expected>): Promise<boolean> {
   const fd = await openFile(path, constants.O_RDONLY);

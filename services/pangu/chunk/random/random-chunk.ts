@@ -32,7 +32,7 @@ const RUN_BLOCKS_MAX = 256;
 /** Maximum number of attempts of a read that races with checkpoints. */
 const READ_ATTEMPTS = 3;
 
-/** The version and minimum stamp (write counter) that a request expects of a replica. */
+/** What a request expects of a replica: its version (raised by masters) and a minimum stamp (the writer's write sequence number). */
 export interface Expected {
   version: number;
   stampMin?: number | undefined;
@@ -44,12 +44,10 @@ interface Checkpoint {
 }
 
 /**
- * One chunk that can be written at any offset. The content of each block is the first of these that has it:
- *
- * - `#fresh`: in memory, written in the journal's current generation.
- * - `#checkpoint`: in memory, written in the previous generation, and being copied to the chunk's file.
- * - `#table`: in the file, with this checksum. A checksum of 0 means all zeros, and the block is not read.
- *
+ * One chunk of a random-access file. Writes go to a journal and to memory, and a checkpoint later copies them to the file. A block is read from:
+ * 1. `#fresh`: in memory, written in the journal's current generation.
+ * 2. `#checkpoint`: in memory, written in the previous generation, and being copied to the chunk's file.
+ * 3. `#table`: in the file, with this checksum. A checksum of 0 means all zeros, and the block is not read.
  * A change and its journal record are made in the same tick (random-store.ts), so no partial change is ever visible. While a chunk shares its file
  * with clones, only its version, stamp and end can change. Call `unshare` before a block is changed.
  */

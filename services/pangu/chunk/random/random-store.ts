@@ -22,20 +22,17 @@ export interface RandomStoreOptions {
   log?: Logger;
 }
 
-/** `stamp`, the write counter, is absent in requests from clients that do not use stamps, and in copies. */
+/** `stamp`, the write sequence number, is absent in requests from clients that do not use stamps, and in copies. */
 type Change = Expected & { stamp?: number | undefined; durable: boolean };
 
 /**
- * The chunks of random files on one disk, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first.
- *
- * A write is acknowledged when its journal record is on disk: one sequential write and one sync, shared with all writes that arrive meanwhile.
- * The blocks stay in memory and are copied to the chunk's file when the journal's segment is full. So a block that is written a hundred times is
- * copied once.
- * After a crash the journal is replayed before any request is answered.
- *
+ * A chunk server's chunks of random-access files, `<directory>/chunks/<chunk>`, and a journal to which all changes are written first.
+ * A write is acknowledged when its journal record is on disk: one sequential write and one sync, shared with all writes that arrive meanwhile. The
+ * blocks stay in memory and are checkpointed (copied to the chunk's file) when the journal's segment is full. So a block that is written a hundred
+ * times is copied once. After a crash the journal is replayed before any request is answered.
  * Atomicity: after a crash each block of 4 KiB has its content from before or after a write. An acknowledged write is complete. One that was not
- * acknowledged has either its whole record (up to 1 MiB) or nothing. With `durable` false, a write is acknowledged when it is in the kernel's
- * memory: it survives the end of this process, but not a power failure.
+ * acknowledged has either its whole record (up to 1 MiB) or nothing. With `durable` false, a write is acknowledged when it is in the kernel's memory:
+ * it survives the end of this process, but not a power failure.
  */
 export class RandomStore {
   readonly #path: string;
@@ -73,7 +70,7 @@ export class RandomStore {
     return store;
   }
 
-  /** Free space on the disk that holds the random chunks. Errors: DiskFailed. */
+  /** Free space on this store's disk. Errors: DiskFailed. */
   freeBytes = (): Promise<number> => this.#space.freeBytes();
 
   /** Whether there is such a chunk. This is also true for chunks whose state is unknown because the journal cannot be read. */
@@ -117,9 +114,8 @@ export class RandomStore {
   }
 
   /**
-   * Writes bytes at an offset. A shared chunk is copied first. `copyWaitMs`: how long to wait for that; the copy continues afterwards. Errors:
-   * NoChunk, StaleVersion, BadRange, NoSpace, DiskFailed, BadChecksum (a block that is partly changed is damaged), Copying.
-   * @returns the chunk's stamp before this write
+   * Writes bytes at an offset, and returns the chunk's previous stamp. A chunk shared with a clone is copied first; `copyWaitMs` limits the wait, not
+   * the copy. Errors: NoChunk, StaleVersion, BadRange, NoSpace, DiskFailed, BadChecksum (a partly changed block is damaged), Copying.
    */
   write(chunk: string, write: Change & { offset: number; bytes: Uint8Array; copyWaitMs?: number }): Promise<number> {
     const { offset, bytes, copyWaitMs } = write;
@@ -208,7 +204,7 @@ export class RandomStore {
     return this.#use(chunk, async (file) => file.assertCurrent(expected));
   }
 
-  /** Errors: NoChunk, StaleVersion. */
+  /** Checks that the replica has all writes up to `stampMin`. Errors: NoChunk, StaleVersion. */
   assertComplete(chunk: string, stampMin: number | undefined): Promise<void> {
     return this.#use(chunk, async (file) => file.assertComplete(stampMin));
   }

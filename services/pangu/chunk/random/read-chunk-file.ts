@@ -15,7 +15,7 @@ import {
 import { crc } from '../../crc.ts';
 import { closeFile, openFile, pread } from '../disk.ts';
 
-/** Maximum size of a region in pages, reached by a chunk of 1 GiB. */
+/** Reached by a chunk of 1 GiB. */
 const MAX_REGION_PAGES = 1 + 256;
 
 interface Region {
@@ -23,16 +23,16 @@ interface Region {
   table: Uint32Array;
 }
 
-/** `fd`: the file with the data. It is read-only if the chunk is shared. */
+/** `fd`: the file with the data. It is read-only if the chunk shares it with clones. */
 export interface OpenedFile extends Region {
   fd: number;
   isShared: boolean;
 }
 
 /**
- * Opens a chunk's file, and reads its state and checksums. For a stub, the checksums and data come from the shared file at `linkPath`. `base`: the
- * journal has all changes since this checkpoint, so a newer region may have been damaged by a crash. Without `base`, both regions must be valid.
- * Errors: NoChunk, BadChecksum, DiskFailed.
+ * Opens the file of a random-access chunk, and reads the newer of its two regions (headers with state and checksums, written in turn). A chunk that
+ * is shared with clones has only a small stub there; its checksums and data are at `linkPath`. `base`: the journal has all changes since this
+ * checkpoint, so a newer region may be torn. Without it, both must be valid. Errors: NoChunk, BadChecksum, DiskFailed.
  */
 export async function readChunkFile(paths: { path: string; linkPath: string }, chunk: string, base?: number): Promise<OpenedFile> {
   const fd = await openFile(paths.path, constants.O_RDWR);

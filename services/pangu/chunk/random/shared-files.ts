@@ -36,13 +36,11 @@ export interface StoredChunk {
 }
 
 /**
- * Lets cloned chunks of one store share a chunk file (copy-on-write). A shared chunk has two names:
- *
+ * Lets cloned chunks of random-access files share a chunk file (copy-on-write). A shared chunk has two names:
  * - `chunks/<chunk>`: a stub with its id and version (core/random-format.ts), which can change without a copy.
  * - `shared/<chunk>`: a hard link to the file with the checksums and the data. The file system frees the file with its last link.
  *
  * Invariants, also after a crash at any step:
- *
  * 1. A file that two chunks use has no name in `chunks/`. Checkpoints write only there, in every version of Feitian, so it never changes.
  * 2. A stub has its link: the link is on disk before the stub, and is removed after it. A link without a stub is garbage (`removeGarbage`).
  *
@@ -204,7 +202,7 @@ export class SharedFiles {
   }
 }
 
-/** The region of the current checkpoint gets that checkpoint's sequence number; the other region gets the previous number. */
+/** Writes one of the file's two headers (regions). That of the current checkpoint gets its sequence number, the other the previous number. */
 function writeRegion(fd: number, { state, table }: StoredChunk, slot: number): Promise<void> {
   const sequence = state.sequence % 2 === slot ? state.sequence : state.sequence - 1;
   return pwrite(fd, [encodeRegion({ ...state, sequence }, table, crc)], regionOffset(state.capacityBytes, slot));

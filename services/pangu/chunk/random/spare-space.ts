@@ -6,7 +6,7 @@ import { diskError } from '../disk.ts';
 /** How long a measurement of free space is cached. Two journal segments cannot fill up in less time. */
 const MEASURE_MS = 1_000;
 
-/** Reserves disk space for acknowledged writes that are not in the chunk files yet. */
+/** Keeps `spareBytes` of disk space free for acknowledged writes to random-access files, which are in the journal but not in the chunk files yet. */
 export class SpareSpace {
   readonly #path: string;
   readonly #spareBytes: number;

@@ -4,7 +4,7 @@ import { ChunkStore } from '../chunk-store.ts';
 import type { DiskConfig } from '../disks/find-disks.ts';
 import { RandomStore } from '../random/random-store.ts';
 
-/** The stores in a chunk server's directory. */
+/** The stores in a chunk server's directory: `chunks` for ordinary files and logs, `random` for random-access files. */
 export interface NodeStores {
   readonly chunks: ChunkStore;
   readonly random: RandomStore;

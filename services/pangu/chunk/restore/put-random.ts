@@ -5,7 +5,7 @@ import type { NodeStores } from './node-stores.ts';
 
 type Content = () => AsyncIterable<Uint8Array>;
 
-/** Writes a chunk of a `random` file, with the first version, to nodes that do not have it. @returns whether anything was written */
+/** Restores a chunk of a random-access file from a backup, with the first version, on nodes that lack it. @returns whether anything was written */
 export async function putRandom(nodes: readonly NodeStores[], stored: StoredChunk, content: Content): Promise<boolean> {
   const { chunk, length, capacityBytes } = stored;
   const version = FIRST_VERSION;
