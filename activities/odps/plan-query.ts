@@ -8,8 +8,8 @@ import type { OdpsServices } from './services.ts';
 const PLAN_MS_MAX = 600_000;
 
 /**
- * Plans the stages of a query that a Temporal client started. No permissions are checked, as for jobs in clusters that don't require signatures.
- * Failures: SubmitterUnknown, and the codes of SqlError.
+ * The activity with which the workflow `odpsQuery` has ODPS split a query into stages. It checks no permissions, so a cluster that requires signed
+ * jobs refuses it. Failures: SubmitterUnknown, and the codes of SqlError.
  */
 export function createPlanQuery({ odps, submitters }: OdpsServices) {
   return async function planQuery(request: PlanRequest): Promise<PlannedQuery> {

@@ -4,6 +4,6 @@ import type { Submitters } from '../fuxi/check-submitter.ts';
 
 export interface OdpsServices {
   odps: Pick<ServiceClient<typeof odpsService>, 'plan'>;
-  /** Set if the cluster requires signed jobs. */
+  /** Verifies who submitted a job. Set only if the cluster requires signed jobs. */
   submitters?: Submitters;
 }

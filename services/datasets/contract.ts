@@ -5,7 +5,7 @@ import { FeitianError } from '../base/errors.ts';
 /** Formats whose schema is inferred from the data. Parquet stores its own. */
 export type TextFormat = 'csv' | 'json';
 
-/** Each is also a code of Fuxi, so a job fails with the same code. */
+/** Each is also an error code of Fuxi, so a job fails with the same code. */
 export const DATASET_CODES = ['InvalidJob', 'InputNotFound', 'InputCorrupt', 'ProgramNotFound', 'ProgramFailed', 'StorageFailed'] as const;
 export type DatasetCode = (typeof DATASET_CODES)[number];
 
@@ -25,7 +25,7 @@ export interface TableColumn {
   isVirtual?: true;
   /** The alternative type of a text column, for queries that calculate with it. Values then lose their formatting: 1.10 becomes 1.1. */
   also?: string;
-  /** The CSV file's number format for `also`, if it differs from SQL's. */
+  /** The CSV file's number format when the column is read as its `also` type, if that format differs from SQL's. */
   alsoWritten?: NumberSpelling;
   /** The column was switched to its `also` type because the query needs it. */
   isNeeded?: true;
@@ -39,7 +39,7 @@ export interface TableColumn {
   written?: Spelling;
 }
 
-/** A locale's number format. `thousands` is empty if digits are not grouped. */
+/** A locale's number format (a "spelling"), as in `1.234,50`. `thousands` is empty if digits are not grouped. */
 export interface NumberSpelling {
   decimal: string;
   thousands: string;
@@ -58,13 +58,12 @@ export interface CsvForm {
   header: boolean;
   /** For each cell of a row, its index in the table's `columns`. */
   columns: number[];
-  /** The encoding guessed for this file. @default the table's */
+  /** The encoding guessed for this file. @default `TableReading.encoding` */
   encoding?: string;
 }
 
 export interface TableReading {
   columns: TableColumn[];
-  /** @default UTF-8 */
   encoding?: string;
   /** CSV: the distinct forms of the files. */
   forms?: CsvForm[];
@@ -78,7 +77,7 @@ export interface TableReading {
   notes?: string[];
 }
 
-/** The user's options for reading a table. Everything else is inferred. */
+/** The user's options for reading a table (`table` in a job document). Everything else is inferred. */
 export const tableOptionsSchema = z
   .strictObject({
     /** Any ASCII character except letters, digits, quotes and the backslash. */
@@ -117,15 +116,18 @@ export type TableFormat = (typeof TABLE_FORMATS)[number];
 /** `file`: each record is a whole file. */
 export type InputFormat = RecordFormat | { kind: TableFormat | 'file' };
 
-/** The Pangu path of a JSON file of type `SplitsFile`. A short list is passed inline, which saves writing and reading a file. */
+/** The input ranges of a task's instances: the Pangu path of a JSON `SplitsFile`, or a short one inline, which saves a write and a read. */
 export type Splits = string | SplitsFile;
 
-/** Ranges are `[file index, offset, length]`. A record belongs to the range that contains its first byte. Only with the format `file`, a range can be empty. */
+/**
+ * `instances` has each instance's ranges, as `[file index, offset, length]`. A record belongs to the range that contains its first byte. A range can
+ * be empty only with the format `file`.
+ */
 export interface SplitsFile {
   files: string[];
   /** The version of each file (`versionOf` in services/datasets/files-contract.ts). A reader fails if it finds another one. An empty version is not checked. */
   versions?: string[];
-  /** The name of each file below the destination, for the operator `copy`. */
+  /** For a job that copies files (the operator `copy`): each file's name below the destination directory. */
   names?: string[];
   /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */
   decompress?: boolean;

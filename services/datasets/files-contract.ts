@@ -5,15 +5,15 @@ export interface FoundFile extends Pick<FileStat, 'path' | 'type' | 'size' | 'mo
   changedAtMs?: number;
 }
 
-/** Finds the files that a job names. Pangu's client does it for `pangu://`, and `SharedFiles` for `file://`. Both fail with Pangu's codes. */
+/** Finds the files that a job names. Pangu's client does it for `pangu://`, and `SharedFiles` for `file://`. Both fail with Pangu's error codes. */
 export interface FileFinder<Found extends FoundFile = FoundFile> {
   stat(path: string): Promise<Found>;
   glob(pattern: string): Promise<Found[]>;
 }
 
-/** The activities' interface to the directories that all nodes share. */
+/** The activities' interface to `file://` paths: directories outside Pangu that all nodes see, such as a network mount. */
 export interface SharedStore extends FileFinder {
-  /** Creates a job's private staging directory below a copy destination. Idempotent. */
+  /** A job that copies files to `directory` stages them in a private subdirectory. `beginCopies` creates it (idempotent); `endCopies` removes it. */
   beginCopies(directory: string, runId: string): Promise<void>;
   endCopies(directory: string, runId: string): Promise<void>;
 }

@@ -4,6 +4,7 @@ import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
 import type { QueryPlanner, SqlEngine, SqlUser } from './session-contract.ts';
 
+/** The handlers of ODPS's Kuafu service: `query` runs SQL for `feitian sql`, and `plan` splits a query into stages for the workflow `odpsQuery`. */
 export const queryHandlers = (
   engine: SqlEngine & QueryPlanner,
   measure: MeasureQuery,

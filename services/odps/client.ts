@@ -1,3 +1,3 @@
-/** What others use of ODPS: object storage serves its tables to other engines, and jobs split their queries into stages. */
+/** What other modules use of ODPS: OSS serves its tables to other engines as Iceberg, and jobs split their SQL tasks into stages. */
 export { type IcebergHandler, icebergHandler } from './iceberg/handler.ts';
 export { createTaskCutter } from './stages/cut-task.ts';

@@ -5,7 +5,7 @@ import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract
 import { wholeOf } from '../kuafu/resource-contract.ts';
 import { plannedQuerySchema, planRequestSchema } from './query-contract.ts';
 
-/** Open data processing service (ODPS): SQL over everything in the cluster. */
+/** The error codes of ODPS, the service for SQL over the cluster's files and tables. */
 export const SQL_CODES = [
   'InvalidSql', // bad syntax or an unknown name; details.position: 1-based character position; details.hint: a suggested fix
   'UnknownTable',
@@ -33,7 +33,6 @@ export const ODPS_SERVICE = 'odps';
 const valueSchema = z.json();
 const columnSchema = z.object({
   name: z.string(),
-  /** DuckDB type, such as `BIGINT`. */
   type: z.string(),
 });
 export type QueryColumn = z.output<typeof columnSchema>;
@@ -42,7 +41,7 @@ export type QueryValue = z.output<typeof valueSchema>;
 /** Upload limit of one `lend` call. */
 export const LENT_BYTES_MAX = 1 << 30;
 
-/** A stage of a large query. */
+/** The progress of one stage (a task of the job that runs a large query). */
 const stageSchema = z.object({ name: z.string(), done: z.int(), instances: z.int() });
 export type StageProgress = z.output<typeof stageSchema>;
 

@@ -1,4 +1,4 @@
-/** Compares byte ranges. Keys are ordered byte by byte, unsigned, and a prefix comes before a longer key. All runs have this order. */
+/** Compares byte ranges as unsigned bytes; a prefix comes before a longer key. This is the order of keys in all sorted shuffle data. */
 
 export function compareBytes(a: Uint8Array, aStart: number, aEnd: number, b: Uint8Array, bStart: number, bEnd: number): number {
   const common = Math.min(aEnd - aStart, bEnd - bStart);
@@ -64,7 +64,6 @@ export function writeDecimal(value: number, to: Uint8Array, at: number): number 
   return end;
 }
 
-/** Bytes of the longest decimal that `writeDecimal` writes: a sign and 16 digits. */
 export const DECIMAL_BYTES_MAX = 17;
 
 /** Parses a whole number in decimal ASCII. @returns NaN if the range holds anything else, or a number above 2^53. */

@@ -1,12 +1,11 @@
 /**
- * Builds a Parquet footer that lists only some of a file's row groups, so that a reader sees no others. Offsets in a footer are absolute, so only the
- * list of groups and the row count change, and nearly everything else is copied unchanged.
+ * Builds a Parquet footer that lists only some of a file's row groups, so that DuckDB sees no others. Offsets in a footer are absolute, so only the
+ * list of groups and the row count change. The rest of `description` (the Thrift-encoded metadata) is copied; a `Span` is a byte range in it.
  */
 import { long, structsHead, withTail } from './parquet.ts';
 import { type ParquetFooter, type RowGroup, readRowGroup } from './parquet-footer.ts';
 import type { Span } from './thrift-reader.ts';
 
-/** A range of consecutive row groups. */
 export type GroupRange = readonly [first: number, count: number];
 
 export function chooseRowGroups({ description, rows, groupList, groups }: ParquetFooter, [first, count]: GroupRange): Uint8Array {

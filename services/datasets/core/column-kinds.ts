@@ -21,9 +21,8 @@ import {
 } from './value-kinds.ts';
 
 export interface ColumnType {
-  /** DuckDB type. */
   type: string;
-  /** Set if the column is text only to preserve its formatting: the type for queries that calculate with it. */
+  /** An alternative type, for queries that calculate with the column. Set if the column is text only to preserve its formatting (1.10). */
   also?: string;
 }
 
@@ -45,18 +44,20 @@ const LOOSE: readonly [kind: number, type: string][] = [
   [AS_TIME, 'TIME'],
 ];
 
-/** Holds ids of up to 29 digits in the same column as fractional numbers. */
+/** The alternative type for a column that has both fractional numbers and ids of up to 29 digits. */
 const LONG_NUMBERS = 'DECIMAL(38,9)';
 
-/** Infers a column's type by narrowing the set of kinds that all its sampled values fit. */
+/**
+ * Infers a column's type from its sampled values. A *kind* is a type that a value fits, as one bit (value-kinds.ts); the column keeps the bits that
+ * all its values share. Plain kinds such as INTEGER round-trip exactly, while `AS_` kinds merely parse: `+5` is only AS_INTEGER.
+ */
 export class ColumnKinds {
-  /** Number of non-empty values. */
   values = 0;
   /** For a text column: a value that fits no other type, and its location. */
   example: string | undefined;
-  /** The type that the values before `example` fit. */
+  /** For a text column: the type that the values before `example` fit. */
   before: 'DOUBLE' | 'TIMESTAMP' | undefined;
-  /** Filled only for CSV. */
+  /** The locale formats, such as `1.234,50`, that all values fit. Filled only for CSV. */
   readonly spellings = new NumberSpellings();
   #kinds = ANY_KIND;
   /** Decimal places of the fractional numbers. */
@@ -71,7 +72,7 @@ export class ColumnKinds {
   #hasPlain = false;
   #hasZeros = false;
 
-  /** @param kinds the next value's kinds, from `kindsOf` */
+  /** @param kinds the next value's result of `kindsOf`: its kind bits, packed with its counts of digits and decimal places */
   add(kinds: number): void {
     const before = this.values++ === 0 ? 0 : this.#kinds;
     this.#kinds &= kinds;
@@ -127,8 +128,8 @@ export class ColumnKinds {
 }
 
 /**
- * Returns a check that a value fits its column's type. The type may come from samples, so every value is checked on reading. Types that inference
- * never produces are left to DuckDB.
+ * Returns a check that a value fits its column's type, which may come from samples. Types that inference never produces are left to DuckDB.
+ * @param isAlternative whether `type` is the column's alternative type (`also`), which values need not round-trip through
  */
 export function typeCheckOf(type: string, also: boolean): ((kinds: number) => boolean) | undefined {
   const kind = (also ? LOOSE : EXACT).find(([, name]) => name === type)?.[0];

@@ -23,7 +23,7 @@ const UNPACK = 'unpack it first, or give a command the whole file with "format":
 /** Magic bytes of each format, in hexadecimal. No text begins with these. */
 const BINARY_MAGIC: readonly [RegExp, DetectedCompression][] = [
   [/^1f8b08/, { kind: 'gzip' }],
-  // The second alternative is a skippable frame, which parallel compressors write first.
+  // The second alternative is a skippable frame of zstd, which parallel compressors write first.
   [/^(28b52ffd|5.2a4d18)/, { kind: 'zstd' }],
   [/^fd377a585a00/, other('packed with xz')],
   [/^5d0000/, other('packed with lzma')],

@@ -9,7 +9,6 @@ import { allocate } from './memory.ts';
  * - Spaces between a delimiter and a quote are ignored. A quote in the middle of a cell is literal.
  */
 export interface CsvSyntax {
-  /** One ASCII character, or empty if the table has a single column. */
   delimiter: string;
   backslash?: true;
   /** Each delimiter is followed by a space, as in hand-typed files. Cells are trimmed. */
@@ -34,7 +33,6 @@ export class CsvCells {
   problem: { cell: number; message: string } | undefined;
   /** Blank lines precede the row. */
   isBelowBlank = false;
-  /** A line with only delimiters was skipped. */
   hasEmptyRows = false;
   textEnd = 0;
   #text: Uint8Array = Buffer.from(new ArrayBuffer(1024));

@@ -1,4 +1,7 @@
-/** Decides the type of each column of a CSV table, with notices for the user. */
+/**
+ * Decides the type of each column of a CSV table from its observed values (`kinds`), with notices for the user. A *spelling* is a locale's number or
+ * date format. Of a text column, `also` is its alternative type, `alsoWritten` that type's spelling, and `because` the value that made it text.
+ */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
 import { inGivenSpelling } from './given-spelling.ts';
@@ -10,7 +13,7 @@ export interface FoundColumn {
   kinds: ColumnKinds;
 }
 
-/** @param delimiters those of all files. Files with different delimiters may also use different number formats */
+/** @param delimiters the delimiters of all files. Files with different delimiters may also use different number formats */
 export function csvColumns(
   found: readonly FoundColumn[],
   delimiters: ReadonlySet<string>,
@@ -23,7 +26,6 @@ export function csvColumns(
     column: inGivenSpelling((mayInfer && spelledColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
   }));
   const converted = all.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
-  // Types that the user chose need no notice.
   const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
   const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
   const list = (matches: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {

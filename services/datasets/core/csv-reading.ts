@@ -1,4 +1,4 @@
-/** Merges what was inferred from each CSV file, so that all are read as one table. */
+/** Merges what was inferred from each CSV file into one `TableReading`: the table's columns, and each file's dialect and layout (its *form*). */
 import { quantity } from '../../base/units.ts';
 import type { CsvForm, TableOptions, TableReading } from '../contract.ts';
 import { ColumnKinds } from './column-kinds.ts';
@@ -6,15 +6,14 @@ import { csvColumns, type FoundColumn } from './csv-columns.ts';
 import type { CsvStart } from './csv-start.ts';
 import { renamedNotes, uniqueNames } from './unique-names.ts';
 
-/** What was inferred from one file. */
+/** What was inferred from one file. `start` has its dialect and first rows. */
 export interface CsvInspection {
   path: string;
-  /** Index in the list of files. */
   file: number;
   start: CsvStart;
-  /** The kinds of each column, excluding the first row. */
+  /** The types that each column's values fit, excluding the first row. */
   kinds: ColumnKinds[];
-  /** The kinds of the first row's cells. */
+  /** The same for the cells of the first row, which may be a header. */
   firstKinds: ColumnKinds[];
   /** The first row that looks like the header of another table. */
   secondHeader: number | undefined;

@@ -1,6 +1,6 @@
 import { CsvCells, type CsvSyntax } from './csv-cells.ts';
 
-/** Row size limit, for JSON too. Without it, an unclosed quote would turn the rest of the file into one row. */
+/** Size limit of a CSV row or a JSON object. Without it, an unclosed quote would turn the rest of the file into one row. */
 export const ROW_BYTES_MAX = 64 << 20;
 
 /** Splits a CSV file that arrives in blocks into rows. */

@@ -11,13 +11,11 @@ export interface CsvStart {
   syntax: CsvSyntax;
   /** Bytes to skip before the table starts. */
   skip: number;
-  /** Number of non-blank lines before the table. */
+  /** Number of non-blank lines before the table (its preamble). */
   titles: number;
   /** The first rows of the table. */
   rows: string[][];
-  /** Cells per row. */
   width: number;
-  /** The first row is a header. */
   header: boolean;
 }
 
@@ -39,7 +37,7 @@ interface Row extends FirstRow {
 /**
  * @param bytes the beginning of the file, without a byte-order mark
  * @param isWhole whether `bytes` is the whole file
- * @param named see `isHeader`
+ * @param named the columns that the query references, in lowercase. A row with one of these names is a header
  */
 export function csvStart(
   bytes: Uint8Array,

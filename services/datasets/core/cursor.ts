@@ -1,6 +1,6 @@
 /**
- * A cursor steps through the records of a sequence that is sorted by key. Runs, merges and combined sequences are all cursors, so they can be
- * nested. Nothing is copied: key and value are ranges of memory that stays valid as long as it is referenced.
+ * A cursor steps through records that are sorted by key. A shuffle's sorted runs, their merges and a combiner's output are all cursors, so they nest.
+ * Nothing is copied: key and value are ranges of memory that stays valid as long as it is referenced.
  */
 import { NO_BYTES } from './memory.ts';
 
@@ -15,7 +15,6 @@ export interface Cursor {
   next(): boolean;
 }
 
-/** Base class that holds the fields of a cursor. */
 export abstract class BaseCursor implements Cursor {
   key: Uint8Array = NO_BYTES;
   keyStart = 0;

@@ -3,7 +3,7 @@ import type { TableReading } from '../contract.ts';
 const COLUMNS_SHOWN_MAX = 12;
 const NAMES: Readonly<Record<string, string>> = { '\t': 'tabs', ' ': 'spaces' };
 
-/** A one-line summary for the user of how the files were read. */
+/** A one-line summary for the user of how a table's files were read: the format, the CSV dialects (`forms`), and the column types. */
 export function describeReading({ columns, forms = [], sampled }: TableReading, format: string): string {
   const [form] = forms;
   const separators = [...new Set(forms.map(({ delimiter }) => (delimiter === '' ? 'nothing' : (NAMES[delimiter] ?? `"${delimiter}"`))))];

@@ -1,8 +1,8 @@
 import type { InputFormat } from '../contract.ts';
 
 /**
- * How each input format is read. `text`: the file is decompressed and its byte-order mark removed. `cut`: where a file can be split. CSV can't be
- * split, because a quoted value may contain line breaks.
+ * How each input format is read. `text`: the file is decompressed and its byte-order mark removed. `cut`: where a file can be split between
+ * instances. CSV can't be split, because a quoted value may contain line breaks.
  */
 const FORMATS: Record<InputFormat['kind'], { text: boolean; cut: 'lines' | 'records' | 'never' }> = {
   lines: { text: true, cut: 'lines' },

@@ -1,4 +1,4 @@
-/** Finds the CSV columns whose dates or numbers are in the format that the user specified, such as `31.12.2024` and `1.234,50`. */
+/** Finds the CSV columns whose dates or numbers are in the format (*spelling*) that the user specified, such as `31.12.2024` and `1.234,50`. */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import { numberPattern } from './number-spellings.ts';
 import { exampleIn, looksLikeDate } from './other-spellings.ts';
@@ -6,12 +6,14 @@ import { exampleIn, looksLikeDate } from './other-spellings.ts';
 const DATES = /^(date|timestamp)/i;
 const FRACTIONS = /^(decimal|numeric|double|float|real)/i;
 export const INTEGER_TYPE = /^u?(tiny|small|big|huge)?int/i;
-/** `strptime` specifiers for a time of day. */
 const CLOCK = /%-?[HIMSTXc]/;
 
 const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_TYPE.test(type);
 
-/** Applies the user's format to a column if its given type calls for it, or if its first non-standard value matches the format. */
+/**
+ * Sets a column's format (`written`) to the user's, if the type that the user gave calls for it, or if the value that made the column text (in
+ * `because`) matches. `also` is a text column's alternative type, and `alsoWritten` the format inferred for that type.
+ */
 export function inGivenSpelling(column: TableColumn, options: TableOptions): TableColumn {
   const { name } = column;
   const given = Object.entries(options.types ?? {}).find(([each]) => each.toLowerCase() === name.toLowerCase())?.[1];

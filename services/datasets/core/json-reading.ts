@@ -2,7 +2,7 @@ import type { TableColumn } from '../contract.ts';
 import type { JsonShape } from './json-shape.ts';
 import { uniqueNames } from './unique-names.ts';
 
-/** Derives columns from the objects' keys. As in DuckDB, a key that differs from another only in case is renamed. */
+/** Derives a table's columns from the keys of its JSON objects. As in DuckDB, a key that differs from another only in case is renamed. */
 export function jsonColumns(shape: JsonShape): TableColumn[] {
   const names = uniqueNames([...shape.fields.keys()].map((key, i) => key || `C${i}`));
   return [...shape.fields].map(([key, field], i) => {

@@ -1,4 +1,4 @@
-/** Accumulates the shape of JSON values, and infers a DuckDB type that holds all of them. */
+/** Accumulates the shape of JSON values, and infers a DuckDB type that holds all of them. `kinds` is a bit set of the types that a value fits. */
 import { quotedName } from '../../base/sql-quote.ts';
 import { ColumnKinds } from './column-kinds.ts';
 import { DOUBLE, kindsOf } from './value-kinds.ts';
@@ -103,7 +103,7 @@ export class JsonShape {
     return this.#numbers.values > 0;
   }
 
-  /** @param loose also allows types that change the values' formatting */
+  /** @param loose also allows types that change the values' formatting (the alternative type `also` of `ColumnKinds`) */
   type(loose = false): string {
     const { type, also } = this.#numbers.type;
     switch (this.#values) {

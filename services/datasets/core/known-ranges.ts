@@ -1,4 +1,7 @@
-/** File pruning with the minimum and maximum of each column, which a catalogue stores as strings in DuckDB's format. */
+/**
+ * File pruning by the minimum and maximum of each column, which ODPS's catalogue stores as strings in DuckDB's format. They are encoded like Parquet
+ * statistics, so that the same code (`canPass`) can compare them with a query's filters.
+ */
 import { DAY_MICROS, microsOf } from '../../base/sql-time.ts';
 import type { TableReads } from './needed-parts.ts';
 import type { ValueType } from './parquet-schema.ts';
@@ -8,13 +11,12 @@ import { canPass } from './value-range.ts';
 export type KnownRanges = ReadonlyMap<string, KnownRange>;
 
 export interface KnownRange {
-  /** DuckDB's type name, such as `DECIMAL(10,2)`. */
   type: string;
   min: string;
   max: string;
 }
 
-/** Whether a file may contain rows that pass the query's filters. */
+/** Whether a file may contain rows that pass all filters of at least one of the query's scans. */
 export const canHaveRows = (known: KnownRanges, { filters }: TableReads): boolean =>
   filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {

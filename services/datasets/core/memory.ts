@@ -31,7 +31,6 @@ export function grown(bytes: Uint8Array, needed: number, bytesMax: number): Uint
   return copied(allocate(Math.max(needed, Math.min(bytes.length * 2, bytesMax))), bytes);
 }
 
-/** Copies `from` to the beginning of `to`. */
 export function copied<A extends Uint8Array | Uint16Array | Uint32Array | Float64Array>(to: A, from: A): A {
   to.set(from as never);
   return to;

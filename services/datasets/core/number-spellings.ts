@@ -1,6 +1,6 @@
 /**
- * Detects whether all values of a column are numbers in one locale format, such as `1.234,50`. Every format starts as a candidate, and each value
- * rules some out. `1,234` alone leaves two that mean different numbers, which makes the column ambiguous.
+ * Detects whether all values of a column are numbers in one locale format (*spelling*), such as `1.234,50`. Every format starts as a candidate, and
+ * each value rules some out. `1,234` alone leaves two that mean different numbers, which makes the column ambiguous.
  */
 import type { NumberSpelling } from '../contract.ts';
 import { DECIMAL, DECIMAL_DIGITS_MAX, decimalsOf, digitsOf, INTEGER } from './value-kinds.ts';
@@ -41,7 +41,7 @@ export class NumberSpellings {
   /** Most digits of a plain integer, which fits every format. */
   #digits = 0;
 
-  /** @param kinds the value's kinds from `kindsOf`, which let most plain numbers skip the regular expressions */
+  /** @param kinds the bit set of types that the value fits (`kindsOf`), which lets most plain numbers skip the regular expressions */
   add(kinds: number, bytes: Uint8Array, start: number, end: number): void {
     if (this.#candidates.length === 0) return;
     if ((kinds & INTEGER) !== 0) this.#digits = Math.max(this.#digits, digitsOf(kinds));
@@ -74,7 +74,7 @@ export class NumberSpellings {
     return separators.size > 1 && this.#candidates.some(({ decimals }) => decimals > 0);
   }
 
-  /** @param decimal the separator to assume for an ambiguous column, if other columns reveal it */
+  /** The format and type that fit all values. @param decimal the separator to assume for an ambiguous column, if other columns reveal it */
   numbers(decimal?: string): SpelledNumbers | undefined {
     const found = this.#candidates.find(({ index }) => !this.isAmbiguous || SPELLINGS[index]!.decimal === decimal);
     if (!found) return undefined;

@@ -16,18 +16,18 @@ const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 
 
 interface Meaning {
   is: string;
-  /** SQL conversions, with `?` for the column. There are several if the format is ambiguous. */
+  /** SQL conversions for the user to write, with `?` for the column; several if the format is ambiguous. `is` describes the value. */
   write: string[];
 }
 
 /** Placeholders for missing values, and labels of total rows. */
 const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
 
-/** Used instead of an example value for a column such as `1.000`. */
+/** Stands in `because` (why a column is text), instead of an example value, for a column such as `1.000`. */
 export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
 const DOTS: Meaning = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
 
-/** @param because an example and its location: `"1,5" in /a.csv, row 2` @param before the type of the preceding values */
+/** @param because why the column is text, as in `"1,5" in /a.csv, row 2` @param before the type of the values before that one */
 export function spellingNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
   if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS)}`;
   const value = exampleIn(because);

@@ -3,7 +3,7 @@ import { PARQUET_MAGIC, TAIL_BYTES } from './parquet.ts';
 import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
 import { type Span, ThriftReader } from './thrift-reader.ts';
 
-/** Thrift field ids from parquet.thrift, for the fields that are read here. */
+/** Thrift field ids from parquet.thrift, for the fields that are read here. `CHUNK.facts` is `meta_data`. */
 const FILE = { schema: 2, rows: 3, groups: 4, encryption: 8 };
 const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
@@ -14,7 +14,7 @@ const ENCRYPTED_MARK = 'PARE';
 const DICTIONARY_START_MIN = PARQUET_MAGIC.length;
 
 export interface ParquetFooter {
-  /** The Thrift-encoded FileMetaData. The spans in the other fields are offsets into this buffer. */
+  /** The Thrift-encoded FileMetaData. Each `Span` below is a byte range in this buffer. */
   description: Buffer;
   columns: ParquetColumn[];
   schema: Span;

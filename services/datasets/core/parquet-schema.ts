@@ -13,7 +13,6 @@ export interface ValueType {
   /** DuckDB's name of the type. All signed integers are BIGINT. */
   type: 'BIGINT' | 'DATE' | 'DECIMAL' | 'DOUBLE' | 'TIMESTAMP' | 'TIMESTAMP WITH TIME ZONE' | 'VARCHAR';
   storedAs: 'int32' | 'int64' | 'double' | 'bytes';
-  /** Number of digits after the decimal point. */
   scale: number;
   /** Multiplier that converts a stored value to DuckDB's unit. */
   factor: number;
@@ -49,7 +48,7 @@ interface Element {
   values?: ValueType;
 }
 
-/** Lists the leaf columns. `elements` is the schema tree in depth-first order, starting with the root. */
+/** Lists the leaf columns. `elements` has the byte range of each schema node in `description` (the file's metadata), depth first from the root. */
 export function columnsOf(description: Buffer, elements: readonly Span[]): ParquetColumn[] {
   const columns: ParquetColumn[] = [];
   let at = 1;

@@ -17,7 +17,7 @@ export function pathColumns(paths: readonly string[]): TableColumn[] {
     const kinds = new ColumnKinds();
     const values = [...new Set(found.flatMap((each) => each.get(name) ?? []))];
     for (const value of values) kinds.add(kindsOf(Buffer.from(value), 0, Buffer.byteLength(value)));
-    // Zero-padded months, days and hours can still be used as numbers.
+    // Zero-padded months, days and hours are text, but get an alternative type (`also`) for queries that use them as numbers.
     const arePadded = kinds.isText && values.every((value) => /^\d\d?$/.test(value));
     return { name, ...kinds.type, ...(arePadded ? { also: 'BIGINT' } : {}), isOfPath: true };
   });
@@ -34,5 +34,5 @@ function valuesIn(path: string): Map<string, string | null> {
   return new Map(pairs);
 }
 
-/** Text that cannot be decoded has a literal percent sign. */
+/** Text that can't be percent-decoded has a literal percent sign, and is kept as it is. */
 const decoded = (text: string): string => tryOr(() => decodeURIComponent(text), text);

@@ -14,7 +14,7 @@ export interface FirstRow {
 
 const filled = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
-/** @returns how many rows are above the header of a table with `width` columns */
+/** @param named the columns that the query references @returns how many rows are above the header of a table with `width` columns */
 export function preambleRows(rows: readonly FirstRow[], width: number, named: ReadonlySet<string>): number {
   const below = (header: number): string[][] => rows.slice(header + 1).map(({ cells }) => cells);
   const canBeHeader = (at: number): boolean =>

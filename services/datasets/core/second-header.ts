@@ -5,9 +5,8 @@ import { isHeader } from './header.ts';
 import { kindsOf } from './value-kinds.ts';
 
 /**
- * Whether a row in the middle of a file looks like a header, as when a file has two tables or was concatenated. The row is still read as data, with a
- * notice.
- * @param kinds what the columns have held so far
+ * Whether a row in the middle of a CSV file looks like a header, as when the file has two tables or was concatenated. The row is still read as data,
+ * with a notice. @param kinds the types that each column's values have fitted so far
  */
 export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, rows }: CsvStart, kinds: readonly ColumnKinds[]): boolean {
   const first = header ? rows[0]! : [];

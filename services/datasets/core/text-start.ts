@@ -1,7 +1,6 @@
 /** The encoding of a text file, detected by its first bytes. `markBytes` is the length of a UTF-8 byte-order mark. */
 export type TextStart = { kind: 'text'; markBytes: 0 | 3 } | { kind: 'utf-16' };
 
-/** Maximum number of leading bytes that are inspected. */
 export const TEXT_START_BYTES = 16;
 
 /** UTF-16 without a byte-order mark, in either byte order: a zero beside each of several ASCII characters. */

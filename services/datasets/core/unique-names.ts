@@ -1,4 +1,4 @@
-/** SQL ignores the case of names. So, as in DuckDB, a second `name` or `Name` becomes `Name_1`. */
+/** Makes column names unique. SQL ignores case, so, as in DuckDB, a second `name` or `Name` becomes `Name_1`. */
 export function uniqueNames(written: readonly string[]): string[] {
   const taken = new Set<string>();
   return written.map((name) => {
@@ -11,7 +11,7 @@ export function uniqueNames(written: readonly string[]): string[] {
 
 const SHOWN_MAX = 10;
 
-/** Without this notice, a query that names the second column would silently get the first. */
+/** A notice that lists the renamed columns. Without it, a query that names the second column would silently get the first. */
 export function renamedNotes(written: readonly string[], names: readonly string[]): string[] {
   const renamed = written.flatMap((name, i) => (name === names[i] ? [] : [`${name} has become ${names[i]}`]));
   const more = renamed.length > SHOWN_MAX ? `, and ${renamed.length - SHOWN_MAX} more` : '';

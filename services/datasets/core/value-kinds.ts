@@ -2,7 +2,7 @@
  * Classifies the values of text files. A column gets a type only if every value round-trips exactly: `1.10` is not a DOUBLE, which DuckDB would print
  * as `1.1`, and `8:30` is not a TIME.
  *
- * A value's kinds are a bit set, and a column's kinds are the intersection over its values.
+ * A *kind* is a type that a value fits. A value's kinds are a bit set, and a column's kinds are the intersection over its values.
  */
 
 /** An integer that fits in 64 bits. */
@@ -26,7 +26,7 @@ export const AS_TIME = 4096;
 
 export const ANY_KIND = 8191;
 
-/** Bits 16 to 21 hold a number's decimal places, and bits 22 to 27 its digits before the decimal point. */
+/** In a value's kinds, bits 16 to 21 hold a number's decimal places, and bits 22 to 27 its digits before the decimal point. */
 const DECIMALS_SHIFT = 16;
 const DIGITS_SHIFT = 22;
 export const decimalsOf = (kinds: number): number => (kinds >>> DECIMALS_SHIFT) & 63;

@@ -1,4 +1,4 @@
-/** Validates a query before it runs. */
+/** Validates the SQL of a job's task or a query before it runs. Each function returns the problem as a message, or undefined. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { messageOf } from '../../base/errors.ts';
@@ -25,7 +25,7 @@ async function isQuery(connection: DuckDBConnection, sql: string): Promise<boole
   );
 }
 
-/** Also checks the names of tables, columns and functions. `input` must exist, unless the task reads nothing. */
+/** Also checks names, so the table `input` must exist unless the task reads nothing. @param feedsTask whether the rows go to another task */
 export async function queryProblem(connection: DuckDBConnection, sql: string, forTask: boolean): Promise<string | undefined> {
   try {
     const columns = await columnCount(connection, sql);

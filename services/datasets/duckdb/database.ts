@@ -5,7 +5,7 @@ import { messageOf } from '../../base/errors.ts';
 import { quoted } from '../../base/sql-quote.ts';
 import { DatasetError } from '../contract.ts';
 
-/** DuckDB's share of the memory of a container. The rest is for the process itself, and for records that a shuffle sorts. */
+/** DuckDB's share of a container's memory. The rest is for the process itself, and for records that a shuffle sorts. */
 export const MEMORY_SHARE = 0.5;
 
 export interface DatabaseOptions {
@@ -13,11 +13,9 @@ export interface DatabaseOptions {
   memoryMiB: number;
   /** Directories that the query may read: its own input, and the files of the task. */
   directories: string[];
-  /** Where DuckDB spills data that does not fit in memory. */
   spillDirectory: string;
   /** Size limit of the spill directory. @default nearly all of the free disk space */
   spillMiB?: number;
-  /** More settings, by DuckDB's own names. */
   settings?: Readonly<Record<string, string>>;
 }
 
@@ -44,7 +42,7 @@ export async function openDatabase({
     ...(spillMiB === undefined ? {} : { max_temp_directory_size: `${spillMiB}MiB` }),
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
-    // Sparse local files get more ranges filled in later, and DuckDB would serve stale bytes from its cache.
+    // Our local copies of Parquet files are filled in range by range, and DuckDB would serve stale bytes from its cache.
     enable_external_file_cache: 'false',
     ...settings,
   });

@@ -25,7 +25,11 @@ function strictCast(text: string, { name, type }: TableColumn, input: string): s
   return `case when ${text} is null or (try_cast(${text} as ${type}) is not null${fits}) then cast(${text} as ${type}) else cast(${mismatch} as ${type}) end`;
 }
 
-/** Creates the table from files of JSON objects. It is materialised, so a query that scans it twice parses the files once. */
+/**
+ * Creates a DuckDB table from local files of JSON objects. It is materialised, so a query that scans it twice parses the files once. `isStar`: the
+ * query selects `*`. Of a column, `key` is its name in the files, `isGiven` means that the user set its type, and `isOfPath` that paths give its
+ * value.
+ */
 export async function fillFromJson(
   connection: DuckDBConnection,
   name: string,

@@ -18,7 +18,7 @@ export interface LocalFile {
 }
 
 export interface UsedFiles {
-  /** @param key identifies the content. @param isShared whether the key means the same content for all queries */
+  /** One query's hold on cached files, until `end`. `key` identifies the content; `isShared`: it means the same content for all queries. */
   use(key: string, isShared: boolean): LocalFile;
   end(): Promise<void>;
 }

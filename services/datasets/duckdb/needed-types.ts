@@ -1,6 +1,7 @@
 /**
  * Chooses column types for a query. A column whose numbers are formatted inconsistently, such as 1.1 and 1.10, is text, because parsing would change
- * its values. If the query does arithmetic on it, it becomes numeric. The choice depends only on the query and the plan, so all instances agree.
+ * its values. If the query calculates with it, it gets its alternative type (`also`) and is marked `isNeeded`. `alsoWritten` is a locale's number
+ * format, and `because` the value that made a column text. The choice depends only on the query and the plan, so all instances agree.
  */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
@@ -19,7 +20,6 @@ export interface TypedTable {
 }
 
 export interface QueryMismatch {
-  /** DuckDB's message. */
   problem: string;
   /** Names the text column that caused the error, and suggests a fix. */
   cause?: string;
@@ -27,7 +27,7 @@ export interface QueryMismatch {
   reasons: string[];
 }
 
-/** Chooses the column types by trying the query on a one-row stub of each table. @returns the query's error, if any */
+/** Sets the column types in place, by trying the query on a one-row stub of each table. @returns the query's error, if any */
 export async function chooseTypes(
   connection: DuckDBConnection,
   sql: string,

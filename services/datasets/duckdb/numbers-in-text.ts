@@ -8,7 +8,7 @@ export interface NamedTable {
   columns: readonly TableColumn[];
 }
 
-/** Locale-formatted numbers are handled by regional-uses.ts. */
+/** Whether a text column has an alternative type (`also`) that the query has not switched to. For locale formats, see regional-uses.ts. */
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
 /** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */

@@ -6,7 +6,7 @@ import { numberPattern } from '../core/number-spellings.ts';
 /** A double represents every number of this many digits exactly. */
 const DOUBLE_DIGITS = 15;
 
-/** @param text SQL for the raw text. @returns SQL that parses it as a date or number, and fails for any other format */
+/** @param text SQL for a CSV cell's text. @returns SQL that parses it as a date or number in the format `spelling`, and fails for any other */
 export function parseFormatted(text: string, column: TableColumn, spelling: Spelling): string {
   const value = `trim(${text})`;
   const [read, wanted] =
@@ -22,7 +22,7 @@ function wantedNumber({ type, isGiven, isNeeded }: TableColumn): string {
   return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;
 }
 
-/** Only a type that the user has chosen may round a value. */
+/** Only a type that the user has chosen (`isGiven`) may round a value. */
 function numberIn(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
   const scale = isGiven ? undefined : /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1];
@@ -31,7 +31,7 @@ function numberIn(value: string, { type, isGiven }: TableColumn, spelling: Numbe
   return `case when regexp_full_match(${value}, ${quoted(numberPattern(spelling, fraction))})${fits} then ${plain} end`;
 }
 
-/** Rejects a value such as 7.5 in a column declared as integer, which DuckDB would round. */
+/** Wraps the SQL `text` to fail on a value such as 7.5 in a column that the user declared as integer, which DuckDB would round. */
 export function refuseRounding(text: string, { name, type, isGiven }: TableColumn): string {
   if (!isGiven || !/^(u?\w*int\d*|u?integer)$/i.test(type)) return text;
   return `case when regexp_matches(${text}, '\\.[0-9]*[1-9]') then error(${quoted(`column ${name}: `)} || ${text} || ${quoted(` is no ${type}`)}) else ${text} end`;

@@ -10,7 +10,6 @@ export interface Planner extends Database {
   directory: string;
 }
 
-/** @param more overrides of the default options, which only allow reading `directory` */
 export async function openPlanner(directory: string, more: Partial<Parameters<typeof openDatabase>[0]> = {}): Promise<Planner> {
   const database = await openDatabase({
     threads: 1,

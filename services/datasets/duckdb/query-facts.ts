@@ -42,7 +42,7 @@ async function readAggregates(connection: DuckDBConnection): Promise<ReadonlySet
   return names;
 }
 
-/** How a table or query depends on the input: not at all, on each row independently, or on several rows together. */
+/** How a table or query depends on the task's table `input`: not at all, on each row independently, or on several rows together. */
 type InputDependence = 'none' | 'each' | 'several';
 type CteDependences = ReadonlyMap<string, InputDependence>;
 
@@ -98,7 +98,6 @@ function rowsOfTable(table: Node, named: CteDependences, aggregates: ReadonlySet
   return readsInput(table, named) ? 'several' : 'none';
 }
 
-/** Collects the join conditions. */
 function conditionsIn(table: Node): unknown {
   if (table.type !== 'JOIN') return [];
   return [table.condition, conditionsIn(table.left as Node), conditionsIn(table.right as Node)];

@@ -17,8 +17,8 @@ import type { Node } from './syntax-tree.ts';
 const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_INFINITY };
 
 /**
- * @param running the connection that will run the query. Its current time is pinned too, because the plan depends on it
- * @returns the reads by table name
+ * @param running the connection that will run the query. Its `now()` is pinned too, because the plan depends on it
+ * @returns the columns, filters and row limit that the query needs, by table name
  */
 export async function readsOf(
   planner: Planner,
@@ -47,7 +47,6 @@ export async function readsOf(
 }
 
 interface Scan {
-  /** The stub files that the scan reads. */
   paths: string[];
   columns: string[];
   filters: Map<string, Filter>;
@@ -60,7 +59,7 @@ function readsOfTable(all: readonly Scan[], { paths, names }: Stub): TableReads 
   const nameOf = (column: string): string => names.get(column) ?? column;
   // A limit can't be pushed down if different scans read different partitions.
   const takesAll = (scan: Scan): boolean => scans.length === 1 || scan.paths.length === paths.length;
-  // The plan has already pruned on the partition columns, but the real query still has to read them.
+  // The plan has already pruned on the partition columns (`p0`, `p1` … in the stubs), but the real query still has to read them.
   const partitionColumns = [...names.keys()].filter((column) => column.startsWith('p'));
   return {
     columns: new Set(scans.flatMap(({ columns }) => [...columns, ...partitionColumns].map(nameOf))),

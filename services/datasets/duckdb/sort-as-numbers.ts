@@ -10,7 +10,7 @@ import { deserializeSql, serializeSql } from './syntax-tree.ts';
 
 type Columns = ReturnType<typeof numbersInText>;
 
-/** @returns the rewritten query */
+/** @returns the query with these casts added, or unchanged if it needs none. `also` is the numeric type of such a column */
 export async function sortedAsNumbers(connection: DuckDBConnection, sql: string, tables: readonly NamedTable[]): Promise<string> {
   if (!tables.some(({ columns }) => columns.some(hasNumbersInText)) || !/\b(order|max|min)\b/i.test(sql)) return sql;
   const written = await serializeSql(connection, sql);

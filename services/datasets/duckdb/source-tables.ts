@@ -23,7 +23,7 @@ export interface SourceTable {
   fill(counts: InputCounts): Promise<void>;
 }
 
-/** @param plan has the inferred schema, unless an older version made it @returns undefined if no file has any column */
+/** @param plan the task's input ranges, with the inferred schema unless an older version made it @returns undefined if no file has a column */
 export async function openTable(
   connection: DuckDBConnection,
   name: string,
@@ -82,7 +82,7 @@ export async function openTable(
   return { name, columns: reading.columns, fill };
 }
 
-/** An empty cell is null. */
+/** SQL that parses a stored CSV column into its type, using its locale format (`written`) if it has one. An empty cell is null. */
 function storedColumn(column: TableColumn, index: number): string {
   const text = `nullif(${storedName(index)}, '')`;
   const value = column.written ? parseFormatted(text, column, column.written) : normalizeMixedNumber(refuseRounding(text, column), column);

@@ -15,13 +15,15 @@ import { TextTable } from './text-table.ts';
 const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
 /** The dialect assumed for an empty file. */
 const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
-/** Values are truncated to this length in messages. */
 const VALUE_LENGTH_MAX = 60;
 
 /** A column's name in the stored table, where all columns are text. */
 export const storedName = (columnIndex: number): string => `c${columnIndex}`;
 
-/** Parses CSV files as planned and writes them to a local table that DuckDB reads. */
+/**
+ * Parses blocks of CSV files (`pieces`) in each file's dialect (`formOf`), and writes them to a local Parquet file at `path` for DuckDB. Each value
+ * is checked against its column's type, since that may come from samples. `input` is the table's name, for messages.
+ */
 export async function storeCsv(
   pieces: AsyncIterable<Piece>,
   columns: readonly TableColumn[],

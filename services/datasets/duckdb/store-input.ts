@@ -1,4 +1,7 @@
-/** Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. */
+/**
+ * Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. It arrives as `Piece`s: consecutive slices of
+ * the input files, of which the one with `first` starts a new file or split.
+ */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +18,6 @@ import { TextTable } from './text-table.ts';
 const ROWS_PER_TURN = 1 << 16;
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
-/** About how many bytes of lines are stored as one value. */
 const LINES_BYTES = 1 << 16;
 
 type Pieces = AsyncIterable<Piece>;
@@ -26,7 +28,7 @@ type Pieces = AsyncIterable<Piece>;
  */
 export async function storeLines(pieces: Pieces, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['lines']);
-  /** The beginning of a line that the next piece continues. */
+  /** The beginning of a line that continues in the next block. */
   let rest: Uint8Array[] = [];
   const add = (end: Uint8Array): void => {
     const joined = rest.length === 0 ? end : Buffer.concat([...rest, end]);
@@ -63,7 +65,7 @@ const withoutReturns = (lines: Uint8Array): Uint8Array =>
     'latin1',
   );
 
-/** Stores a table with the columns `key` and `value`. */
+/** Stores shuffle records as a table with the columns `key` and `value`. */
 export async function storePairs(cursor: Cursor, path: string, counts: InputCounts): Promise<void> {
   const table = new TextTable(path, ['key', 'value']);
   while (cursor.next()) {

@@ -9,7 +9,7 @@ import type { StoredFile } from './store-input.ts';
 /** SQL for an all-null column, in place of one that the files lack. */
 export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
 
-/** Normalises `12.0` to `12` in a text column of mixed numbers. @param value a SQL expression */
+/** SQL that turns `12.0` into `12` in a text column where integers appear both ways (`isMixed`). @param value a SQL expression */
 export const normalizeMixedNumber = (value: string, { type, isMixed }: TableColumn): string =>
   isMixed && type === 'VARCHAR' ? `regexp_replace(${value}, '^(-?(0|[1-9][0-9]*))\\.0+$', '\\1')` : value;
 

@@ -40,7 +40,6 @@ export class TextTable {
     if (bytes > GROUP_BYTES) this.#endGroup();
   }
 
-  /** Completes the file. */
   close(): void {
     if (this.#rows > 0 || this.#groups.length === 0) this.#endGroup();
     this.#write(parquetFooter(this.#names, this.#groups));

@@ -1,8 +1,9 @@
 /**
- * Reads the ranges of one instance in order, block by block, and returns the part of each range that belongs to it (see services/datasets/core/records.ts).
+ * Reads the input of one instance of a task: its byte ranges of files, in order and block by block. It yields *pieces*: the slices of blocks that
+ * hold the instance's records. A range's `trimmer` finds where its first record starts and its last one ends (core/records.ts).
  *
- * Read-ahead hides Pangu's latency in two ways. Within a range, two blocks are requested at a time. While a range is processed, the first blocks of the next
- * ranges are already requested, which matters most for instances with a thousand small files.
+ * Read-ahead hides Pangu's latency in two ways. Within a range, two blocks are requested at a time. While a range is processed, the first blocks of
+ * the next ranges are already requested, which matters most for instances with a thousand small files.
  */
 import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
@@ -202,7 +203,7 @@ export class FileInput {
       const decompressed = compression === 'utf-16' ? this.#blocks(range) : decompress(this.#blocks(range), compression);
       for await (const bytes of this.#isTable ? fromUtf16(decompressed) : decompressed) {
         if (bytes.length === 0) continue;
-        const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // see services/datasets/core/memory.ts
+        const block = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length); // a Buffer, because V8 is slower if byte arrays have mixed classes
         yield { block, start: 0, end: block.length, path, first };
         first = false;
       }

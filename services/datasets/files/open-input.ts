@@ -2,7 +2,7 @@ import type { InputFormat } from '../contract.ts';
 import type { Cursor } from '../core/cursor.ts';
 import type { Piece } from './input-files.ts';
 
-/** Progress of the running attempt. */
+/** How much input the running attempt has read. `OpenInput` is that input: slices of files, a shuffle's sorted records, or nothing. */
 export interface InputCounts {
   bytesIn: number;
   recordsIn: number;

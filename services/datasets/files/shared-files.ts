@@ -20,7 +20,7 @@ import { foundFile, SharedFile, translateFsError } from './shared-file.ts';
 
 const STATS_AT_ONCE = 32;
 const STREAM_BYTES = 1 << 20;
-/** Staging directory below the destination of a copy, with a subdirectory of incomplete files for each job. It is hidden from other jobs. */
+/** A job that copies files out of the cluster keeps incomplete ones in `<destination>/.feitian-copy/<run id>`. Listings skip this directory. */
 const STAGING = '.feitian-copy';
 /** Staging files left by a terminated job are removed after this time. */
 const STAGING_TTL_MS = 7 * 86_400_000;
@@ -30,7 +30,6 @@ const READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 export class SharedFiles implements SharedStore {
   readonly #allowed: readonly string[];
 
-  /** @param directories absolute paths */
   constructor(directories: readonly string[]) {
     this.#allowed = directories.map((directory) => resolve(directory));
   }
@@ -180,7 +179,6 @@ export class SharedFiles implements SharedStore {
   }
 }
 
-/** The job's private staging directory. */
 export const stagingDirectoryOf = (directory: string, runId: string): string => `${directory}/${STAGING}/${runId}`;
 
 const bytesOf = (path: string): Buffer => Buffer.from(bytesOfName(path));

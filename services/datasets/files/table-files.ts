@@ -3,7 +3,7 @@ import { compressionOf } from '../core/compression.ts';
 import type { TableFile } from '../schema/samples.ts';
 import type { FileInput } from './input-files.ts';
 
-/** Adapts the input files to the `TableFile` interface used for schema inference. */
+/** Adapts a task's input files to `TableFile`, through which schema inference reads samples. `onFile` is called at each read. */
 export function filesOf(
   input: FileInput,
   { files, versions, sizes }: Omit<TableInput, 'format'>,

@@ -8,7 +8,7 @@ const NEWLINE = 0x0a;
 const LONE_RETURN = /\r(?!\n|$)/;
 const INSPECTED_BYTES = 64 * 1024;
 
-/** Checks the start of a decompressed text file: removes a byte-order mark, and rejects UTF-16 and binary formats. `lines`: each line is a record. */
+/** Passes on the slices of a decompressed text file, minus a byte-order mark. Rejects UTF-16 and binary formats. `lines`: each line is a record. */
 export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean): AsyncGenerator<Piece> {
   let beginning: Piece | undefined;
   let begun = false;

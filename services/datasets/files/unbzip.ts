@@ -12,7 +12,7 @@ interface Bits {
 }
 
 interface Bzip2 {
-  /** Reads a member's header. @returns the block size, in units of 100 kB. */
+  /** Reads the header of a member (one of the concatenated streams in a file). @returns the block size, in units of 100 kB. */
   header(bits: Bits): number;
   /** Calls `put` for each byte. @returns the checksum of the blocks so far, or null at the end of the member. */
   decompress(bits: Bits, put: (byte: number) => void, buffer: Int32Array, bufferBytes: number, checksum: number): number | null;
@@ -32,7 +32,6 @@ export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGener
   let held = 0;
   let bits: Bits | undefined;
   const left = (): number => held - (bits?.bytesRead ?? 0);
-  /** The member that is being read. */
   let member: { blockBytes: number; checksum: number } | undefined;
 
   const step = (): Uint8Array[] => {

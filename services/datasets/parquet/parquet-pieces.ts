@@ -43,7 +43,7 @@ const READS_AT_ONCE = 4;
 
 const keyOf = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
 
-/** @returns the path of a local copy of the file's footer */
+/** Fetches the file's footer into the local cache, where its key is `end`. @returns the path of the local copy */
 async function fetchFooter(used: UsedFiles, file: ParquetFile): Promise<string> {
   const local = used.use(keyOf(file, 'end'), file.version !== undefined);
   await local.complete(['end'], async () => {

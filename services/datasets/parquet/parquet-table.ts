@@ -6,7 +6,7 @@ import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
 import { emptyColumn, groupFiles, listOf, normalizeMixedNumber, refuseFiles } from '../duckdb/stored-files.ts';
 import type { Piece } from '../files/input-files.ts';
 
-/** @param planned the columns of all input files; this instance's files may have only some of them */
+/** Stores an instance's Parquet input in `directory`, as a table for its query. `planned` has the columns of all input files, which these may lack. */
 export async function openParquet(
   connection: DuckDBConnection,
   name: string,
@@ -30,7 +30,7 @@ export async function openParquet(
   };
 }
 
-/** Groups the files by their types for the `isMixed` columns (64-bit ids whose type differs between files). */
+/** Groups the files by their types for the `isMixed` columns: long ids that some files store as doubles, which would corrupt the others. */
 async function byTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
   const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
   if (mixed.length === 0) return [files];

@@ -11,8 +11,8 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
 }
 
 /**
- * Builds a query over local Parquet pieces. Reading an unfetched column raises an error, so holes are never mistaken for data.
- * @param fetched column names as in the files @default all
+ * Builds a query over *pieces*: sparse local copies of a few row groups of a Parquet file, in which unfetched columns are holes. Reading such a
+ * column raises an error, so holes are never mistaken for data. @param fetched column names as in the files @default all
  */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   if (pieces.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;

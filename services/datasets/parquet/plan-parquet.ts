@@ -15,7 +15,7 @@ const FILES_AT_ONCE = 16;
 /** More files are only sampled, since the files of one table have similar schemas. */
 const FILES_MAX = 1_000;
 
-/** @param scratch a directory that DuckDB may read. @param endOf returns a file's footer */
+/** @param scratch a directory that DuckDB may read. @param readFooter returns a file's footer */
 export async function planParquet<File extends TableFile>(
   connection: DuckDBConnection,
   files: readonly File[],

@@ -1,4 +1,7 @@
-/** A table over Parquet files that fetches only the needed columns and row groups. The footers suffice to plan the query and choose them. */
+/**
+ * A table over Parquet files that fetches only the columns and row groups that a query needs, which the footers suffice to choose. They are fetched
+ * as *pieces*: sparse local copies of a few row groups each (parquet-pieces.ts).
+ */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { inParallel } from '../../base/in-parallel.ts';
 import { quotedName } from '../../base/sql-quote.ts';
@@ -30,16 +33,14 @@ export interface NeededParts {
 }
 
 export interface NeededGroup {
-  /** Index of the file in the table. */
   file: number;
-  /** Index of the row group in the file. */
   group: number;
   /** Size of the needed columns. */
   bytes: number;
 }
 
 interface SparseOptions {
-  /** The query's local files. They must stay while it reads the table. */
+  /** The query's hold on the local file cache. Its files must stay while it reads the table. */
   used: UsedFiles;
   /** Restricts the table to these row groups: `[file index, first group, number of groups]`. @default all */
   rowGroups?: SplitsFile['instances'][number];

@@ -10,10 +10,12 @@ import { kindsOf, wholeKinds } from '../core/value-kinds.ts';
 import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './encodings.ts';
 import type { Sample, TableFile } from './samples.ts';
 
-/** Example values are truncated to this length. */
 const EXAMPLE_LENGTH_MAX = 40;
 
-/** Infers a CSV file's dialect and column kinds. @returns undefined if it has no rows */
+/**
+ * Reads a sample of a CSV file, and infers its dialect and the types that each column's values fit (`kinds`). `named` has the columns that the query
+ * references, which help to detect a header. @returns undefined if the file has no rows
+ */
 export async function inspectCsv(
   file: TableFile,
   fileIndex: number,

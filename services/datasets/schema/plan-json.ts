@@ -10,10 +10,10 @@ import { decoded, hasUtf8, notUtf8 } from './encodings.ts';
 import { type Sample, samplesOf, type TableFile } from './samples.ts';
 
 const FILES_AT_ONCE = 8;
-/** Parsing JSON takes three times as long as parsing CSV. */
+/** Less than for CSV, because parsing JSON takes three times as long. */
 const SAMPLED_BYTES = 24 << 20;
 
-/** Infers how to read JSON files as one table. */
+/** Infers from samples how to read JSON files as one table. `uncut` lists the files that can't be split between instances. */
 export async function planJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
   const samples = samplesOf(files, SAMPLED_BYTES);
   const shapes: JsonShape[] = [];

@@ -3,7 +3,7 @@ import { planCsv } from './plan-csv.ts';
 import { planJson } from './plan-json.ts';
 import type { TableFile } from './samples.ts';
 
-/** Infers how to read the files. @param named the query's column names in lowercase, which help to tell a header from data */
+/** Infers the schema and dialect of CSV or JSON files. @param named the query's column names in lowercase, which help to tell a header from data */
 export async function planTable(
   files: readonly TableFile[],
   format: TextFormat,

@@ -22,7 +22,6 @@ export interface Sample {
 export const SAMPLED_BYTES = 64 << 20;
 const FILE_BYTES_MIN = 64 << 10;
 const PARTS = 8;
-/** Assumed compression ratio. */
 const EXPANDED = 5;
 
 export function samplesOf(files: readonly Pick<TableFile, 'size' | 'isCompressed'>[], budgetBytes = SAMPLED_BYTES): Sample[] {

@@ -1,7 +1,10 @@
 import { SqlError } from '../contract.ts';
 import { findColumn, keyOf, type TableColumn } from './table-columns.ts';
 
-/** Changes a table's columns. Files are not rewritten: a missing column reads as null. @param past all columns that the table ever had */
+/**
+ * The effect of an `alter table` on a table's columns. Files are not rewritten: they keep a column's old name (`key`), and a missing column reads as
+ * null. @param past all columns that the table ever had, whose ids and keys must not be reused
+ */
 export type Alteration = (columns: readonly TableColumn[], past: readonly TableColumn[]) => TableColumn[];
 
 export const addColumn =

@@ -1,16 +1,16 @@
-/** A range of a table's file that one instance reads: `[file index, start, length]`, as in `SplitsFile`. */
+/** A range of a table's file that one instance of a query's stage reads: `[file index, start, length]`, as in `SplitsFile`. */
 export interface Piece {
   range: [file: number, start: number, length: number];
   bytes: number;
 }
 
-/** Assigns consecutive pieces to `parts` instances, balanced by bytes. Adjacent ranges are merged. */
+/** Assigns consecutive ranges to the instances, balanced by bytes. Adjacent ranges are merged. */
 export function assignPieces(pieces: readonly Piece[], parts: number): Piece['range'][][] {
   const total = pieces.reduce((sum, { bytes }) => sum + bytes, 0);
   const shares = Array.from({ length: parts }, (): Piece['range'][] => []);
   let before = 0;
   for (const { range, bytes } of pieces) {
-    // A piece goes to the instance that covers its midpoint.
+    // A range goes to the instance that covers its midpoint.
     const share = total === 0 ? 0 : Math.min(parts - 1, Math.floor(((before + bytes / 2) / total) * parts));
     add(shares[share]!, range);
     before += bytes;

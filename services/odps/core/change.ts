@@ -1,4 +1,4 @@
-/** Statements that change tables. */
+/** The syntax trees of DDL and DML statements, which the code calls *changes*. read-change.ts parses them. */
 import type { FileFormat } from './format-of-name.ts';
 import type { FileReading } from './read-file-options.ts';
 
@@ -36,7 +36,6 @@ export interface FunctionDefinition {
   returns: Part;
   language: 'python' | 'typescript';
   code: string;
-  /** The result is null if an argument is. */
   isStrict: boolean;
 }
 

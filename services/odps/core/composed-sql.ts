@@ -2,12 +2,12 @@ import { SqlError } from '../contract.ts';
 import type { Part } from './change.ts';
 
 /**
- * A generated query that embeds parts of the user's statement, such as the condition of `delete from t where …`. Parts are wrapped in parentheses and
- * can't escape them, because `TokenReader.part` stops at an unmatched closing one.
+ * A generated query that embeds spans of the user's statement, such as the condition of `delete from t where …`. Callers wrap each span in
+ * parentheses, which it can't escape, because the parser (`TokenReader.part`) ends a span at an unmatched closing one.
  */
 export class ComposedSql {
   readonly #original: string;
-  /** Offsets in `sql` and in the original. */
+  /** Each embedded span: its offset in `sql` (`at`), and its range in the original. */
   readonly #parts: { at: number; start: number; end: number }[] = [];
   sql = '';
 

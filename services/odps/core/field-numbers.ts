@@ -1,4 +1,4 @@
-/** Maximum number of nested fields in a column. Their ids are derived from the column's id, so they need not be stored. */
+/** Maximum number of nested fields in a column. Their Parquet and Iceberg field ids derive from the column's id, so they need not be stored. */
 export const NESTED_FIELDS_MAX = 2 ** 14;
 
 /** Generates the ids of a column's nested fields, in pre-order. For column 3 they start at 3 * 2^14 + 1. */

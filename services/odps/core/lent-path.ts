@@ -1,6 +1,6 @@
 /**
- * Holds files that clients upload ("lend") for their queries. Each upload has a directory with a secret name, which only the client learns. Knowing
- * the path grants read access, and wildcards can't discover it.
+ * Pangu's directory for local files that clients upload ("lend") for their queries. Each upload has a subdirectory with a secret name, which only the
+ * client learns. Knowing the path grants read access, and wildcards can't discover it.
  */
 export const LENT_DIRECTORY = '/.odps/lent';
 
@@ -10,7 +10,7 @@ export const lentDirectory = (cluster: string, secret: string): string => `pangu
 /** Wildcards may appear only in the file name, not in the secret. */
 const WITHIN = /^[0-9a-f]{32}\/[^/]+$/;
 
-/** @param path as written in the query */
+/** Whether a path, as written in a query, names files of one upload. */
 export function isLent(cluster: string, path: string): boolean {
   const before = lentDirectory(cluster, '');
   return path.startsWith(before) && WITHIN.test(path.slice(before.length));

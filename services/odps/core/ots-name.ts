@@ -1,10 +1,9 @@
-/** `ots.carts` is the OTS table `carts`, unless the catalogue has a table of that name. SQL is case-insensitive, but OTS is not. */
+/** In SQL, `ots.carts` is the OTS table `carts`, unless ODPS's catalogue has a table of that name. SQL is case-insensitive, but OTS is not. */
 import { SqlError } from '../contract.ts';
 
 export const OTS_SCHEMA = 'ots';
 const PREFIX = `${OTS_SCHEMA}.`;
 
-/** @param name a schema-qualified table name */
 export const isOtsName = (name: string): boolean => name.startsWith(PREFIX);
 
 /** A table name in a statement that may refer to an OTS table. */

@@ -1,6 +1,6 @@
 /**
- * Size classes of a query, by bytes read. A small query runs in the service. A middle one runs as a single task near its files, which avoids a
- * shuffle. A large one is split into stages with many instances.
+ * Size classes of a query, by bytes read. A small query runs in the ODPS process. A middle one runs as a job with a single task near its files, which
+ * avoids a shuffle. A large one is split into stages with many instances.
  */
 export type QuerySize = 'small' | 'middle' | 'large';
 

@@ -22,7 +22,7 @@ const OPTIONS: Readonly<Record<string, { as: string; kind: 'text' | 'flag'; form
   compression: { as: 'compression', kind: 'text', formats: ['csv', 'json', 'parquet'] },
 };
 
-/** `copy (query) to 'path' (options)`, `copy t to 'path'` and `copy t from 'path'`. */
+/** Parses `copy (query) to 'path' (options)`, `copy t to 'path'` and `copy t from 'path'`, after the first keyword. */
 export function readCopy(reader: TokenReader): Change {
   if (reader.accept('(')) {
     const query = reader.part('a query');

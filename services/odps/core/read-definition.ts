@@ -1,3 +1,4 @@
+/** Parses `create`, `drop`, `alter` and `comment`, after their first keyword. `isLenient` means `if exists` or `if not exists`. */
 import type { Change, ColumnDefinition } from './change.ts';
 import { readDropFunction, readFunction } from './read-function.ts';
 import { columnOfTable, schemaName, tableName } from './table-name.ts';
@@ -5,7 +6,6 @@ import { is, type TokenReader } from './token-reader.ts';
 
 export const NO_INDEXES = 'there are no indexes: queries leave out files by the values that these have';
 
-/** Refusal messages for kinds of objects that other databases support. */
 const UNSUPPORTED_OBJECTS: Readonly<Record<string, string>> = {
   index: NO_INDEXES,
   unique: 'tables have no keys: rows are not compared with each other',
@@ -13,7 +13,6 @@ const UNSUPPORTED_OBJECTS: Readonly<Record<string, string>> = {
   temporary: 'there are no temporary tables: use with, or drop the table afterwards',
 };
 
-/** Refusal messages for the constraints that can follow a column's type. */
 const CONSTRAINTS: Readonly<Record<string, string>> = {
   default: 'columns have no defaults: name the value in each insert',
   primary: 'tables have no keys: rows are not compared with each other',

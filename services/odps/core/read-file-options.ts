@@ -2,7 +2,7 @@
 import type { FileFormat } from './format-of-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
-/** The same options as `table` in a job document. They are validated during schema inference. */
+/** The same options as `table` in a job document. Their values are validated later, during schema inference. */
 export interface FileOptions {
   header?: boolean;
   delimiter?: string;

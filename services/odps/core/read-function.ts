@@ -6,7 +6,7 @@ const NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u;
 /** Clauses that can follow the return type, in any order. */
 const CLAUSES = ['language', 'as', 'immutable', 'strict', 'stable', 'volatile'];
 
-/** `f(a bigint, b text) returns text language python as $$…$$`, as in Postgres. */
+/** Parses the rest of `create function`, as in Postgres: `f(a bigint, b text) returns text language python as $$…$$`. */
 export function readFunction(reader: TokenReader): FunctionDefinition {
   const name = functionName(reader);
   const parameters = reader.accept('(', ')') ? [] : reader.list(() => ({ name: reader.columnName(), type: reader.part('a type', ',') }));
@@ -41,7 +41,7 @@ export function readDropFunction(reader: TokenReader): Change {
   return { kind: 'drop function', name, isLenient };
 }
 
-/** The name must be an identifier, because the source defines a function of the same name. */
+/** The name must be an identifier, because the user's code defines a function of the same name. */
 function functionName(reader: TokenReader): string {
   const { kind, value = '' } = reader.next ?? {};
   if ((kind === 'word' || kind === 'quoted') && !NAME.test(value))

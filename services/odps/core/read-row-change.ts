@@ -7,7 +7,7 @@ import { is, TokenReader } from './token-reader.ts';
 /** After `(`, these tokens start a query rather than a column list. */
 const QUERIES = ['select', 'from', 'with', 'values', '('];
 
-/** `insert into t [partition (…)] [(columns)] query`, and the same with `overwrite`. */
+/** Parses the rest of `insert into t [partition (…)] [(columns)] query`, or the same with `overwrite`. The other DML statements follow. */
 export function readInsert(reader: TokenReader): Change {
   if (reader.sees('or')) reader.refuse('tables have no keys by which a row could be replaced or ignored');
   const overwrites = reader.accept('overwrite');
@@ -33,7 +33,7 @@ export function readInsert(reader: TokenReader): Change {
   };
 }
 
-/** @returns undefined unless these tokens are only `values (…), (…)` */
+/** The values of each row. @returns undefined unless these tokens are only `values (…), (…)` */
 function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
   if (is(tokens[0], '(') && closing(tokens, 0) === tokens.length - 1) return rowsIn(tokens.slice(1, -1));
   const reader = new TokenReader(tokens, (message) => {

@@ -34,8 +34,8 @@ export function closing(tokens: readonly Token[], open: number): number {
 }
 
 /**
- * A table without an alias gets its unqualified name as one. If that name is taken, the alias includes the schema, so that `sales.orders.id` finds
- * the right table.
+ * Returns the edits. A table without an alias gets its unqualified name as one. If that name is taken, the alias includes the schema, so that
+ * `sales.orders.id` finds the right table.
  * @param aliases the query's own aliases, in lowercase
  */
 export function renameTables(

@@ -1,4 +1,4 @@
-/** Jobs and queries share the file reader, whose hints name fields of a job document. These rules rewrite the hints for SQL. */
+/** Jobs and queries share the code that reads files, whose error hints name fields of a job document. These rules rewrite the hints for SQL. */
 const REWRITES: readonly [RegExp, string][] = [
   [/set "header": (true|false) in "table"/, "write read_csv('…', header = $1)"],
   [/Read them as inputs of their own, or set "header" in "table"/, "Read them as tables of their own, or write read_csv('…', header = …)"],

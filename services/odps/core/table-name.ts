@@ -15,7 +15,7 @@ export function partsOf(name: string): { schema: string; table: string } {
   return dot < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, dot), table: name.slice(dot + 1) };
 }
 
-/** @param written a lowercase name, with or without a schema */
+/** The catalogue name of a lowercase name that may have a schema: the default schema is dropped. */
 export function catalogueName(written: string): string {
   const { schema, table } = partsOf(written);
   return isDefaultSchema(schema) ? table : written;

@@ -40,7 +40,7 @@ export function refuseDuplicates(columns: readonly TableColumn[]): void {
   if (twice) refuse(`the column ${twice.name} gets two values`);
 }
 
-/** With a `partition` clause, partition columns come last, as in Hive. Columns named in the clause follow the clause's order. */
+/** The targets without a column list. After a `partition` clause, partition columns come last, as in Hive; those that it names, in its order. */
 function expectedColumns(
   { columns, partitionedBy }: Shape,
   inClause: readonly TableColumn[],
