@@ -82,7 +82,7 @@ export class TransactionConflict extends Error {
 }
 
 const CONFLICT_STATES = ['40001', '40P01', '23505', '23503'];
-/** Each failed attempt means that another transaction has committed, so the system makes progress. This many failures in a row indicate another problem. */
+/** Each failed attempt means that another transaction has committed. This many failures in a row indicate another problem. */
 const TRIES_MAX = 12;
 
 /**

@@ -12,7 +12,7 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** Detects the encoding by its byte-order mark. Without one, UTF-16 is recognised by the zero byte next to the first character, if that is ASCII. */
+/** Detects the encoding by its byte-order mark, or else UTF-16 by the zero byte next to the first character, if that is ASCII. */
 function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second] = bytes;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';

@@ -3,7 +3,7 @@ import { SECONDS } from './seconds.ts';
 
 const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
 
-/** A histogram of durations in plain fields. Adding a value takes a few nanoseconds; the metric is only built when it is requested. */
+/** A cheap histogram of durations for hot paths: `observe` takes a few nanoseconds, and Prometheus samples are only built when scraped. */
 export class Durations {
   readonly #buckets: number[] = new Array(SECONDS.length + 1).fill(0);
   #sumMs = 0;

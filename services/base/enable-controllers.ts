@@ -1,4 +1,4 @@
-/** In cgroup v2, a non-root cgroup can either contain processes or enable controllers for its children, but not both. */
+/** Enables cgroup v2 controllers for child cgroups. A non-root cgroup can either do that or contain processes, but not both. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 

@@ -1,13 +1,12 @@
 /**
- * Converts names of files and nodes to segments of resource names. Names may contain characters that resource names may not: `%`, `\`, control characters,
- * direction marks, and text that is not in Unicode's normal form C. These are written as their UTF-8 bytes, as `%XX` with capital letters. All other
- * characters stay. The mapping is one to one:
- *
- *   1. Ambiguous characters and `%` are escaped, and no others.
- *   2. If the result is not in normal form C, all characters that are not ASCII are escaped.
- *
- * Rule 2 applies to the result of rule 1, because an escape may end with a letter that would combine with a following accent.
+ * Escapes file names and Nuwa node names for use as segments of resource names (the URIs that permissions refer to). Those may not contain `%`, `\`,
+ * control characters, direction marks, or text that is not in Unicode's normal form C. These are written as their UTF-8 bytes, as `%XX` with capital
+ * letters. The mapping is one to one:
+ * 1. Ambiguous characters and `%` are escaped, and no others.
+ * 2. If the result is not in normal form C, all characters that are not ASCII are escaped. This is checked after rule 1, because an escape may end
+ *    with a letter that would combine with a following accent.
  */
+
 const ESCAPED = /[%\\]|\p{Cc}|\p{Zl}|\p{Zp}|[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/u;
 const EACH_ESCAPED = new RegExp(ESCAPED, 'gu');
 const EACH_WIDE = /[^\0-\x7f]/gu;

@@ -1,8 +1,3 @@
-/**
- * Combines calls into batches, like a database that commits several transactions with one sync. Calls in the same tick of the event loop form one batch.
- * While `concurrency` batches are running, further calls wait and form the next batch. So a single call is never delayed, and under load the cost per call
- * decreases.
- */
 export interface GatherOptions<Item, Result> {
   /** Processes one batch. Returns one result per item, in the same order. */
   work(items: Item[]): Promise<Result[]>;
@@ -18,6 +13,10 @@ interface Waiting<Item, Result> {
   readonly resolve: (result: Result | Promise<Result>) => void;
 }
 
+/**
+ * Combines calls of `add` into batches, like a database's group commit. Calls in the same tick of the event loop form one batch. While `concurrency`
+ * batches are running, further calls wait and form the next batch. So a single call is never delayed, and under load the cost per call decreases.
+ */
 export class Gather<Item, Result> {
   readonly #options: GatherOptions<Item, Result>;
   #waiting: Waiting<Item, Result>[] = [];

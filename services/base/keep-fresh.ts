@@ -10,8 +10,8 @@ const isTemporary = (path: string): boolean =>
   [tmpdir(), '/tmp', '/private/tmp', '/var/tmp'].some((directory) => path.startsWith(`${directory}/`));
 
 /**
- * Protects a file or a tree from tmp cleaners while this process lives, by updating its access times immediately and every few hours. Does nothing
- * for a path outside the temporary directories.
+ * Protects a file or a tree from the system's cleanup of /tmp while this process lives, by updating its access times now and every few hours. Does
+ * nothing for a path outside the temporary directories.
  */
 export function keepFresh(path: string): void {
   if (!isTemporary(path) || kept.has(path)) return;

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { reachableHost } from './reachable-host.ts';
 
-/** Short, because clients are refused between the old process closing its port and this one binding it. An attempt takes 0.1 ms. */
+/** Retry interval while a new process takes over a port from an old one. Short, because clients are refused meanwhile. A try takes 0.1 ms. */
 const RETRY_MS = 1;
 const PORT_MS_MAX = 10_000;
 

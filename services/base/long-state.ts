@@ -43,8 +43,8 @@ export class LongState<Phase extends string> {
 }
 
 /**
- * The maximum duration of a step. The first steps are short, so that progress is visible soon. Later ones are longer, so that a workflow of several days has less
- * than ten thousand events.
+ * The maximum duration of step number `step` (one activity). The first steps are short, so that progress is visible soon. Later ones are longer, so
+ * that the history of a workflow of several days has less than ten thousand events.
  */
 export function longStepMs(step: number): number {
   if (step < 10) return 3_000;

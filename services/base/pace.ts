@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Counts the objects and bytes of one step of long work, enforces its rate limit, and tracks its time budget. */
+/** Used by a service during one step (a time slice) of long work, such as emptying a bucket: counts objects and bytes, and limits their rate. */
 export class Pace {
   readonly #beganAtMs = performance.now();
   readonly #stepMs: number;

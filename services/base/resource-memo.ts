@@ -1,8 +1,9 @@
 /**
- * A cache of resource names for recently used paths. Each request contains its path as a new string. Building the resource name and looking it up in a map,
- * which hashes the whole string, takes three times as long as comparing the path with the cached one. Each path has one possible slot and replaces the
- * previous entry there. So the size is limited, and a miss costs almost nothing extra.
+ * Caches the resource name (the URI that permissions refer to) of recently used paths, for the permission check of each RPC request. A request brings
+ * its path as a new string. Building the name and looking it up in a map, which hashes the whole string, takes three times as long as comparing the
+ * path with the cached one. The cache is direct-mapped, so its size is limited, and a miss costs almost nothing extra.
  */
+
 const SLOTS = 1_024; // 150 KB for paths of 50 characters
 
 export class ResourceMemo {
@@ -11,7 +12,7 @@ export class ResourceMemo {
   readonly #resources = new Array<string>(SLOTS).fill('');
   #cluster = '';
 
-  /** `format` creates the resource name of a plain path. */
+  /** `format` builds the resource name of a plain path (see `isPlainPath`). */
   constructor(format: (path: string, cluster: string) => string) {
     this.#format = format;
   }

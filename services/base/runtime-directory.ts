@@ -1,6 +1,6 @@
 /**
- * Directories for the sockets and keys of a process that runs for months. /tmp is the last resort, because the system deletes old files there.
- * $XDG_RUNTIME_DIR is never used, because it is deleted when its user logs out.
+ * Creates directories for the sockets and keys of a process that runs for months. /tmp is the last resort, because the system deletes old files
+ * there. $XDG_RUNTIME_DIR is never used, because it is deleted when its user logs out.
  */
 import { once } from 'node:events';
 import { chmod, mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';

@@ -23,7 +23,7 @@ export interface EndpointOptions extends EndpointAddress {
   http2?: boolean;
   /** Size limit for all headers of a request together. @default Node's limit */
   headerBytesMax?: number;
-  /** See `RoleConfig`. */
+  /** Called once if the port is in use, to make its current owner release it. Listening is then retried for a while. */
   onPortTaken?: (() => void) | undefined;
 }
 

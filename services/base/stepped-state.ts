@@ -1,6 +1,6 @@
 import { LongState } from './long-state.ts';
 
-/** The result of one step of long-running work that a service does incrementally. */
+/** The result of one step (a time slice) of long-running work that a service does incrementally, such as emptying a bucket. */
 export interface WorkStep {
   objects: number;
   bytes: number;
@@ -9,7 +9,7 @@ export interface WorkStep {
   done: boolean;
   /** Summary for the user, shown when the work ends. */
   message: string;
-  /** The reason why the work is blocked. If set, the next step should be delayed. */
+  /** Why the work can't go on at the moment, as text for the user. If set, the next step should be delayed. */
   obstacle?: string | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface CarriedState {
   cursor?: string | undefined;
 }
 
-/** Workflow state of long-running work that is done in steps. */
+/** The progress of a workflow that drives such work step by step (workflows/run-steps.ts). */
 export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'failed' | 'cancelled'> {
   cursor: string | undefined;
   objects: number;

@@ -1,6 +1,6 @@
 /**
- * Date arithmetic for scheduled jobs: the dates of a schedule, the date of a run, and offsets in hours. A date is a local wall-clock time that names
- * a period. An hour repeated by a clock change is one period, and a skipped hour is not a period.
+ * Date arithmetic for jobs with a cron schedule. A job's *date* is the local time, such as `2026-03-29T02:15`, that names the period of data that one
+ * run processes. An hour repeated by a clock change (daylight saving time) is one period, and a skipped hour is none.
  */
 
 import { type ClockChange, clockChanges, offsetOf } from './clock-changes.ts';

@@ -16,7 +16,7 @@ export function withTrace<T>(traceparent: string | undefined, work: () => T): T 
   return traceIdOf(traceparent) === undefined ? work() : traces.run(traceparent!, work);
 }
 
-/** Sets the trace for the whole process, for processes with a single task, such as an attempt. The value comes from the environment variable TRACEPARENT. */
+/** Sets the trace for a whole process that does only one thing, such as an attempt of a job. The value comes from the variable TRACEPARENT. */
 export function setProcessTrace(traceparent: string | undefined): void {
   processTrace = traceIdOf(traceparent) === undefined ? undefined : traceparent;
 }

@@ -1,4 +1,4 @@
-/** About the width that the Web UI can show in the current details without horizontal scrolling. */
+/** About the width that Temporal's Web UI can show in a workflow's details without horizontal scrolling. */
 const WIDTH = 72;
 
 /** Breaks text into lines of at most 72 characters, at spaces if possible. Existing line breaks are kept. */

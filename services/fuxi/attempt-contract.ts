@@ -1,4 +1,4 @@
-/** Identifies one attempt in the whole cluster. */
+/** Identifies one attempt of a job's instance in the whole cluster. `runId` is that of the job's workflow. */
 export interface AttemptId {
   runId: string;
   task: string;
@@ -6,7 +6,7 @@ export interface AttemptId {
   attempt: number;
 }
 
-/** The parts that form the id of an attempt's token. The id can be computed, so the token can be revoked without having seen it. */
+/** The parts of the id of the capability token with which an attempt accesses files. So it can be revoked without having seen the token. */
 export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId): string[] => [
   'attempt',
   runId,

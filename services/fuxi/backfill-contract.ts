@@ -1,4 +1,4 @@
-/** The workflow `fuxiBackfill` runs one job for many dates. */
+/** Input and progress of the workflow `fuxiBackfill`, which runs one job for many dates. */
 import { z } from 'zod';
 import { dateSchema } from './core/run-fields.ts';
 

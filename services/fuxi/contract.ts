@@ -69,8 +69,8 @@ export const FUXI_MASTER_SERVICE = 'fuxi-master';
 export const TUBO_SERVICE = 'tubo';
 
 /**
- * One Nuwa node for each node of the cluster, whether it is up or down: `/nodes/<id>`, with the value `{ "rack", "leaving"? }` as JSON. Tubo creates
- * it at its start. It is deleted when the node is permanently removed from the cluster.
+ * The directory in Nuwa with one entry for each node of the cluster, up or down: `/nodes/<id>`, with the JSON value `{ "rack", "leaving"? }`. Tubo
+ * creates the entry at its start. It is deleted when the node is permanently removed from the cluster.
  */
 export const NODES_PATH = '/nodes';
 /** The label of nodes with a sandbox. Tasks that use an image or disable the network select it automatically. */
@@ -100,7 +100,7 @@ export const SIGNALS = {
 
 // ---- the input of an attempt ----
 
-/** The winning attempt of each instance. `first` holds for all instances that are not in `exceptions`, which keeps the payload small. */
+/** The number of each instance's winning attempt, the one whose output is used. It is `first`, unless `exceptions` has the instance. */
 export interface Winners {
   instances: number;
   first: number;

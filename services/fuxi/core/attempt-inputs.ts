@@ -1,6 +1,6 @@
 import type { SplitsFile } from '../../datasets/contract.ts';
 
-/** The files that an instance reads, in whole or in part. */
+/** The files that an instance reads, in whole or in part. The token of its attempts grants access to these. */
 export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
   const indexes = new Set((splits.instances[instance] ?? []).map(([file]) => file));
   return [...indexes].map((index) => splits.files[index]!);

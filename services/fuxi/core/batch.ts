@@ -1,6 +1,6 @@
 import type { Container } from '../contract.ts';
 
-/** One attempt. A batch has several, which one activity runs one after the other in one container. */
+/** One attempt of a batch. A batch is a list of attempts that one activity runs, one after the other, in one container. */
 export interface Attempt {
   instance: number;
   attempt: number;
@@ -15,10 +15,10 @@ export interface Batch {
 
 /** A running batch, with the state that its TaskMaster keeps. */
 export interface RunningBatch extends Batch {
-  /** Instances without a result yet, in running order. */
+  /** The attempts without a result yet, in running order. */
   open: Attempt[];
   /** When the first attempt of `open` started, as far as the TaskMaster knows. */
   openSinceMs: number;
-  /** Set once the batch has been reduced to the first attempt of `open`. */
+  /** Set once the other attempts were taken out of the batch, so that only the first attempt of `open` is left. */
   alone: boolean;
 }

@@ -1,9 +1,10 @@
 import { estimateOf, type Timings } from './timings.ts';
 
 /**
- * How many instances one activity runs. An activity costs about 10 ms of the Temporal server's time and three history events, so instances shorter
- * than a second are grouped. If batches are too large, containers are idle at the end of the task; so a batch is not more than half of
- * an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and Kuck 1987).
+ * The intended duration of a batch: the instances that one activity runs in turn. An activity costs about 10 ms of the Temporal server's time and
+ * three history events, so instances shorter than a second are batched. Too large batches leave containers idle at the end of a task; so a batch is
+ * at most half of an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and
+ * Kuck 1987).
  */
 const BATCH_TARGET_MS = 2_000;
 /** The longest planned duration of a batch. Enough for two instances of one second each. */
@@ -18,8 +19,8 @@ const SHARE_MAX = 200;
 export const BATCH_INSTANCES_MAX = 500;
 
 /**
- * The size of the next batch. `waiting` has the input bytes of the waiting instances, in running order. `isCurrent` returns false for a task that an
- * older version started, whose batches are larger at the start and smaller at the end. It is called only if the answer affects the result.
+ * The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. `usesNewRules` is
+ * false when replaying an older version's task, whose batches are larger at first and smaller at the end. It is called only if it matters.
  */
 export function batchSize(waiting: readonly number[], containers: number, timings: Timings, isCurrent: () => boolean = () => true): number {
   const share = Math.min(SHARE_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));

@@ -1,4 +1,4 @@
-/** Builds a `Job` from a document that fits the schema: creates its tasks, connects them, and orders them. */
+/** Builds a `Job` from a job document that fits the schema: creates its tasks, connects them by its pipes, and orders them. */
 
 import type { Problem, Refuse } from '../../base/problems.ts';
 import { parseMs } from '../../base/units.ts';

@@ -1,6 +1,6 @@
-/** Accumulates the busy container time of each task from its progress reports, because killed attempts report no duration. */
+/** Adds up how long the containers of each task were busy. It uses the tasks' progress reports, because killed attempts report no duration. */
 export class BusyTime {
-  /** By task and shard. */
+  /** By task and shard (a large task is divided into shards, each with its own TaskMaster). */
   readonly #tasks = new Map<string, Map<number, { ms: number; containers: number; sinceMs: number }>>();
 
   set(task: string, shard: number, containers: number, nowMs: number): void {

@@ -1,6 +1,6 @@
 /**
- * Combining replaces all records of one key by a single one. It is applied to sorted sequences: to each spill, and to the merge of spills.
- * The program's function is called once per key with the key's values so far, and may later be called again with its own results.
+ * MapReduce's combiner: replaces all records of one key by a single one, in each spill (sorted records written to disk when memory is full) and in
+ * the merge of spills. The user's function is called once per key, and may later be called again with its own results.
  */
 import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 import { Groups } from './groups.ts';

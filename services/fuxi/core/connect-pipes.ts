@@ -1,4 +1,7 @@
-/** Turns the pipes of a job document into the inputs and outputs of its tasks, and refuses pipes that can't work. */
+/**
+ * Turns the pipes of a job document into the inputs and outputs of its tasks, and reports pipes that can't work. Each end of a pipe is a file pattern
+ * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full.
+ */
 
 import type { Refuse } from '../../base/problems.ts';
 import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../datasets/contract.ts';

@@ -1,12 +1,12 @@
 import type { Container } from '../contract.ts';
 
 /**
- * Decides when a TaskMaster sends an exchange to FuxiMaster. Each exchange is an activity and costs history events. So it sends one only when it needs
- * more containers, when it has containers to release (several at once, if possible), or when there was no answer for so long that the last exchange may be
- * lost.
+ * Decides when a TaskMaster sends FuxiMaster an exchange (a message with all containers that it wants and holds). Each one is an activity and costs
+ * history events. So one is sent only to get more containers, to release some (several at once, if possible), or when there was no answer for so long
+ * that the last one may be lost.
  */
 
-/** More containers than this for one TaskMaster would make its history grow faster than its work. */
+/** Limit per TaskMaster. With more containers, its workflow history would grow faster than its work. */
 export const CONTAINERS_MAX = 200;
 /** Containers that become idle within this time are released in one exchange. */
 const RELEASE_INTERVAL_MS = 1_000;

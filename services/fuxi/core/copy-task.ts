@@ -1,4 +1,4 @@
-/** The operator `copy` copies whole files to a directory, keeping their paths relative to the source. */
+/** Parses tasks with the built-in operator `copy`, which copies whole files to a directory, keeping their paths relative to the source. */
 import type { Refuse } from '../../base/problems.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
 import type { CopyProgram } from '../contract.ts';
@@ -28,7 +28,7 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: Refuse): 
   };
 }
 
-/** The copy destinations outside Pangu. The job keeps private staging files there too. */
+/** The job's copy destinations outside Pangu (`file://`). The job keeps private staging files there too. */
 export function sharedCopies({ tasks }: Job): string[] {
   return Object.values(tasks).flatMap(({ program }) =>
     'operator' in program && program.operator === 'copy' && isShared(program.to) ? [program.to] : [],

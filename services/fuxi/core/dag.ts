@@ -1,6 +1,6 @@
 /** Algorithms on directed graphs, given as names and, for each name, the names that must come before it. */
 
-/** Sorts names so that each comes after its dependencies, otherwise in the given order. Leaves out names that are part of a cycle, and never throws. */
+/** Sorts names so that each comes after its dependencies, otherwise in the given order. Leaves out names in a cycle, and never throws. */
 export function topologicalOrder(names: readonly string[], after: (name: string) => readonly string[]): string[] {
   const order: string[] = [];
   const placed = new Set<string>();

@@ -1,12 +1,12 @@
 import type { Container, FuxiCode } from '../contract.ts';
 import type { Batch } from './batch.ts';
 
-/** The actions that the workflow should take next for a TaskMaster. */
+/** The result of a TaskMaster's `decide`: what its workflow should do next. A batch is a list of attempts that run in turn in one container. */
 export interface Decisions {
   start: Batch[];
   /** Batches to cancel: the processes in their containers are killed. */
   cancel: number[];
-  /** An exchange to send to FuxiMaster. */
+  /** A message for FuxiMaster with all containers that the task wants and holds, and the nodes to avoid and to prefer. */
   exchange?: { want: number; holding: Container[]; avoid: string[]; prefer: Record<string, number> };
   /** Call `decide` again at this time if no event comes before. */
   wakeAtMs?: number;

@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
 import { FILES_PATH, INPUT, type Pipe, pipeSchema, type TaskSpec, taskSchema, type UsableDocument } from './document-schema.ts';
 
-/** Limits on the reported problems: users read only the first ones, and a Temporal failure has a maximum size. */
+/** Limits on the problems reported for an invalid job document: users read only the first ones, and a Temporal failure has a maximum size. */
 const REPORTED_PROBLEMS_MAX = 50;
 const PROBLEM_TEXT_MAX = 300;
 

@@ -4,7 +4,7 @@ import { SHUFFLES, tableOptionsSchema } from '../contract.ts';
 import { ATTEMPTS_DEFAULT } from './failure-policy.ts';
 import { RUN_FIELDS, timeSchema } from './run-fields.ts';
 
-// Workflows may not compile code at run time. Zod's interpreter gives the same results.
+// This file has the Zod schema of job documents. It runs in workflows, which may not compile code at run time, so use Zod's interpreter.
 z.config({ jitless: true });
 
 export const INSTANCES_MAX = 100_000;
@@ -12,7 +12,7 @@ export const INSTANCES_MAX = 100_000;
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$/;
 const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 const ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):(input|output)$/;
-/** The access point of a task's input, such as `count:input`. Every name except `output` is an input. */
+/** Matches the access point (an end of a pipe) of a task's input, such as `count:input`. Every name except `output` is an input. */
 export const INPUT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
 const INPUT_HINT = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
 const PANGU_PATH = /^pangu:\/\/[^/]+\/.*/;

@@ -1,4 +1,4 @@
-/** Cursors over the records that a map program emitted and that are still in memory, one partition at a time. */
+/** Cursors over the records that a map program emitted and that are still in memory, in key order, one shuffle partition at a time. */
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
 import { allocate } from '../../datasets/core/memory.ts';
@@ -10,7 +10,7 @@ export function bufferedRecords(buffer: SortBuffer, { order, starts }: KeyOrder,
   return new BufferCursor(buffer, order, starts[partition]!, starts[partition + 1]!);
 }
 
-/** `refuse` is called for a sum that is not a whole number below 2^53. */
+/** For a program that sums its values by key: one record per key. `onInvalidSum` is called if a sum is not a whole number below 2^53. */
 export function summedRecords(table: SumTable, sorted: SortedTable, partition: number, refuse: (sum: number) => never): Cursor {
   return new TableCursor(table, sorted, partition, refuse);
 }

@@ -1,6 +1,6 @@
 /**
- * Groups the records of a sorted sequence by key. Records are read on demand, so a group may be larger than memory. Values that the program
- * did not read are skipped when it asks for the next key.
+ * Groups the records of a sorted sequence by key, for a user's reduce or combine function. Records are read on demand, so a group may be larger than
+ * memory. Values that the function did not read are skipped when it asks for the next key.
  */
 import { equalBytes, parseDecimal } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';

@@ -1,16 +1,19 @@
-/** The state that a TaskMaster keeps for one instance. */
+/** The state that a TaskMaster keeps for one instance of its task. */
 export interface Instance {
   readonly index: number;
   readonly bytes: number;
   /** Nodes that store its input, nearest first. */
   readonly preferred: readonly string[];
-  /** `running`: at least one attempt is running. `awaiting-repair`: its input was lost and is being produced again. `done`: it has its one winner. */
+  /**
+   * `running`: at least one attempt is running. `awaiting-repair`: its input was lost and is being produced again. `done`: an attempt has succeeded,
+   * whose number is in `winner`.
+   */
   state: 'waiting' | 'running' | 'awaiting-repair' | 'done';
   /** Number of the newest attempt. Numbers are never reused. */
   lastAttempt: number;
   /** Running attempts, by number. */
   live: Map<number, LiveAttempt>;
-  /** Failures that use up `maxAttempts`, and all others. */
+  /** Numbers of failures: those that use up `maxAttempts` (probably the program's fault), and all others (the cluster's). */
   counted: number;
   uncounted: number;
   /** Error message of the program's last failure. */
@@ -24,7 +27,7 @@ export interface Instance {
 interface LiveAttempt {
   batch: number;
   node: string;
-  /** How many repairs of its inputs were done before it started. */
+  /** How many times lost inputs of the task had been produced again before this attempt started. */
   generation: number;
   /** A user asked for another attempt, which should run on another node. */
   leavesNode?: boolean;

@@ -1,4 +1,7 @@
-/** The state of a JobMaster: answers to queries, the winning attempts, and which requests are allowed. It is plain data that the workflow updates. */
+/**
+ * The state of a JobMaster, as plain data that the job's workflow updates: progress, each instance's winning attempt, and checks of users' requests.
+ * A shard is the part of a task that one TaskMaster runs. A repair reruns instances whose shuffle output was lost.
+ */
 import {
   type Decision,
   type EarlierRun,
@@ -49,7 +52,7 @@ export class JobState {
   /** The latest progress of each TaskMaster, by task and shard. */
   readonly #reports = new Map<string, Map<number, TaskProgress>>();
   readonly #winners = new Map<string, Winners>();
-  /** By task: the number of repairs of lost outputs (`last`), and the repair that last reproduced each instance (`madeIn`). */
+  /** By task: the number of repairs so far (`last`), and the number of the repair that last reran each instance (`madeIn`). */
   readonly #generations = new Map<string, { last: number; madeIn: Map<number, number> }>();
   #plannedAtMs: number | undefined;
   #publishingAtMs: number | undefined;
@@ -199,7 +202,7 @@ export class JobState {
     return input.kind === 'shuffle' ? input.from : [];
   }
 
-  /** Whether other tasks can start now that this one has finished. */
+  /** Whether other tasks can start now that `task` has finished. */
   startsOthers(task: string): boolean {
     return this.#job.order.some((other) => {
       const after = this.after(other);

@@ -23,9 +23,9 @@ export type TaskSource = { kind: 'none' } | FilesInput | { kind: 'shuffle'; from
 export type TaskDestination = { kind: 'none' } | OneDestination | { kind: 'several'; outputs: OneDestination[] };
 
 export type OneDestination =
-  /** `by`: absent for `hash`. `asIs`: records are not combined. */
+  /** `by`: absent for `hash`. `asIs`: the program's `combine` function is not applied to the records. */
   | { kind: 'shuffle'; to: string; by?: Shuffle; asIs?: true }
-  /** `partitions` is set only until `splitPartitions` has added a task that writes them. */
+  /** `partitions` (a number of files, chosen by the hash of the key) is set only until `splitPartitions` has added a task that writes them. */
   | { kind: 'files'; directory: string; overwrite: boolean; format?: TableFormat; partitions?: number };
 
 export interface Task {
@@ -76,7 +76,7 @@ export interface Job {
 
 export type ParsedJob = { ok: true; job: Job } | { ok: false; problems: Problem[] };
 
-/** The output of a task that is published, if there is one. */
+/** The output of a task that goes to a directory, which is published when the job ends. Undefined if it has none. */
 export const publishedOutput = ({ output }: Task): (OneDestination & { kind: 'files' }) | undefined =>
   outputsOf<OneDestination>(output).find((one) => one.kind === 'files');
 

@@ -1,6 +1,6 @@
 /**
- * Divides the key space into ranges of about equal bytes, one per reader of a range shuffle. Range n is [bound n - 1, bound n). A key with more data
- * than one range is not divided; the neighbouring ranges are then smaller, or empty.
+ * Divides the keys of a range shuffle into ranges of about equal bytes, one per reading instance. Range n is [bound n - 1, bound n). A key with more
+ * data than one range is not divided; the neighbouring ranges are then smaller, or empty.
  */
 import { compareKeys, type SampledRun } from './sampled-file.ts';
 
@@ -9,7 +9,7 @@ export interface KeyRange {
   before?: Uint8Array;
 }
 
-/** @returns `ranges - 1` bounds, in order */
+/** `runs`: sampled keys of the sorted outputs of the upstream instances. @returns `ranges - 1` bounds, in order */
 export function chooseBounds(runs: readonly SampledRun[], ranges: number): Uint8Array[] {
   const parts = byKey(runs);
   const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);

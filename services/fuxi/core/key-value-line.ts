@@ -1,6 +1,6 @@
 /**
- * The line format for commands: one record per line, `key\tvalue\n`. The key ends at the first tab. A line without a tab is a key with
- * an empty value. So keys that are given to a command may not contain a tab or newline, and values may not contain a newline.
+ * The line format in which a task's command reads and writes records: `key\tvalue\n`. The key ends at the first tab. A line without a tab is a key
+ * with an empty value. So keys that are given to a command may not contain a tab or newline, and values may not contain a newline.
  *
  * A `one-to-one` pipe does not group by key, so its lines are *verbatim*: a tab is added only before a value, and a key may contain tabs.
  */

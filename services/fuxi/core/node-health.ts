@@ -1,4 +1,4 @@
-/** Decides whether a node should get new work. Running attempts continue on an unhealthy node, which is tried again after a minute. */
+/** Tubo's check of whether its node should get new work. Running attempts continue on an unhealthy node, which is tried again after a minute. */
 
 /** Consecutive failed attempts that mark a node as unhealthy. They must span several jobs, since a single job may just be broken. */
 const FAILURES_MIN = 10;
@@ -7,7 +7,7 @@ const COOLDOWN_MS = 60_000;
 /** Small writes normally take a few milliseconds, and a few hundred on a busy disk. */
 const SLOW_WRITE_MS = 5_000;
 const SLOW_WRITES_MIN = 3;
-/** Packages, logs and spills need space. */
+/** Program packages, logs and the temporary files of sorting need space. */
 const FREE_BYTES_MIN = 256 << 20;
 
 export class NodeHealth {

@@ -1,6 +1,6 @@
 import { NODE_FAILURES_MAX } from './failure-policy.ts';
 
-/** Successes and failures of one task on each node. */
+/** A TaskMaster's count of its task's successes and failures on each node, to find the nodes to avoid. */
 export class NodeRecords {
   readonly #nodes = new Map<string, { done: number; failedInstances: Set<number> }>();
 

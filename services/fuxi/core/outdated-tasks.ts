@@ -2,7 +2,7 @@
 import type { Job, Task } from './job.ts';
 import type { Fingerprints, FinishedTasks } from './planned-job.ts';
 
-/** Returns the reason for each outdated task, by name. `present` has the current input fingerprints of each finished task. */
+/** Returns the reason for each outdated task, by name. `present` has the current fingerprints (hashes of input file versions) of each task. */
 export function outdatedTasks(job: Job, { planned, done }: FinishedTasks, present: ReadonlyMap<string, Fingerprints>): Map<string, string> {
   const outdated = new Map<string, string>();
   for (const name of job.order) {

@@ -1,6 +1,6 @@
 /**
- * Partitioned output needs a shuffle, since each instance of a task may emit any key. So a task `<task>.partitions` is added, whose instances each
- * write the file of one partition. The name can't collide, because task names in a document can't contain a dot.
+ * Implements `partitions` of a job's output: n files, with records assigned by key. That needs a shuffle, since each instance may emit any key. So a
+ * task `<task>.partitions` is added, with one instance per file. The name can't collide: task names in a document have no dot.
  */
 import { outputsOf } from '../contract.ts';
 import type { OneDestination, Task } from './job.ts';

@@ -2,7 +2,7 @@ import type { Splits } from '../../datasets/contract.ts';
 import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
 
-/** Input bytes and location of each instance of a task. All lists are empty if the task reads no files. */
+/** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
 export interface InstanceFacts {
   bytes: number[];
   /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
@@ -49,7 +49,7 @@ export interface FinishedTasks {
   /** The plan of all tasks. Its paths are in the private directory of `runId`. */
   planned: Record<string, PlannedTask>;
   done: Record<string, { winners: Winners; progress: TaskProgress }>;
-  /** Number of times that lost outputs were reproduced. Each repair has its own range of attempt numbers. */
+  /** Number of times that instances were rerun because their output was lost. Each such repair has its own range of attempt numbers. */
   repairs: number;
   /** Tasks that a retry has removed from `done` because their input changed, each with the reason. */
   outdated?: Record<string, string>;

@@ -1,7 +1,7 @@
 /**
- * A container id contains its origin: `<node>.i<incarnation of its Tubo>.e<epoch of the FuxiMaster>.<serial>`. A restarted FuxiMaster uses it to
- * judge a container that it does not know. If the node's Tubo has restarted since, the container is lost. If an earlier FuxiMaster granted it, it is
- * adopted. If this FuxiMaster granted it, it has been revoked and is lost.
+ * A container id contains its origin: `<node>.i<incarnation>.e<epoch>.<serial>`. The incarnation changes when the node's Tubo restarts, the epoch
+ * when FuxiMaster does. If FuxiMaster does not know a container, it is lost if Tubo has restarted since, adopted if an earlier epoch granted it, and
+ * lost (revoked) if this epoch did.
  */
 export interface ContainerOrigin {
   node: string;

@@ -1,15 +1,15 @@
 /**
- * The logic by which FuxiMaster assigns containers to tasks.
+ * The logic by which FuxiMaster assigns containers to tasks. The pool is its whole state: nodes, quota groups, containers and requesters (one per
+ * TaskMaster). `applyPoolEvent` updates it, and `schedule` (schedule.ts) then assigns free resources to waiting requesters. Both return the effects
+ * wanted and do no I/O: the same events in the same order give the same effects.
  *
- * `apply(pool, event)` updates the state after a change of nodes, groups or TaskMasters. `schedule(pool, nowMs)` (schedule.ts) then assigns free
- * resources to waiting requests. Both return the effects wanted and do no I/O: the same events in the same order give the same effects.
- *
- * The state is only in memory. Each exchange of a TaskMaster contains everything that it wants and holds, so a restarted FuxiMaster rebuilds its
- * state from exchanges. Where an exchange and the state differ, the reason is one of these:
- * - A container is in the state but not in `holding`, and its grant is newer than `grantSeen`: the grant is in transit, and the container counts as held.
- * - A container is in the state but not in `holding`, and the TaskMaster has seen its grant: the container was released.
- * - A container is in `holding` but not in the state: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted.
- * If `grantSeen` belongs to another epoch, the TaskMaster has seen no grant of this one.
+ * The pool is only in memory. Each exchange (a TaskMaster's message) lists all that it wants and holds, so a restarted FuxiMaster, which has a new
+ * epoch, rebuilds the pool from exchanges. Where an exchange and the pool differ, the reason is one of these:
+ * - A container is in the pool but not in `holding`, and its grant is newer than `grantSeen`: the grant is in transit, and the container counts as
+ *   held.
+ * - A container is in the pool but not in `holding`, and the TaskMaster has seen its grant: the container was released.
+ * - A container is in `holding` but not in the pool: an earlier epoch granted it, and it is adopted if the Tubo of its node has not restarted. If
+ *   `grantSeen` belongs to another epoch, the TaskMaster has seen no grant of this one.
  */
 
 import type { z } from 'zod';
@@ -49,7 +49,7 @@ export type PoolEvent =
   | { kind: 'exchange'; exchange: FullExchange }
   /** A workflow run has ended, with all its TaskMasters. */
   | { kind: 'gone'; taskMaster: TaskMasterRun }
-  /** After a start: the TaskMasters that are running and will get a `resync`. */
+  /** After FuxiMaster starts: the running TaskMasters, which the signal `resync` will ask for a new exchange. */
   | { kind: 'expect'; taskMasters: TaskMasterRun[] }
   /** Some TaskMasters did not answer in time: continue without them. */
   | { kind: 'stopExpecting' };

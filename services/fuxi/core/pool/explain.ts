@@ -1,4 +1,4 @@
-/** Answers to "why does my job wait?" and "what would happen if I submitted this?". */
+/** Answers "why does my job wait?" and "what would I get if I submitted this?" from the pool (FuxiMaster's scheduling state). */
 import type { Explanation, Forecast } from '../../groups-contract.ts';
 import { apply, type FullExchange } from './events.ts';
 import { accessOf, deficitOf, waitingRequesters } from './lines.ts';
@@ -13,7 +13,7 @@ import { whyNever, whyWaiting } from './why.ts';
 const HOLDERS_MAX = 5;
 const BEFORE_MAX = 20;
 
-/** Explains each request of a job; a job has one request per TaskMaster. */
+/** Explains why a job waits, for each of its requesters (a TaskMaster's request for containers). */
 export function explainJob(pool: Pool, workflowId: string): Explanation[] {
   const line = waitingRequesters(pool);
   return [...pool.requesters.values()]

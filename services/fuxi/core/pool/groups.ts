@@ -34,9 +34,9 @@ export class Group {
   /** The names of the groups in `path` that have reserved nodes. */
   readonly reserving: readonly string[];
   readonly used = new Map<string, number>();
-  /** The group's queues of waiting requests, one per shape. Only leaf groups have any. */
+  /** The group's queues of waiting requests, one per shape (container size and allowed nodes). Only leaf groups have any. */
   readonly lines = new Map<Shape, Line>();
-  /** Requests that hold containers, in the order of their first grant. Only leaf groups have any. */
+  /** Requests of TaskMasters that hold containers, in the order of their first grant. Only leaf groups have any. */
   readonly holders = new Set<Requester>();
   /**
    * Among siblings, the group with the lowest rank is served next. The rank is negative while the group is below its minimum. Otherwise it is the
@@ -45,7 +45,7 @@ export class Group {
   rank = 0;
   /** When the group last received a container. Among equal ranks the smallest value is next. */
   turn = 0;
-  /** A request that needs so much of the group's maximum that other containers must end first. Later requests get nothing meanwhile. */
+  /** A waiting request for which the group keeps the rest of its maximum, until enough containers end. Later requests get nothing meanwhile. */
   savesFor: Requester | undefined;
   readonly #min: Load;
   readonly #max: Load;

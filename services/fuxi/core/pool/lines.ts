@@ -1,6 +1,6 @@
 /**
- * A line is a priority queue of waiting requests. Each group has one per shape (shapes.ts), so that only the head of each line must be checked: if it
- * doesn't fit, no request in that line does.
+ * FuxiMaster's priority queues ("lines") of requesters: TaskMasters that wait for containers. Each quota group has one line per shape (container size
+ * and allowed nodes), so that only the head of each line must be checked: if it doesn't fit, no request in that line does.
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
 import type { Access, Shape } from './shapes.ts';
@@ -17,14 +17,14 @@ export interface Line {
 /** How many containers a request still wants. */
 export const deficitOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
-/** The smallest number of containers that a request can be granted: one, or all missing ones for a gang. */
+/** The smallest number of containers that a request can be granted: one, or all missing ones for a gang (whose instances start together). */
 export const grantSizeOf = (requester: Requester): number => (requester.gang ? deficitOf(requester) : 1);
 
 /** Whether the request's next grant is within the minimum of its group or of an ancestor group. */
 export const isWithinMinimum = (requester: Requester): boolean =>
   requester.group.path.some((group) => group.guarantees(requester.load, grantSizeOf(requester)));
 
-/** Returns the earlier request, if any, for which this request's group or an ancestor is saving the rest of its maximum. */
+/** Returns the earlier request, if any, for which this request's group or an ancestor keeps the unused rest of its maximum quota. */
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
 
