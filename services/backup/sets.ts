@@ -1,4 +1,4 @@
-/** Functions for the sets in a store: listing, reading, starting, finishing and deleting them. */
+/** Lists, reads, starts, finishes and deletes the sets in a backup store. A set is one backup of the cluster; `set` is its id. */
 import { z } from 'zod';
 import { hasCode } from '../base/errors.ts';
 import type { BackupStore } from './contract.ts';

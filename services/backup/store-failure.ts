@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EFBIG: 'its file system does not take files of this size',
 };
 
-/** Converts an OS error from a store's directory to a PlaceFailed error with a readable reason. */
+/** Converts an OS error from a backup directory to a PlaceFailed error (the store is unavailable until an operator fixes it) with a reason. */
 export function storeFailure(location: string, cause: unknown): BackupError {
   if (cause instanceof BackupError) return cause;
   const reason = REASONS[(cause as NodeJS.ErrnoException).code ?? ''];

@@ -1,6 +1,9 @@
 import type { Deployment, Instance } from './contract.ts';
 
-/** The functions of a node's agent that activities on the task queue `tubo:<node>` call. All are idempotent and can be retried after an interruption. */
+/**
+ * The functions of Dayu's agent, which runs a node's service instances. Activities on the task queue `tubo:<node>` call them. All are idempotent and
+ * can be retried after an interruption. A deployment is a release with its configuration.
+ */
 export interface DayuAgent {
   readonly node: string;
   /**

@@ -1,4 +1,7 @@
-/** Routers' reports on the responses of an application's instances: errors and latency. Rollout gates request and read them through Nuwa. */
+/**
+ * Routers' reports on the responses ("answers") of an application's instances: errors and latency. After each wave of a rollout, the gate (the check
+ * of the new instances) requests and reads them through Nuwa.
+ */
 import { z } from 'zod';
 
 /** While an agent has a Nuwa node `<application>.<node>` here, the routers report on that application. */
@@ -16,7 +19,7 @@ export const instanceAnswersSchema = z.object({
   port: z.int(),
   pid: z.int().optional(),
   cameAgoMs: z.number(),
-  /** Time since the instance left the router's list; 0 while it still gets requests. */
+  /** Time since the instance left the service registry; 0 while it still gets requests. `cameAgoMs`: time since it appeared there. */
   leftAgoMs: z.number(),
   requests: z.int(),
   /** Responses with status 500 to 599. */

@@ -9,12 +9,12 @@ import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contr
 export type * from './agent-contract.ts';
 
 /**
- * The types, names and RPC services that workflows, activities, the master, the agents and the command line share.
+ * The types, names and RPC services that Dayu's workflows, activities, master, agents (one per node) and commands share.
  *
  * - A *package* is an archive with a descriptor at its root. A registered package is a *release*: one version of an *application*.
  * - An application has one or several *roles*, each of which is a program. A node that runs the application runs one *instance* of each role.
  * - A *placement* says which release a node should run, since when and why.
- * - A *rollout* moves the placements of an application to one release, in *waves*.
+ * - A *rollout* moves the placements of an application to one release, in *waves*. After each, a *gate* checks the new instances.
  */
 export const DAYU_CODES = [
   'InvalidDescriptor', // details.problems: { path, message }[]
@@ -50,7 +50,6 @@ export const DAYU_MASTER_SERVICE = 'dayu-master';
 export const DAYU_AGENT_SERVICE = 'dayu-agent';
 /** The variable in which a built-in role gets its `RoleConfig`, as JSON. */
 export const BUILT_IN_CONFIG = 'FEITIAN_BUILT_IN';
-/** File name of the descriptor in a package. */
 export const DESCRIPTOR_FILE = 'dayu.json';
 /** Directory for packages in Pangu. Each file is named by the SHA-256 of the archive in hex. */
 export const PACKAGES_DIRECTORY = '/.dayu/packages';

@@ -1,4 +1,4 @@
-/** The agent of one node. It manages all of the node's applications and handles requests for them. */
+/** Dayu's agent on one node. It runs the instances of the node's applications, and handles the requests to deploy, remove and observe them. */
 import { mkdir, readdir } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
@@ -128,7 +128,7 @@ export class Agent implements DayuAgent {
     return await found.execContext();
   }
 
-  /** Returns the time and version marks of an instance's log. Errors: UnknownApplication. */
+  /** Returns the marks of an instance's log: when, and by which version, each range of bytes was written. Errors: UnknownApplication. */
   marksOf(application: string, instance: string): Promise<LogMark[]> {
     return this.#application(application).marksOf(instance);
   }

@@ -1,6 +1,6 @@
 /**
- * One application on this node. A request first writes the desired deployment to disk, and then waits until `#converge` has made the node match it.
- * So whenever the agent dies or the request is cancelled, the node still ends up with the deployment that was written last.
+ * One application in a node's agent. A request first writes the desired deployment (release and configuration) to disk, then waits until `#converge`
+ * has made the node match it. So even if the agent dies or the request is cancelled, the node ends up with the last one written.
  */
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -49,7 +49,7 @@ export interface ApplicationOptions {
   removeEntry(name: string): Promise<void>;
   /** Notified of every change of an instance. */
   changes: Changes;
-  /** Aborts when the node is stopping. */
+  /** Aborts when the node is stopping, which shortens the waits for instances to drain and exit. */
   hurry: AbortSignal;
   log: Logger;
 }
@@ -113,7 +113,6 @@ export class Application {
     return this.#instances.get(name);
   }
 
-  /** The resources of each instance. */
   uses(): RoleDescriptor['resources'][] {
     return [...this.#instances.values()].map((instance) => instance.resources);
   }
@@ -201,7 +200,7 @@ export class Application {
     await Promise.all([...[...this.#instances.values()].map(detach), this.#untilFinished()]);
   }
 
-  /** Updates the log marks and rotates long logs. Call this every second. */
+  /** Updates the log marks (which version wrote which bytes, and when) and rotates long logs. Call this every second. */
   async tendLogs(): Promise<void> {
     for (const name of this.#marks.keys()) {
       const end = (await this.marksOf(name)).at(-1)?.end ?? 0;

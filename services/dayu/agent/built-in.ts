@@ -1,4 +1,4 @@
-/** Built-in services, such as the keepers of databases, are parts of Feitian. They run the node's own program and join the cluster as it does. */
+/** Built-in services, such as the keepers of databases, are parts of Feitian. Dayu's agent runs them with the node's own `feitian` program. */
 import { fileURLToPath } from 'node:url';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import { BUILT_IN_CONFIG } from '../contract.ts';
@@ -8,7 +8,7 @@ const PROGRAM = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.m
 /** Variables that configure only this process. All others are passed on, because they tell how to reach package indexes and object storage. */
 const OWN_SETTING = /^(FEITIAN_(?!BUILD$|LOG_LEVEL$)|TEMPORAL_|PG|NODE_CHANNEL_)/;
 
-/** The command and environment of built-in roles. `config`: the agent's own, with port 0 in `listen`. */
+/** The command and environment of built-in roles. `config` (with port 0 in `listen`) and `agentEnv` are those of the agent. */
 export function builtInOf(config: RoleConfig, own: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
   const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
   const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');

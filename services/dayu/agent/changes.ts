@@ -1,4 +1,4 @@
-/** Notifies waiters that something has changed. Each then checks its own condition again. */
+/** A condition variable for Dayu's agent: notifies waiters that an instance has changed. Each then checks its own condition again. */
 export class Changes {
   readonly #listeners = new Set<() => void>();
 

@@ -1,6 +1,6 @@
 /**
- * Copies a volume to Pangu incrementally while its instance writes to it. The new files are unused until the caller has recorded the name of the
- * copy, so a copy appears atomically.
+ * Copies a volume (an instance's persistent directory) to Pangu while it is in use. A copy is a manifest, which lists the files, and a pack, one file
+ * with the blocks that no earlier copy has. Both are unused until the caller has recorded the copy's name, so a copy appears atomically.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';

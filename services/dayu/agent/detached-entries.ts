@@ -1,8 +1,8 @@
 /**
- * Nuwa entries that outlive the process that registered them.
+ * Service registry entries in Nuwa that outlive the Dayu agent that registered them, so that instances stay reachable while it restarts.
  *
- * An entry is normally ephemeral, so that callers stop using a lost node within seconds. An agent that shuts down cleanly replaces its entries with
- * entries that have a TTL. Nuwa expires those, unless the next agent reclaims them first.
+ * An entry is normally ephemeral, so that callers stop using a lost node within seconds. An agent that shuts down cleanly *detaches* its entries: it
+ * replaces them with entries that have a TTL. Nuwa expires those, unless the next agent reclaims them first.
  */
 import { hasCode } from '../../base/errors.ts';
 import { type NuwaClient, parseServiceInfo } from '../../nuwa/contract.ts';
@@ -37,7 +37,7 @@ export async function reclaimEntry(nuwa: Nuwa, path: string): Promise<void> {
 
 type Replacement = { value: Uint8Array } & ({ ttlMs: number } | { ephemeral: true });
 
-/** `by` returns undefined to keep the entry. */
+/** `replace` returns undefined to keep the entry. */
 async function replaceEntry(
   nuwa: Nuwa,
   path: string,

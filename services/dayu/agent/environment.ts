@@ -1,14 +1,14 @@
 import { UTF8_LOCALE } from '../../base/locale.ts';
 import type { Deployment } from '../contract.ts';
 
-/** Facts about the node and the cluster that instances get as environment variables. */
+/** Facts about the node and the cluster that service instances get as environment variables. */
 export interface NodeFacts {
   node: string;
   cluster: string;
   nuwa: readonly string[];
   /** The agent's own environment. Only a few of its variables are passed on. */
   own: NodeJS.ProcessEnv;
-  /** How built-in roles are started (built-in.ts). */
+  /** How built-in roles (parts of Feitian, such as database keepers) are started. */
   builtIn?: { command: readonly string[]; environment: Readonly<Record<string, string>> };
 }
 
@@ -31,7 +31,7 @@ export interface InstanceFacts {
   volumes: Readonly<Record<string, string>>;
 }
 
-/** Later sources override earlier ones: the node, the release, the configuration with its secrets, Dayu. */
+/** The environment of an instance's process. Later sources override earlier ones: node, release, configuration with its secrets, Dayu. */
 export function instanceEnvironment(instance: InstanceFacts, facts: NodeFacts): Record<string, string> {
   const { release, configuration } = instance.deployment;
   const { builtIn, environment } = release.descriptor.roles[instance.role]!;

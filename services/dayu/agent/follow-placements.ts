@@ -1,8 +1,8 @@
 /**
- * Stops instances that should no longer run, after this node missed the decision because it was down or unreachable:
+ * A loop in a node's agent that polls the master's placements (which node should run what). It stops instances that should no longer run, if this
+ * node missed the decision because it was down or unreachable:
  *
- * - instances that were replaced on other nodes meanwhile. This applies only to applications whose nodes Feitian chooses: an application that a user
- *   placed on a named node stays there.
+ * - instances that were replaced on other nodes. This applies only if Feitian chooses the nodes, not if a user named them.
  * - instances of applications that were stopped.
  */
 import { systemClock } from '../../base/clock.ts';

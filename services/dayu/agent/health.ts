@@ -1,4 +1,4 @@
-/** Checks the health of an instance. */
+/** Runs one health check (HTTP, TCP or a command) of a service instance, for Dayu's agent. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { get, type IncomingMessage, type RequestOptions } from 'node:http';
@@ -12,7 +12,7 @@ export interface HealthContext {
   cwd: string;
   /** The environment of the instance. Only checks by command need it. */
   env(): Promise<Record<string, string>>;
-  /** Output: set to the KILL_AFTER_HEADER of each HTTP response; 0 without that header. */
+  /** Output: how long the instance asks to be left unhealthy before it is killed, from KILL_AFTER_HEADER of each response; 0 without it. */
   killAfterMs?: number;
 }
 

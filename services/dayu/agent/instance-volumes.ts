@@ -1,6 +1,6 @@
 /**
- * The volumes of one instance. Acquires a volume set before the process starts, restores the last copy if the set was used on another node, copies it
- * to Pangu periodically and when the instance stops, and then releases it.
+ * The volumes (persistent directories) of one instance, which form a numbered *volume set*. Acquires a set before the process starts, restores its
+ * last copy if it was used on another node, copies it to Pangu periodically and when the instance stops, and then releases it.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -21,7 +21,7 @@ import { waitFor } from './wait-for.ts';
 
 /** If a volume was taken over while this node was away, its instances are usually stopped within this time. */
 const MOVED_MS = 15_000;
-/** Time limits for the final, incremental copy. A stopping node has only a few seconds in total. */
+/** Time limits for the final, incremental copy. The second applies once `hurry` aborts: a stopping node has only a few seconds in total. */
 const LAST_COPY_MS = 10 * 60_000;
 const LAST_COPY_HURRIED_MS = 1_500;
 

@@ -1,6 +1,6 @@
 /**
- * One instance: a role of one deployment on this node, from its first start until it is stopped. It is restarted when it ends, its health is checked,
- * and it is registered in Nuwa only while it is healthy. core/instance-state.ts defines the states, and only `#step` changes them.
+ * Supervises one instance in Dayu's agent: the process of an application's role on this node, from its first start until it is stopped. It is
+ * restarted when it ends, health-checked, and registered in Nuwa only while healthy. Only `#step` changes its state (core/instance-state.ts).
  */
 
 import { mkdir, rm } from 'node:fs/promises';
@@ -41,7 +41,7 @@ const STABLE_RUN_MS = 60_000;
 const LEAVE_MS = 5_000;
 /** Minimum time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies wait no longer. */
 const REQUESTS_MS_MIN = 30_000;
-/** Shorter limits for when Tubo is shutting down, which has ten seconds in total. */
+/** Shorter limits for when Tubo is shutting down, which has ten seconds in total. The signal `hurry` aborts then. */
 const HURRIED = { leaveMs: 1_000, drainMs: 500, graceMs: 4_000 };
 
 export interface InstanceServices {
@@ -49,7 +49,7 @@ export interface InstanceServices {
   paths: ApplicationPaths;
   nuwa: NuwaClient;
   pangu: PanguClient;
-  /** Absent for roles without ports, because nothing can call them. */
+  /** The instance's entry in Nuwa's service registry. Absent for roles without ports, because nothing can call them. */
   entry?: ServiceEntry;
   /** Saves the facts that the agent needs after a restart; undefined when the instance has ended. Errors: those of the disk. */
   record(record: InstanceRecord | undefined): Promise<void>;
@@ -67,7 +67,6 @@ export interface InstanceName {
 
 export interface Adopted {
   run: ProcessRun;
-  /** The record of the instance, as it was saved. */
   record: InstanceRecord;
   /** The instance is deregistered from Nuwa and only drains its requests. */
   isLeaving?: boolean;
@@ -156,7 +155,6 @@ export class RoleInstance {
     return hasServed && ports.length > 0 && ports.every((port) => port === 0) && !this.#volumes;
   }
 
-  /** Name of the instance's temporary directory. */
   get tmp(): string {
     return this.#record.tmp ?? this.name;
   }

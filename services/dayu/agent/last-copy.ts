@@ -9,8 +9,8 @@ export interface LastCopy {
 }
 
 /**
- * Reads the volume copy with this name, or else the newest one: in a cluster restored from a backup, the files may be a few seconds older or newer
- * than the volume's record.
+ * Reads from the Pangu directory `from` the copy (backup) of a volume with this name, or else the newest one: in a cluster restored from a backup,
+ * the files may be a few seconds older or newer than the volume's record in Nuwa.
  */
 export async function readCopy(pangu: PanguClient, from: string, name: string): Promise<LastCopy | undefined> {
   try {
@@ -28,7 +28,7 @@ async function read(pangu: PanguClient, from: string, name: string): Promise<Las
   return { name, manifest: manifestSchema.parse(JSON.parse(text)) };
 }
 
-/** Removes the files that neither of the last two copies needs. A cluster backup in progress may still refer to the older one. */
+/** Removes the manifests and packs (data files) that the last two copies don't need. A running cluster backup may refer to the older copy. */
 export async function removeOldCopies(pangu: PanguClient, from: string, last: LastCopy, before: LastCopy | undefined): Promise<void> {
   const needed = new Set(
     [last, ...(before ? [before] : [])].flatMap(({ name, manifest }) => [

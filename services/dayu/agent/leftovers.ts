@@ -1,6 +1,6 @@
 /**
- * Finds instances that were started below a Tubo's directory, so that a launcher can end them when their agent cannot. This includes instances whose main
- * process has ended but whose process group still has members.
+ * Finds the processes of service instances from the state files below a Tubo's directory, so that the launcher of a local cluster can end them when
+ * Dayu's agent cannot. This includes instances whose main process has ended but whose process group still has members.
  */
 import { readdir } from 'node:fs/promises';
 import type { ProcessIdentity } from '../../base/process.ts';

@@ -1,4 +1,7 @@
-/** Logs of instances. Processes write directly to their log file, so they never depend on the agent. The agent limits the size of the file and reads it. */
+/**
+ * Logs of service instances. Processes write directly to their log file, so they never depend on Dayu's agent. The agent limits the size of the file
+ * and reads it.
+ */
 import { copyFile, open, stat, truncate } from 'node:fs/promises';
 
 /** Bytes of the log that an error message includes. */

@@ -1,6 +1,6 @@
 /**
- * Records when, and by which version, the lines of an instance's log were written. Processes write directly to their log, so the agent notes its
- * length each second as one line of JSON in `<log>.marks`.
+ * Records when, and by which version, the lines of an instance's log were written. Processes write directly to their log, so each second the agent
+ * adds a *mark* (the log's length, the time and the running versions) as one line of JSON to `<log>.marks`.
  */
 import { appendFile, readFile, stat, writeFile } from 'node:fs/promises';
 import { tryOr } from '../../base/errors.ts';
@@ -12,10 +12,9 @@ const MARKS_KEPT = 18_000;
 export class LogMarks {
   readonly #log: string;
   #marks: Promise<LogMark[]>;
-  /** Versions that may have written since the last mark. */
+  /** Versions that may have written since the last mark. Call `add` before a process starts. */
   #versions = new Set<string>();
 
-  /** Call this before a process starts. */
   constructor(log: string) {
     this.#log = log;
     this.#marks = this.#open().catch(() => []);

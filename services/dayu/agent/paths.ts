@@ -5,7 +5,7 @@ export interface ApplicationPaths {
   readonly stateFile: string;
   readonly releases: string;
   readonly logs: string;
-  /** Pid files. */
+  /** Directory of the pid files. */
   readonly run: string;
   /** Parent directory of each instance's TMPDIR. */
   readonly temporary: string;
@@ -20,7 +20,7 @@ export interface ApplicationPaths {
   volumes(role: string): string;
 }
 
-/** Services are stored below the data directory of the node's role `tubo`. */
+/** The directory in which Dayu's agent keeps the files of all applications, below the data directory of the node's Tubo. */
 export const servicesDirectory = (tuboDataDir: string): string => join(resolve(tuboDataDir), 'services');
 
 export function applicationPaths(servicesDirectory: string, application: string): ApplicationPaths {

@@ -10,7 +10,7 @@ const FIRST = 20_000;
 const COUNT = 4_000;
 const TRIES_MAX = 100;
 
-/** Chooses a port for each name. Errors: StartFailed if a fixed port is in use. */
+/** Chooses the ports of a new service instance, by name; 0 in `wanted` means any free port. Errors: StartFailed if a fixed port is in use. */
 export async function choosePorts(wanted: Readonly<Record<string, number>>): Promise<Record<string, number>> {
   const chosen: Record<string, number> = {};
   for (const [name, port] of Object.entries(wanted)) {

@@ -1,4 +1,4 @@
-/** Smoke test of a rollout gate: requests a page from each new instance. */
+/** Smoke test during a rollout: Dayu's agent requests a page from each new instance, and the deployment fails on a bad response. */
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
 import { rolesWithPage } from '../core/rollout.ts';

@@ -1,6 +1,6 @@
 /**
- * Releases on this node's disk. They are fetched from Pangu, checked, and unpacked next to each other. Releases that are no longer needed for a rollback are
- * removed.
+ * Releases (versions of an application) on this node's disk. Dayu's agent fetches them from Pangu, checks them, and unpacks them next to each other.
+ * Releases that are no longer needed for a rollback are removed.
  */
 
 import { createWriteStream } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Deletes this node's directories of removed volumes. For this purpose their records stay in Nuwa, without a `node`. */
+/** A loop of Dayu's agent that deletes this node's directories of removed volumes. Their records stay in Nuwa for this, without a `node`. */
 import { readdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';

@@ -26,7 +26,6 @@ export class RequestQueue {
     return await running;
   }
 
-  /** Cancels the running request, if any. */
   async abort(reason: unknown): Promise<void> {
     this.#last?.abort(reason);
     await this.#last?.ended;

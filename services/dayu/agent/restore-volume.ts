@@ -7,7 +7,7 @@ import type { Manifest } from '../core/volume-copy.ts';
 /** Concurrency, enough to hide the latency of each request. */
 const AT_ONCE = 8;
 
-/** Restores a volume copy into a directory, which must not exist. `from`: the directory of the copies in Pangu. */
+/** Restores a copy of a volume from the Pangu directory `from` into a new directory. Its manifest locates each file's blocks in pack files. */
 export async function restoreVolume(options: {
   pangu: PanguClient;
   from: string;

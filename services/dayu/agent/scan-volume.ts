@@ -9,7 +9,7 @@ import type { FoundEntry } from '../core/volume-copy.ts';
 export const VOLUME_BYTES_MAX = 8 * 1024 ** 3;
 export const VOLUME_ENTRIES_MAX = 50_000;
 
-/** Lists everything in a volume that can be copied: files, directories and links. Errors: StorageFailed if it is larger than allowed. */
+/** Lists the files, directories and links in a volume (an instance's persistent directory), to copy it. Errors: StorageFailed if too large. */
 export async function scanVolume(directory: string): Promise<FoundEntry[]> {
   const entries: FoundEntry[] = [];
   let bytes = 0;

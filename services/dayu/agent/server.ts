@@ -1,4 +1,7 @@
-/** Dayu's agent. It runs in the same process as Tubo and starts before it, but joins the cluster separately, and provides the service `dayu-agent` for users. */
+/**
+ * Starts Dayu's agent, which runs a node's service instances. It shares Tubo's process and starts before it, but joins the cluster separately, and
+ * provides the service `dayu-agent` for users.
+ */
 import { createLogger, type Logger } from '../../base/log.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
 import { implement } from '../../kuafu/server.ts';

@@ -22,7 +22,7 @@ export interface CopierOptions {
   log: Logger;
 }
 
-/** Copies one volume to Pangu periodically, as long as its instance holds it. */
+/** Copies one volume (an instance's persistent directory) to Pangu periodically, while the instance holds the volume's record in Nuwa (`held`). */
 export class VolumeCopier {
   readonly #options: CopierOptions;
   readonly #loop: Loop;
@@ -45,7 +45,7 @@ export class VolumeCopier {
     this.#metrics.volumeCopyFailed.remove(this.#options.labels);
   }
 
-  /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; the reason it was lost. */
+  /** Makes a copy, after any running one. Errors: those of the disk, Pangu and Nuwa; StorageFailed if too large; why the volume was lost. */
   copy(signal: AbortSignal): Promise<void> {
     const copying = this.#turn.then(() => this.#copyOrReport(signal));
     this.#turn = copying.catch(() => {});

@@ -1,4 +1,7 @@
-/** The directories of a role's volume sets on this node, by number. A marker file in each records the set's generation. */
+/**
+ * The directories of a role's volume sets on this node, by number. A set has the volumes (persistent directories) of one instance. A marker file in
+ * each records the set's generation, which increases whenever the set starts on another disk.
+ */
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';

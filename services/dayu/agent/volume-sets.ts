@@ -1,6 +1,7 @@
 /**
- * Acquires a volume set for an instance through its record in Nuwa; core/volumes.ts chooses the set. A node counts as up while its Tubo is
- * registered, as for the master that replaces lost instances. Records change only by compare-and-set, so two instances never hold the same set.
+ * Acquires a volume set (the persistent directories of one instance) through its record in Nuwa; core/volumes.ts chooses the set. Records change only
+ * by compare-and-set, so two instances never hold the same set. A set's generation increases whenever it starts on another disk. A node counts as up
+ * while its Tubo is registered, as for the master that replaces lost instances.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -109,7 +110,7 @@ type HoldOptions = Pick<TakeOptions, 'nuwa' | 'role' | 'node' | 'instance' | 'lo
 export class HeldSet {
   readonly number: number;
   readonly generation: number;
-  /** The copies of the set when it was taken. */
+  /** The set's last copies in Pangu when it was taken. */
   readonly copies: VolumeSet['copies'];
   readonly #options: HoldOptions;
   readonly #lost = new AbortController();
@@ -175,7 +176,6 @@ export class HeldSet {
   }
 }
 
-/** @returns undefined if there is no record. */
 export async function readSet(nuwa: NuwaClient, path: string): Promise<VolumeSet | undefined> {
   try {
     return parseSet((await nuwa.get(path)).value);
@@ -185,7 +185,6 @@ export async function readSet(nuwa: NuwaClient, path: string): Promise<VolumeSet
   }
 }
 
-/** @returns an empty list if the path does not exist. */
 export async function childrenOf(nuwa: Pick<NuwaClient, 'list'>, path: string): Promise<NuwaNode[]> {
   try {
     return (await nuwa.list(path)).children;

@@ -1,4 +1,7 @@
-/** The part of a rollout gate that evaluates how new instances respond to the routers' requests. It fails without reports from all routers. */
+/**
+ * Part of a rollout's gate, the check after each wave: compares the error rate and latency ("answers") of new instances with those of old ones, from
+ * reports that the routers write to Nuwa. It fails without reports from all routers.
+ */
 import { basename } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
@@ -32,7 +35,7 @@ interface Verdict {
 interface WatchOptions {
   /** Time since the rollout began. If undefined, nothing is evaluated. */
   rolloutMs: number | undefined;
-  /** Aborts when the bake time is over. */
+  /** Aborts when the bake time, for which the gate watches new instances, is over. */
   baked: AbortSignal;
   /** Aborts when the verdict is not needed any more. */
   signal: AbortSignal;
@@ -72,7 +75,7 @@ export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], opt
       await pause(ANSWERS_EVERY_MS, isLast ? signal : baked);
     }
   } finally {
-    await wanted?.unregister().catch(() => {}); // the next gate replaces it
+    await wanted?.unregister().catch(() => {});
   }
 }
 

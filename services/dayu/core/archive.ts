@@ -1,6 +1,6 @@
 /**
- * Checks the entries of a package. Unpacking must not write outside the target directory, nor create links that lead outside. All entries are checked
- * in order before the first byte is written. The same checks run when a package is created, so that its author sees the problems first.
+ * Checks the entries of a package, the tar archive of a release. Unpacking must not write outside the target directory, nor create links that lead
+ * outside. All entries are checked in order before the first byte is written, and also when a package is created, for its author.
  *
  * 1. Paths are relative, without `..`, and unique.
  * 2. Every parent of an entry is a directory, so nothing is written through a link.
@@ -15,7 +15,6 @@ export interface ArchiveEntry {
   kind: 'file' | 'directory' | 'symlink' | 'hardlink' | 'other';
   /** Unpacked size of a file. */
   bytes: number;
-  /** Target of a link. */
   target?: string;
 }
 

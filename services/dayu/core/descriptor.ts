@@ -4,7 +4,7 @@ import { leadsOutside } from './archive.ts';
 
 export type ParsedDescriptor = { ok: true; descriptor: Descriptor } | { ok: false; problems: Problem[] };
 
-/** Checks a `dayu.json`. Returns all problems at once, or the descriptor with its defaults. */
+/** Checks a package's descriptor, `dayu.json`. Returns all problems at once, or the descriptor with its defaults. */
 export function parseDescriptor(document: unknown): ParsedDescriptor {
   const parsed = descriptorSchema.safeParse(document);
   if (!parsed.success) return { ok: false, problems: schemaProblems(parsed.error) };

@@ -22,7 +22,7 @@ export interface InstanceHealth {
 
 export type InstanceEvent =
   | { kind: 'started' }
-  /** A check passed, or there is no check and the process has been running for a while. */
+  /** `well`: a health check passed, or there is no check and the process has been running for a while. `ill`: a check failed. */
   | { kind: 'well' }
   | { kind: 'ill'; why: string }
   /** The process ended by itself, or could not be started. */

@@ -19,7 +19,7 @@ export function wantedInstances({ roles }: Descriptor, scale: Instances = {}): I
   return counts.length > 0 ? Object.fromEntries(counts) : undefined;
 }
 
-/** For each role, how many instances should run and how many are healthy. `instances` may include those of other applications. */
+/** For each role, how many instances the placements (assignments to nodes) call for and how many are healthy. Ignores other applications. */
 export function countInstances(
   { application, releases, placements, desired, scale }: Application,
   instances: readonly Instance[],
@@ -79,7 +79,10 @@ export function withoutInstances(deployment: Deployment): Deployment {
   return { ...deployment, instances: Object.fromEntries(roles.map((role) => [role, 0])) };
 }
 
-/** Instance counts and resource use by node. Stopped instances use nothing, and return to their node if it has capacity. */
+/**
+ * Instance counts and resource use by node, for Fuxi's choice of nodes. `earlier`: the deployments that the nodes run before the rollout.
+ * Stopped instances use nothing, and return to their node if it has capacity.
+ */
 export function presentInstances({
   placements,
   earlier,

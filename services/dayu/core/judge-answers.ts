@@ -1,6 +1,6 @@
 /**
- * Decides whether new instances respond clearly worse than those that ran when the rollout began. A needless rollback costs trust too, so a few
- * requests decide nothing, and a difference must be statistically significant.
+ * Decides whether a rollout's new instances have clearly more errors or latency than those that ran when it began. A needless rollback costs trust
+ * too, so a few requests decide nothing, and a difference must be statistically significant.
  */
 import type { InstanceAnswers } from '../answers-contract.ts';
 

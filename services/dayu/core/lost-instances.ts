@@ -1,4 +1,4 @@
-/** Decides when the master starts a rollout to bring the instances of a service back to the desired number, and what that rollout deploys. */
+/** Decides when Dayu's master starts a rollout to bring a service back to its desired number of instances, and what that rollout deploys. */
 import type { Application, Desired, RolloutDocument } from '../contract.ts';
 import { AUTOMATIC_USER } from './automatic-rollouts.ts';
 import { wantedInstances } from './instances.ts';
@@ -18,8 +18,8 @@ export const LOST_MS = 3_000;
 const RETRY = { firstMs: 5_000, maxMs: 5 * 60_000 };
 
 /**
- * The version and configuration of the instances that must be started, or undefined if none are missing or an operator has to decide. `lost`: nodes
- * that are down, or have lost their disk.
+ * The version and configuration of the instances to start, or undefined if none are missing or an operator has to decide, as for one that is `held`
+ * after a restore. `lost`: nodes that are down, or have lost their disk. `placements`: what each node is assigned to run.
  */
 export function releaseToStart(application: Application, lost: ReadonlySet<string>): Desired | undefined {
   const { placements, releases, scale, desired, stopped, held } = application;
@@ -38,7 +38,7 @@ function chooseRelease({ placements, rollout }: Application, desired: Desired, l
     placement.version === release.version && placement.configuration === release.configuration;
   const live = placements.filter(({ node }) => !lost.has(node));
   const [first] = placements;
-  // A rollout that could not be rolled back on a lost node leaves a version there that has not passed its gate.
+  // A rollout that could not be rolled back on a lost node leaves a version there that has not proved healthy (is not `settled`).
   const isTrusted = placements.every(({ settled }) => settled !== false) && (live.length > 0 || rollout?.state !== 'failed');
   if (first && isTrusted && placements.every(runs(first))) return { version: first.version, configuration: first.configuration };
   return live.every(runs(desired)) ? desired : undefined;

@@ -1,4 +1,4 @@
-/** Checks whether nodes can be added or removed in the present state of the cluster. */
+/** Checks whether nodes can be added to the cluster (expand) or removed from it (shrink) in its present state. */
 import type { Problem } from '../contract.ts';
 import type { Expand, Shrink } from '../nodes-contract.ts';
 

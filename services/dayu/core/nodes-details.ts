@@ -2,7 +2,7 @@ import { alignColumns } from '../../base/columns.ts';
 import { formatBytes } from '../../base/units.ts';
 import type { NodesPlan, NodesProgress } from '../nodes-contract.ts';
 
-/** The text that Temporal's Web UI shows as current details: a table of nodes as fixed-width text, and a message for each node that is waiting. */
+/** Progress of adding or removing nodes, for Temporal's Web UI: a table of nodes as fixed-width text, and a message for each waiting node. */
 export function nodesDetails(progress: NodesProgress, plan: NodesPlan | undefined): string {
   const title = progress.kind === 'expand' ? 'Nodes join' : 'Nodes leave';
   const lines = [`**${title}**: ${progress.phase}`, ''];

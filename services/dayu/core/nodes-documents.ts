@@ -1,4 +1,4 @@
-/** Parses the documents of `dayuExpand` and `dayuShrink`. Returns the document with its defaults, or all its problems. */
+/** Parses the input of `dayuExpand` and `dayuShrink`, which add and remove nodes. Returns it with its defaults, or all its problems. */
 import { z } from 'zod';
 import { schemaProblems } from '../../base/problems.ts';
 import type { Problem } from '../contract.ts';

@@ -1,4 +1,4 @@
-/** The state of adding or removing nodes: answers to queries, and which requests are allowed. It is plain data that the workflow updates. */
+/** The state of a workflow that adds nodes (expand) or removes them (shrink): answers its queries, and says which requests are allowed. */
 import { LongState } from '../../base/long-state.ts';
 import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';

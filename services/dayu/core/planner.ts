@@ -1,5 +1,6 @@
 /**
- * The planner decides which nodes are changed and in which order. The workflow that executes the plan makes no such decisions.
+ * Plans a rollout: which nodes change, in which order. Its input has the *placements* (the version that each node runs) and, if Fuxi chooses the
+ * nodes, their `assignment` of instances. The workflow that executes the plan makes no such decisions.
  *
  * Racks are failure domains, and a wave never spans several racks. So a bad release in one wave can affect at most one rack, and the next rack starts
  * only when the previous one is done. The canary comes first, in the first rack with nodes to change.
@@ -116,7 +117,6 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
   return sorted(nodes.filter(({ id }) => assignment[id]));
 }
 
-/** Whether `a` has more instances of a role than `b`. */
 const hasMore = (a: Instances = {}, b: Instances = {}): boolean => Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
 
 function isDeepEqual(a: Instances | undefined, b: Instances | undefined): boolean {

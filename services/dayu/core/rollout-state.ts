@@ -48,7 +48,7 @@ const PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
   failed: [],
 };
 
-/** Why the rollout does not continue: a user's request, a cancellation, or a failed gate. */
+/** Why the rollout is interrupted: a user's request, a cancellation, or a failed gate (the check of a wave's new instances). */
 export type Stop = { kind: 'abort' | 'rollback' | 'gate'; reason: string };
 
 interface Step {

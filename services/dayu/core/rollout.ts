@@ -60,8 +60,8 @@ export function resolveCount(count: number | string, total: number, round: 'up' 
 }
 
 /**
- * Whether the gate evaluates responses: only for a new version or configuration. Added or replaced instances must be able to start even while the
- * service returns errors, for example because its database is down.
+ * Whether the rollout's gate (its check of new instances) evaluates HTTP responses: only for a new version or configuration. Added or replaced
+ * instances must be able to start even while the service returns errors, for example because its database is down.
  */
 export function judgesAnswers(
   { gate, instances, stop }: Rollout,
@@ -74,7 +74,7 @@ export function judgesAnswers(
   return placements.length === 0 ? !instances : placements.some(isOther);
 }
 
-/** The roles that `gate.health` is for: `web`, or else all that have a port named `http`. */
+/** The roles from which a rollout requests the page `gate.health`: `web`, or else all that have a port named `http`. */
 export function rolesWithPage({ roles }: Descriptor): string[] {
   const all = Object.keys(roles).filter((role) => 'http' in roles[role]!.ports);
   return all.includes('web') ? ['web'] : all;

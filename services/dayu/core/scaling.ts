@@ -1,5 +1,5 @@
 /**
- * The autoscaler: decides how many instances a role gets by its rule.
+ * The autoscaler: decides how many instances an application's role gets by its scaling rule.
  *
  * The input is the total load of all instances, so a new instance does not change it and there is no feedback loop. The role scales up only if more
  * instances were needed for several seconds, and down only if fewer were enough for all of `calmMs`. If the samples of that time have a gap, nothing

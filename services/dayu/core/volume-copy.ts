@@ -1,6 +1,7 @@
 /**
- * A copy of a volume consists of a *manifest*, which lists all files with the locations of their blocks, and *packs*, files of concatenated blocks.
- * Each copy adds at most one pack, with the blocks that no earlier pack has. So a copy is cheap for Pangu, however many files a volume has.
+ * A copy in Pangu of a volume (an instance's persistent directory) consists of a *manifest*, which lists all files with the locations of their
+ * blocks, and *packs*, files of concatenated blocks. Each copy adds at most one pack, with the blocks that no earlier pack has. So a copy is cheap
+ * for Pangu, however many files a volume has.
  */
 import { z } from 'zod';
 
@@ -42,7 +43,7 @@ export type Manifest = z.output<typeof manifestSchema>;
 
 const NUMBER_DIGITS = 8;
 
-/** Copy names sort by age. They include the generation, so a holder that was replaced can't overwrite newer copies. */
+/** Copy names sort by age. They start with the volume's generation, which grows when it moves, so a former holder can't overwrite newer copies. */
 export function nextCopyName(generation: number, last: string | undefined): string {
   const [lastGeneration, lastNumber] = (last ?? '').split('-').map(Number);
   const number = lastGeneration === generation ? lastNumber! + 1 : 1;

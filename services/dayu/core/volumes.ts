@@ -1,7 +1,7 @@
 /**
- * Each instance of a role with volumes uses one *volume set* of the role, identified by a number. The set's record in Nuwa names the node with the
- * newest directory and the instance that uses it. Only that instance may record copies. So a partitioned instance can keep writing to its own disk,
- * but none of that reaches the copies, and the next holder starts from the last copy.
+ * Chooses the *volume set* (numbered group of persistent directories) for an instance of a role. The set's record in Nuwa names the node with the
+ * newest directory and the instance that uses it. Only that instance may record *copies*, the set's backups in Pangu. So a partitioned instance can
+ * keep writing to its own disk, but none of that reaches the copies, and the next holder starts from the last copy.
  *
  * 1. `generation` increases whenever the set starts on another disk. A directory whose generation differs from the record is outdated.
  * 2. If `inUse` is false, the copies are complete.
@@ -70,7 +70,6 @@ export interface VolumeFacts {
   nodes: ReadonlyMap<string, { registration: number; upMs: number }>;
 }
 
-/** `why`: what the instance waits for. */
 export type VolumeChoice = { kind: 'take'; number: number } | { kind: 'wait'; why: string };
 
 /** Prefers the set that the instance had, then one whose directory is here, then one that has a copy and no user, then a new one. */

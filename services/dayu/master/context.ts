@@ -5,7 +5,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { dayuMasterService, Instance, PlanFacts, RolloutPort } from '../contract.ts';
 import type { Routes } from './routes.ts';
 
-/** Dependencies of the master's operations. */
+/** Dependencies of the operations of Dayu's master. */
 export interface MasterContext {
   readonly db: Database;
   readonly workflows: RolloutPort;

@@ -7,6 +7,7 @@ import type { MasterContext } from './context.ts';
 import { desiredOf, isHeld } from './desired-state.ts';
 import { readApplication } from './store.ts';
 
+/** Collects all that the master knows of an application, from Postgres and Nuwa. `held`: not started since the cluster was restored. */
 export async function describeApplication({ db, routes, restoredAtMs }: MasterContext, name: string): Promise<Application> {
   const [application, stopped, scaling, shares, domains, routerPorts, closedPorts] = await Promise.all([
     readApplication(db, name),
@@ -32,7 +33,6 @@ export async function describeApplication({ db, routes, restoredAtMs }: MasterCo
   };
 }
 
-/** The scaling rules by role; undefined if there are none. */
 export async function scalingOf(db: Queryable, name: string): Promise<Scaling | undefined> {
   const [row] = await db.select({ scaling: applications.scaling }).from(applications).where(eq(applications.name, name));
   return row?.scaling ? scalingSchema.parse(row.scaling) : undefined;

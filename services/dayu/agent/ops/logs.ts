@@ -13,7 +13,7 @@ export function createLogs(servicesDirectory: string): ServiceHandlers<typeof da
   };
 }
 
-/** Returns the log of an instance since its last rotation. If there is no such instance or it has printed nothing, the log is empty. */
+/** Returns an instance's log since its last rotation; empty for an unknown instance. Marks say when, and by which version, it was written. */
 export function createLog(servicesDirectory: string, agent: Pick<Agent, 'marksOf'>): ServiceHandlers<typeof dayuAgentService>['log'] {
   return async ({ application, role, offset, length, withMarks }) => {
     // Encode the role, because the request may contain a path instead of a name.

@@ -6,7 +6,7 @@ import { LOAD_PATH, type RouterLoad, routerLoadSchema } from '../../scaling-cont
 
 type Load = RouterLoad[string][string];
 
-/** Requests per service, summed over all routers, for scaling by load. */
+/** Follows the routers' load reports in Nuwa, and sums them per service for the autoscaler. `underWay` counts requests in flight. */
 export class RouterLoads {
   readonly #byRouter = new Map<string, RouterLoad>();
   readonly #closing = new AbortController();

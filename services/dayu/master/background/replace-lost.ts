@@ -17,8 +17,8 @@ const SETTLED_MS = 60_000;
 const FIRST_SEEN_MS = 30_000;
 
 /**
- * Starts a rollout for each application that lacks instances, until it has them all. If several masters do so, the first one wins. Wake the loop when
- * a node joins or leaves, and when a rollout ends.
+ * A loop of Dayu's master: starts a rollout for each application that lacks instances, for example after the loss of a node. If several masters do
+ * so, the first one wins. Wake the loop when a node joins or leaves, and when a rollout ends.
  */
 export function replaceLost(context: MasterContext, clock = systemClock): Loop {
   const everUp = new Set<string>();

@@ -45,7 +45,7 @@ export function scaleByRule(context: MasterContext, loads: Pick<RouterLoads, 'of
 class ApplicationScaler {
   readonly #context: MasterContext;
   readonly #loads: Pick<RouterLoads, 'of'>;
-  /** The latest measurements, by role. */
+  /** The latest load samples, by role. */
   #samples: Record<string, Sample[]> = {};
   readonly #processors = new Map<string, ProcessorLoad>();
   /** The scaled roles last published to the routers. Always published once, because Nuwa may have been restored from a backup. */
