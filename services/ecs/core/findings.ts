@@ -8,6 +8,7 @@ export type GuestState = 'creating' | 'starting' | 'running' | 'migrating' | 'st
 /** Shorter disk stalls are not reported: Pangu replaces a failed server within this time. */
 const DISK_WAIT_MS_MIN = 5_000;
 
+/** `keeper`: the status of the keeper on the record's node, if it answers. */
 export function stateOf({ phase, wanted, node }: Guest, keeper: KeeperStatus | undefined): GuestState {
   if (phase) return phase;
   if (node === undefined) return wanted === 'stopped' ? 'stopped' : 'failed';
