@@ -1,4 +1,4 @@
-/** The guests' records and the quotas, in Nuwa. */
+/** Stores the guests' records (their desired state) and the quotas in Nuwa. Workflows and keepers both write, so all use compare-and-set. */
 import { hasCode, unless } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
@@ -82,7 +82,6 @@ export class Guests extends RecordStore<Guest> {
   }
 }
 
-/** Retries an optimistic read-modify-write until it has no conflict. */
 async function retryOnConflict<T>(change: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

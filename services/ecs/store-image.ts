@@ -1,4 +1,4 @@
-/** Creates images. An image is published by a Pangu clone, which is atomic and never replaces a file. */
+/** Creates ECS images, the disks that guests are cloned from. An image is published by a Pangu clone, which is atomic and replaces no file. */
 import { open } from 'node:fs/promises';
 import { hasCode, unless } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
@@ -17,7 +17,7 @@ export async function storeImage(pangu: PanguClient, name: string, file: string,
   checkDiskBytes(size);
   await findLayout((position, length) => read(position, Buffer.alloc(length)), size);
 
-  // The draft is never closed. So it is never visible, and Pangu removes it if this process dies.
+  // The draft (a random-access file) is never closed. So it is never visible, and Pangu removes it if this process dies.
   const draft = await pangu.open(imagePath(`.${newId()}`), 'w', {
     kind: 'random',
     chunkBytes: DISK_CHUNK_BYTES,
@@ -50,7 +50,7 @@ export async function cloneImage(pangu: PanguClient, name: string, disk: string 
   return describeImage(pangu, stat);
 }
 
-/** Lets a caller fail early, before a long build or upload. */
+/** Throws ImageExists early, before a long build or upload. */
 export async function checkNameIsFree(pangu: PanguClient, name: string): Promise<void> {
   if (await pangu.stat(imagePath(name)).catch(unless('ENOENT'))) throw imageExists(name);
 }

@@ -81,7 +81,6 @@ export type Rule = z.output<typeof ruleSchema>;
 /** The result of each workflow. */
 export interface GuestResult {
   machine: string;
-  /** Human-readable outcome. */
   summary: string;
   /** The name of a new snapshot. */
   snapshot?: string;

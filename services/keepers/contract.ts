@@ -14,10 +14,10 @@ export type RecordChange<Fields> = { [Field in keyof Fields]?: Fields[Field] | n
 /** The schema of a workflow's input document. */
 export type DocumentSchema<Document> = z.ZodType<Document>;
 
-/** Answer of the query `progress`. It also has the resource's name, as `database` or `machine`. */
+/** Answer of the workflow query `progress`. It also has the resource's name, as `database` or `machine`. */
 export interface KeeperProgress {
   phase: 'running' | 'done' | 'failed' | 'cancelled';
-  /** The steps so far. The last one is in progress. */
+  /** Descriptions of the steps so far. The last one is in progress. */
   steps: string[];
   startedAtMs: number;
   finishedAtMs?: number;

@@ -6,7 +6,7 @@ import { keeperName } from './contract.ts';
 /** Short, because a keeper answers from memory. */
 const STATUS_MS_MAX = 3_000;
 
-/** Reads the registered keepers of a service once. @returns a function that gives the keepers of a resource, by its id */
+/** Reads the registered keepers of RDS or ECS once. @returns a function that gives the keepers of a database or a guest, by its id */
 export async function listKeepers(nuwa: NuwaClient, service: string): Promise<(id: string) => { node: string; address: string }[]> {
   const entries = await childrenOf(nuwa, `${SERVICES_PATH}/${service}`);
   return (id) => {

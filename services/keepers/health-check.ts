@@ -1,7 +1,7 @@
 import { createServer, type ServerResponse } from 'node:http';
 import { listenAt } from '../base/listen-at.ts';
 
-/** Serves a keeper's health endpoint: Dayu's agent kills a keeper that does not answer here. `prepare` may set the status and headers. */
+/** Serves a keeper's health endpoint: Tubo kills a keeper that does not answer here. `prepare` may set the status and headers. */
 export async function serveHealthCheck(env: NodeJS.ProcessEnv, prepare?: (response: ServerResponse) => void): Promise<void> {
   const server = createServer((_request, response) => {
     prepare?.(response);

@@ -5,7 +5,7 @@ import type { NuwaClient } from '../nuwa/contract.ts';
 export const decodeRecord = (value: Uint8Array): unknown => JSON.parse(Buffer.from(value).toString());
 export const encodeRecord = (record: unknown): Buffer => Buffer.from(JSON.stringify(record));
 
-/** Reads the records in one directory of Nuwa, by name. Subclasses add the writes. */
+/** Reads the records (the desired state of each database or guest) in one directory of Nuwa, by name. RDS and ECS subclass it to add writes. */
 export abstract class RecordStore<Fields> {
   protected readonly nuwa: NuwaClient;
   protected abstract readonly directory: string;

@@ -7,10 +7,10 @@ import type { TableArchive } from './restore/archive.ts';
 import type { Replays } from './restore/replays.ts';
 import type { Store } from './store/open-store.ts';
 
-/** The dependencies of one frontend: a stateless process of the role `ots`. */
+/** The dependencies of one frontend: a stateless OTS server process (the role `ots`), of which any number can run. */
 export interface Frontend {
   readonly cluster: string;
-  /** Read this again for each call, step or round, because the tables can move to another database. */
+  /** The Postgres with the tables. Read this again for each call or background step, because the tables can move to another database. */
   readonly store: Store;
   readonly limits: RequestLimits;
   readonly log: Logger;
@@ -23,7 +23,7 @@ export interface Frontend {
   pangu(): Promise<PanguClient>;
   /** Directory for temporary files. */
   readonly dataDir: string;
-  /** The WAL archive of the tables' database, if it has one. Restores need both this and `replays`. */
+  /** The WAL archive of the tables' database, if it has one. Restores need this, and `replays`: temporary Postgres servers that replay it. */
   archive?(): Promise<TableArchive | undefined>;
   readonly replays?: Replays;
 }

@@ -6,7 +6,7 @@ import type { Call } from './ops/call.ts';
 import { answerCall } from './ops/calls.ts';
 import { listLimits, setLimit } from './ops/limits.ts';
 
-/** Handlers for calls that arrive through Kuafu, authenticated by a token. */
+/** Handlers for the OTS calls that arrive through Kuafu instead of HTTP, authenticated by a token. `frontend` is this server's state. */
 export function otsHandlers(frontend: Frontend): ServiceHandlers<typeof otsService> {
   const callOf = (action: string, { caller }: CallContext): Call => ({
     ...frontend,

@@ -2,6 +2,7 @@ import type { Span } from '../archive/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
 import type { OpenDatabase } from '../base/database.ts';
 
+/** For a table restore: `span` is a base backup in `store` with the WAL after it, and `moment` the point in time to replay to. */
 export interface OpenReplayRequest {
   readonly store: BackupStore;
   readonly span: Span;
@@ -14,7 +15,7 @@ export interface OpenReplayRequest {
 
 /** What a frontend needs from its host and the Feitian installation. `infra/roles/ots.ts` implements it. */
 export interface OtsHost {
-  /** Where the cluster's own database is archived, if it is. */
+  /** Where the cluster's own database is archived, if it is, and the retention period. */
   ownArchive(): { directory: string; keepMs: number } | undefined;
   /** Replays an archive in a private Postgres; closing or a failure removes it. Errors: the archive's, ProgramMissing, the signal's reason. */
   openReplay(request: OpenReplayRequest): Promise<OpenDatabase>;

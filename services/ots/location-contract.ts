@@ -1,4 +1,4 @@
-/** The cluster-wide setting for which database stores the tables: the cluster's own, or an RDS database. */
+/** The cluster-wide setting for which database stores the OTS tables: the cluster's own, or an RDS database. A frontend is an OTS server. */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';

@@ -1,4 +1,4 @@
-/** Validates keys and items against the key schema of their table. */
+/** Validates keys and items against the key schema of their table, with DynamoDB's error messages. */
 import { type Item, OtsError, type Value } from '../contract.ts';
 import { invalid, invalidParameter } from './errors.ts';
 import {

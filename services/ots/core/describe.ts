@@ -1,4 +1,4 @@
-/** Builds the `TableDescription` that clients see. */
+/** Builds the `TableDescription` of DynamoDB's API from a table's stored definition. */
 import type { Index, KeyAttribute, KeySchema, Table, Throughput } from './table.ts';
 
 /** Item count and size of a table or an index. */

@@ -1,6 +1,6 @@
 /**
- * Reads and validates the fields of a request. A wrong type throws at once. Constraint violations are collected, and `check` throws them together, as
- * DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
+ * Reads and validates the fields of a DynamoDB request. A wrong type throws at once. Constraint violations are collected, and `check` throws them
+ * together, as DynamoDB does. So read the simple fields first, then call `check`, and only then use them.
  */
 import { EarlyValidationError, violationsText } from './errors.ts';
 import { asBoolean, asList, asNumber, asObject, asText, type JsonObject } from './json.ts';

@@ -1,4 +1,4 @@
-/** Exact decimal numbers of up to 38 digits, from 1e-130 to just below 1e126. They are kept as strings, never as JavaScript numbers. */
+/** DynamoDB's numbers: exact decimals of up to 38 digits, from 1e-130 to just below 1e126. They are kept as strings, never as doubles. */
 import { invalid } from './errors.ts';
 
 /** The number is 0.`digits` × 10^`exponent`. The digits neither begin nor end with 0, and zero has none. */

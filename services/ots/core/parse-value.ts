@@ -1,4 +1,4 @@
-/** Parses the attribute values of a request into their canonical form. */
+/** Parses the attribute values of a DynamoDB request, such as `{"N": "1.50"}`, into canonical form: numbers normalized, sets sorted. */
 import type { Item, Value } from '../contract.ts';
 import { EarlyValidationError, invalid, invalidParameter, malformed } from './errors.ts';
 import { asBoolean, asList, asObject, asText } from './json.ts';

@@ -1,4 +1,4 @@
-/** Types, sizes and order of values that `parse-value.ts` has accepted. */
+/** Types, sizes and order of DynamoDB attribute values, such as `{ N: '1' }`. They must be in the canonical form of `parse-value.ts`. */
 import type { Item, Value } from '../contract.ts';
 import { compareNumbers, numberBytes } from './number.ts';
 
@@ -16,7 +16,6 @@ export const isSetType = (type: ValueType): type is SetType => type === 'SS' || 
 export const attribute = (item: Item | undefined, name: string): Value | undefined =>
   item !== undefined && Object.hasOwn(item, name) ? item[name] : undefined;
 
-/** The item reduced to the named attributes. */
 export const pick = (item: Item, names: readonly string[]): Item =>
   Object.fromEntries(names.filter((name) => Object.hasOwn(item, name)).map((name) => [name, item[name]!]));
 

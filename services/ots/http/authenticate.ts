@@ -7,7 +7,7 @@ import type { Caller } from '../ops/call.ts';
 
 const NO_QUERY: ReadonlyMap<string, string> = new Map();
 
-/** Verifies a request's signature and returns its signer. Any region is accepted, so that programs need not change theirs. */
+/** Verifies a DynamoDB request's AWS signature and returns its signer. Any region is accepted, so that programs need not change theirs. */
 export async function authenticate(message: IncomingMessage, body: Buffer, findKey: FindKey, nowMs: number): Promise<Caller> {
   const [rawPath = '/', rawQuery = ''] = message.url!.split('?');
   const request = { message, method: message.method!, rawPath, rawQuery, query: NO_QUERY };

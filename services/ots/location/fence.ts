@@ -1,6 +1,6 @@
 /**
- * Fences the old database in a switch: Postgres itself rejects new tables there, so it does not matter how late a frontend notices the switch. The
- * fence is a trigger that raises `cannot_connect_now`, so that clients retry.
+ * Fences the old database when OTS switches to another: Postgres itself rejects new tables there, so it does not matter how late a frontend (OTS
+ * server) notices the switch. The fence is a trigger that raises `cannot_connect_now`, so that clients retry.
  */
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';

@@ -1,4 +1,7 @@
-/** The stored state of an export, its description for clients, and its manifests. */
+/**
+ * An export of a table to OSS, in DynamoDB's format: its stored state, its description for clients, and its manifests. `Copy` and `CopyState` are
+ * what exports share with imports.
+ */
 import { tableArn } from '../describe.ts';
 import type { ExportedTable } from './exported-table.ts';
 import { formatObjectLocation, type ObjectLocation } from './requests.ts';
@@ -12,7 +15,7 @@ export interface Snapshot {
   readonly atMs: number;
 }
 
-/** A staged file in Pangu, which becomes the object `name` in the export's directory. */
+/** A finished file in Pangu, at the path `from`, which is later published as the object `name` in the export's directory. */
 export interface Staged {
   readonly from: string;
   readonly name: string;
@@ -70,14 +73,12 @@ export function describeExport(task: Export) {
   };
 }
 
-/** Human-readable summary of a finished export. */
 export function exportMessage(task: Export): string {
   const { bucket, table, snapshot, isLate } = task.state;
   const late = isLate ? '\nThat is later than the request, because the export had to wait or to begin again.' : '';
   return `${formatObjectLocation({ bucket, prefix: directoryOf(task) })} has ${table.name} as it was at ${new Date(snapshot!.atMs).toISOString()}${late}`;
 }
 
-/** The contents of the manifest files, by file name. */
 export function manifestsOf(task: Export, nowMs: number): Record<string, string> {
   const { table, definition, bucket, prefix, snapshot, files, items, bytes } = task.state;
   const directory = directoryOf(task);

@@ -1,4 +1,4 @@
-/** The stored state of an import, and its description for clients and users. */
+/** An import of OSS objects into a new table: its stored state, and its descriptions. `Copy` and `CopyState` are shared with exports. */
 import { quantity } from '../../../base/units.ts';
 import type { ImportSource } from './requests.ts';
 import { type Copy, type CopyState, copyArn, describeCopy, statusOf } from './task.ts';
@@ -17,7 +17,7 @@ export interface Tally {
   readonly first: readonly string[];
 }
 
-/** Updated in the transaction that writes the items. So the table has exactly the records up to `file` and `records`, each counted once. */
+/** Updated in the transaction that writes the items, so the table has exactly the records (lines or rows) up to `file` and `records`. */
 export interface ImportState extends CopyState {
   readonly source: ImportSource;
   /** The request's `TableCreationParameters`, kept only for display. */
@@ -56,7 +56,6 @@ export const addToTally = ({ count, first }: Tally, cases: readonly string[]): T
 export const shortened = (text: string): string =>
   (text.length > CASE_LENGTH_MAX ? `${text.slice(0, CASE_LENGTH_MAX)}…` : text).replaceAll('\0', '\\0');
 
-/** How many items the table has. */
 export const importedBy = ({ items, errors, duplicates }: ImportState): number => items - errors.count - duplicates.count;
 
 /** A table that received only errors is removed, so that the import can be retried under the same name. */

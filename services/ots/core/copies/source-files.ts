@@ -1,4 +1,4 @@
-/** Which objects an import reads. */
+/** Decides which OSS objects an import into an OTS table reads. An export is a directory `AWSDynamoDB/<id>/` with data files and manifests. */
 import { asDirectory } from './export.ts';
 import type { SourceFile } from './import.ts';
 import type { ImportSource } from './requests.ts';
@@ -14,6 +14,6 @@ export const matchesPrefix = ({ prefix, hasWholeNames }: ImportSource, key: stri
 /** Whether an object can contain items: it is neither empty, like a directory marker, nor a manifest of an export. */
 export const hasItems = ({ key, size }: SourceFile): boolean => size > 0 && EXPORT_KEY.exec(key)?.[2] === undefined;
 
-/** The key on which the caller needs a right. A prefix's last segment also matches longer names, so a right on that name is not enough. */
+/** The object key that the caller must be allowed to read. A prefix's last segment also matches longer names, so that name is not enough. */
 export const coveringKey = ({ prefix, hasWholeNames }: ImportSource): string =>
   hasWholeNames ? prefix : prefix.slice(0, prefix.lastIndexOf('/') + 1);

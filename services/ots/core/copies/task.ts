@@ -1,4 +1,4 @@
-/** The stored state shared by exports and imports, together called *copies*. Later versions must be able to read it. */
+/** The stored state shared by exports and imports of tables, together called *copies*. Later versions must be able to read it. */
 import { tableArn } from '../describe.ts';
 
 export type CopyKind = 'export' | 'import';
@@ -6,7 +6,7 @@ export type CopyKind = 'export' | 'import';
 export interface CopyState {
   readonly table: { readonly id: number; readonly name: string; readonly uuid: string };
   readonly token?: string | undefined;
-  /** Hash of the request. A retry with the same token must match it. */
+  /** Hash of the request. A retry with the same `token` (the client's idempotency token) must match it. */
   readonly fingerprint: string;
   /** Items and bytes read so far. */
   readonly items: number;

@@ -1,4 +1,4 @@
-/** Recursive descent parser for condition expressions. Precedence, lowest first: `OR`, `AND`, `NOT`. */
+/** Parses DynamoDB's condition expressions. Precedence, lowest first: `OR`, `AND`, `NOT`. `reader.note` defers an error until `finish`. */
 import type { Value } from '../../contract.ts';
 import { VALUE_TYPES } from '../parse-value.ts';
 import { compare, typeOf, type ValueType } from '../value.ts';

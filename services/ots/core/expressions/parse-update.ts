@@ -1,3 +1,4 @@
+/** Parses DynamoDB's update expressions, such as `SET a = a + :n REMOVE b`. `reader.note` defers an error until `finish`. */
 import { isSetType, typeOf, type ValueType } from '../value.ts';
 import { pathConflictOf } from './path.ts';
 import type { Placeholders } from './placeholders.ts';

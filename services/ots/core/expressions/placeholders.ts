@@ -1,4 +1,4 @@
-/** The names (`#n`) and values (`:v`) that the expressions of one request share. Each must be used. */
+/** The placeholders for names (`#n`) and values (`:v`) that the expressions of one DynamoDB request share. Each must be used. */
 import type { Value } from '../../contract.ts';
 import { EarlyValidationError, invalid, isInvalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
@@ -67,7 +67,7 @@ function parsePlaceholder(json: unknown, key: string, wording: Wording): Value {
   try {
     return parseValue(json, wording);
   } catch (error) {
-    // Outside of batches, DynamoDB names the placeholder only for an empty set.
+    // Unless the request is a batch or a transaction (`wording`), DynamoDB names the placeholder only for an empty set.
     if (!isInvalid(error) || (wording === 'single' && !/not be empty$/.test(error.reason))) throw error;
     throw invalid(`${VALUES} contains invalid value: ${error.reason} for key ${key}`);
   }

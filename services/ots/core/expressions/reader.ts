@@ -34,7 +34,6 @@ export class ExpressionReader {
     this.#tokens = [...text.matchAll(TOKEN)];
   }
 
-  /** The number of tokens that were read. */
   get position(): number {
     return this.#at;
   }
@@ -57,7 +56,6 @@ export class ExpressionReader {
     return this.accept(...tokens) ?? this.failSyntax();
   }
 
-  /** Reads a non-empty, comma-separated list. */
   commaList<T>(read: () => T): T[] {
     const all = [read()];
     while (this.accept(',')) all.push(read());

@@ -1,4 +1,4 @@
-/** Applies update expressions. All paths and operands refer to the item as it was before the update. */
+/** Applies DynamoDB's update expressions to an item. All paths and operands refer to the item as it was before the update. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid } from '../errors.ts';
 import { calculate } from '../number.ts';

@@ -1,4 +1,4 @@
-/** Parses and applies the request `UpdateTable`. */
+/** Parses and applies DynamoDB's request `UpdateTable`: changes of settings and of global secondary indexes. */
 import { invalid, invalidParameter, notFound } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type KeyAttribute, keyAttributes, keyNames, type Table, type Throughput, visibleIndexes } from '../table.ts';

@@ -1,4 +1,4 @@
-/** Parsers for request fields that several calls share. */
+/** Parsers for the fields that several calls of DynamoDB's API share. */
 import { CAPACITY_MODES, type CapacityMode } from '../capacity.ts';
 import { invalid } from '../errors.ts';
 import { legacyProjection } from '../expressions/legacy-parameters.ts';
@@ -7,7 +7,7 @@ import type { Path } from '../expressions/path.ts';
 import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import { type Fields, isName, tableNameIn } from '../fields.ts';
 
-/** Reads `TableName` in calls on items, whose error messages are shorter than those of other calls. */
+/** Reads `TableName` in calls on items, such as `GetItem`, whose error messages are shorter than those of other calls. */
 export function tableNameOfItems(fields: Fields): string {
   const text = fields.need('TableName').text('TableName');
   if (text === '') {
@@ -19,7 +19,7 @@ export function tableNameOfItems(fields: Fields): string {
   return tableNameIn(text ?? '');
 }
 
-/** Reads `TableName` in calls on tables, where it is checked before all other fields. */
+/** Reads `TableName` in calls on tables, such as `DescribeTable`, where it is checked before all other fields. */
 export function tableNameOf(fields: Fields): string {
   const text = fields.text('TableName');
   if (text === undefined) throw invalid("The parameter 'TableName' is required but was not present in the request");

@@ -1,4 +1,4 @@
-/** Parses and validates the request `CreateTable`. */
+/** Parses and validates DynamoDB's request `CreateTable`, and builds the table's definition. */
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { type Definition, type Index, type KeyAttribute, type KeySchema, keyNames } from '../table.ts';

@@ -28,7 +28,7 @@ export interface ItemWrite {
   readonly showsItemOnFailure?: boolean;
 }
 
-/** Records violations in the simple fields. Call `fields.check` after this, and then `parseWrite`. */
+/** Records missing or invalid simple fields in `fields`, without throwing. Call `fields.check` after this, and then `parseWrite`. */
 export function noteWriteFields(kind: WriteKind, fields: Fields): void {
   fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }

@@ -1,4 +1,4 @@
-/** The key condition of a query. It selects one partition, and optionally a range of its sort keys. */
+/** The key condition of a DynamoDB `Query`: it selects one partition, and optionally a range of sort keys. A test compares one key attribute. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid, invalidParameter } from '../errors.ts';
 import { type Condition, holds, type Operator } from '../expressions/condition.ts';

@@ -1,4 +1,4 @@
-/** Parses the parameters that `Query` and `Scan` share. */
+/** Parses and checks the parameters that DynamoDB's `Query` and `Scan` share. Each call reads one page of items. */
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';

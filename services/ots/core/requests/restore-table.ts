@@ -1,4 +1,4 @@
-/** Parses the request `RestoreTableToPointInTime`, and defines the restored table. */
+/** Parses the request `RestoreTableToPointInTime`, and defines the restored table. `moment` is the point in time, in ms since 1970. */
 import { invalid, invalidParameter } from '../errors.ts';
 import { Fields } from '../fields.ts';
 import { asNumber } from '../json.ts';

@@ -1,4 +1,4 @@
-/** Parses the actions of a transaction, and builds its cancellation reasons. */
+/** Parses the actions of DynamoDB's `TransactWriteItems`, and builds the cancellation reasons of a failed transaction. */
 import { OtsError } from '../../contract.ts';
 import { EmptyKey } from '../check-keys.ts';
 import { invalid } from '../errors.ts';
