@@ -73,6 +73,7 @@ export interface PanguOptions {
 const READDIR_PAGE = 1_000;
 const encoder = new TextEncoder();
 
+/** Creates the public client of the file system. It asks masters for names and chunk locations, and exchanges data with chunk servers. */
 export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, log = silentLogger }: PanguOptions): PanguClient {
   const chunkServerAt = chunkServersAt(kuafu);
   const context: ClientContext = {
@@ -257,7 +258,7 @@ class Client implements PanguClient {
     return chunks.map(({ chunk, offset, length, open, primary, replicas }) => ({
       chunk,
       offset,
-      // Masters only know the confirmed first records of a log's open chunk, not its length.
+      // For a log's open chunk (the only kind with a primary), masters do not know the current length.
       length: open && primary !== undefined ? 0 : length,
       nodes: replicas.map(({ node }) => node),
     }));

@@ -1,9 +1,9 @@
+/** Fields that several of Pangu's RPC contracts share, with their limits. */
 import { z } from 'zod';
 import { BLOCK_BYTES } from './contract.ts';
 import { DISTANCES } from './core/replica-order.ts';
 import { FILE_KINDS, FILE_STATES, INODE_TYPES } from './core/states.ts';
 
-/** Fields that several of Pangu's contracts share, with their limits. */
 export const CHUNK_BYTES_MAX = 1024 * 1024 * 1024;
 export const REPLICAS_MAX = 16;
 
@@ -18,7 +18,7 @@ export const crcSchema = z.int().min(0).max(0xffff_ffff);
 /** The maximum length of a chunk. */
 export const chunkBytesSchema = z.int().min(BLOCK_BYTES).max(CHUNK_BYTES_MAX).multipleOf(BLOCK_BYTES);
 export const offsetSchema = z.int().min(0).max(CHUNK_BYTES_MAX);
-/** Required from callers that are not peers. A master returns it together with the location of the chunk (core/ticket.ts). */
+/** A master's signed permission to access a chunk (core/ticket.ts), returned with its location. Masters and chunk servers need none. */
 export const ticketSchema = z.string().max(128).optional();
 
 /**

@@ -44,7 +44,7 @@ import { randomHandlers } from './random/ops.ts';
 import { RandomStore } from './random/random-store.ts';
 import { reportChunkServer } from './report-metrics.ts';
 
-/** Writers wait for this call, once for each chunk of a log. */
+/** Timeout for asking a master whether a log may continue in a chunk. The log's writers wait for this call once per chunk. */
 const CONFIRM_TIMEOUT_MS = 3_000;
 
 export interface ChunkServerOptions {
@@ -60,6 +60,7 @@ export interface ChunkServerOptions {
   log?: Logger;
 }
 
+/** Starts a node's chunk server: its stores (`random` is for random-access files), RPC methods, registration in Nuwa and background loops. */
 export async function startChunkServer(config: RoleConfig, options: ChunkServerOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role pangu-chunk needs a node');
   const { id: node, machine = node } = config.node;
@@ -151,7 +152,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
   });
 }
 
-/** Wraps an operation as an RPC handler that checks the node and the ticket. `needs`: what the ticket must permit; absent for peer methods. */
+/** Wraps an operation as an RPC handler that checks the node and the caller's ticket. `needs`: what it must permit; absent for internal methods. */
 const handlerFor =
   (context: ChunkServerContext) =>
   <Request extends { node: string; chunk?: string; ticket?: string }, Reply>(

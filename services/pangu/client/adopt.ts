@@ -1,3 +1,8 @@
+/**
+ * Recovers ("adopts") lost files, whose chunks are on disk but have no rows in the database, without copying data. Chunk servers list their chunks
+ * page by page. These are sorted by file and combined into files, which are then sorted by path. Only the chunks of one file are in memory at a time.
+ * A restored file has rows and is not found again, so an interrupted run can simply be repeated.
+ */
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
@@ -7,14 +12,8 @@ import { HEADERS_MAX } from '../header-contract.ts';
 import { connectMasters, type Masters } from './masters.ts';
 import { SortedRuns } from './sorted-runs.ts';
 
-/**
- * Recovers lost files, whose chunks are on disk but have no rows in the database, without copying data.
- *
- * Chunk servers list their chunks page by page. These are sorted by file and combined into files, which are then sorted by path. Only the chunks of
- * one file are in memory at a time. A restored file has rows and is not found again, so an interrupted run can simply be repeated.
- */
 const PAGE = HEADERS_MAX;
-/** Enough to read a chunk of 64 MiB from busy disks, on one node after the other. */
+/** Timeout for sealing and verifying a chunk: enough to read 64 MiB from busy disks, on one node after the other. */
 const SECURE_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
 const FILES_AT_ONCE = 8;
@@ -36,7 +35,7 @@ export interface LostFilesOptions {
   onProgress?: (chunkFiles: number) => void;
 }
 
-/** Yields lost files ordered by path. Among files with the same path the newest is first; chunks without an origin come last. */
+/** Yields lost files ordered by path, the newest first among equal paths. Chunks whose header names no file come last. */
 export async function* findLostFiles(kuafu: KuafuClient, cluster: string, options: LostFilesOptions = {}): AsyncIterable<StrayFile> {
   const replicas = new SortedRuns<StrayReplica>();
   const files = new SortedRuns<StrayFile>();

@@ -1,7 +1,7 @@
+/** Checks the client's arguments before a master is called, so that users get a clear error. All errors are EINVAL. */
 import { BLOCK_BYTES, type FileKind, PanguError, REPLICAS_DEFAULT, type WriteOptions } from '../contract.ts';
 import { CHUNK_BYTES_MAX, REPLICAS_MAX } from '../contract-fields.ts';
 
-/** Checks arguments before a master is called, so that users get a clear error. All errors are EINVAL. */
 export function checkChunkBytes(chunkBytes: number): void {
   if (!Number.isInteger(chunkBytes) || chunkBytes < BLOCK_BYTES || chunkBytes > CHUNK_BYTES_MAX || chunkBytes % BLOCK_BYTES !== 0)
     throw new PanguError('EINVAL', `chunkBytes must be a multiple of ${BLOCK_BYTES} up to ${CHUNK_BYTES_MAX}, not ${chunkBytes}`);

@@ -29,7 +29,7 @@ export async function findChunkObject(store: ObjectStore, object: string, length
   return saved?.length === length && object.startsWith(objectName(saved)) ? { object, ...saved } : undefined;
 }
 
-/** Writes an object from `content`, which has `length` bytes. */
+/** Stores one chunk as a backup object: `content`, which has `length` bytes, then a footer with its checksum. */
 export async function writeChunkObject(
   store: ObjectStore,
   object: string,

@@ -30,7 +30,7 @@ export interface WritePiece extends Piece {
   readonly finish: 'none' | 'sync' | 'seal';
 }
 
-/** What a `ChunkRun` needs from the writer of the file. */
+/** What a `ChunkRangeWriter` needs from the writer of the file. */
 export interface RunOwner {
   readonly context: ClientContext;
   readonly file: string;
@@ -40,7 +40,7 @@ export interface RunOwner {
   readonly durable: boolean;
   /** Bytes are acknowledged only when at least this many servers have them. */
   readonly minReplicas: number;
-  /** Returns the existing allocation of a chunk, with a new ticket. */
+  /** Returns a chunk's existing allocation (id and servers), with a new ticket (the master's signed permission to write it). */
   refreshAllocation(index: number): Promise<Allocation>;
   /** Allocates another chunk that starts at `offset` of the file, not on nodes that reported that they are `full`. */
   allocate(offset: number, full: readonly string[]): Promise<Allocation>;
@@ -67,11 +67,10 @@ interface Attempt {
 }
 
 /**
- * Writes one range of a file, at most one chunk long, despite failures of chunk servers.
- *
- * Several pieces are sent at a time down the chain of replicas. If one fails, the chunk is sealed on the remaining servers at the length that all
- * of them acknowledged, and the rest of the range is written to a new chunk on other nodes. So a run usually creates one chunk, and one more for
- * each failure. It fails only if no node has the acknowledged bytes any more, or if there is no node left to write to.
+ * Writes one range of an append-only file, at most one chunk long, despite failures of chunk servers.
+ * Several pieces (appends of up to 1 MiB) are sent at a time down the chain of replicas. If one fails, the chunk is sealed on the remaining servers
+ * at the length that all of them acknowledged, and the rest of the range goes to a new chunk on other nodes. Each chunk is an `Attempt`. The range
+ * fails only if no node has the acknowledged bytes any more, or if there is no node left to write to.
  */
 export class ChunkRun {
   readonly #owner: RunOwner;

@@ -36,7 +36,7 @@ const OPTIONS = { timeoutMs: 10_000, priority: 'low' } as const;
 const RETRY_TIMEOUT_MS = 10_000;
 const PAUSE_MS = 500;
 
-/** Reads one chunk of any file from whichever of its servers answers. */
+/** Reads one chunk for a backup, from whichever of its servers answers. A master supplies their addresses and a ticket (permission to read). */
 export class ChunkSource {
   readonly #context: SourceContext;
   readonly #chunk: string;
@@ -135,7 +135,7 @@ export class ChunkSource {
     if (this.#kind === 'random' && found.kind === undefined) await this.#findNewest();
   }
 
-  /** The database has no version or stamp for a removed `random` file. Use the highest among the replicas, because the others may have missed writes. */
+  /** Versions and stamps (write sequence numbers) expose stale replicas, but the database has none for a removed random-access file: use the highest. */
   async #findNewest(): Promise<void> {
     const versions = await Promise.all(this.#replicas.map((replica) => this.#versionAt(replica)));
     this.version = Math.max(0, ...versions.filter((version) => version !== undefined));

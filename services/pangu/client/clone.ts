@@ -7,7 +7,7 @@ import { RandomFile } from './random-file.ts';
 const MS_PER_CHUNK = 20;
 const TIMEOUT_MS_MAX = 10 * 60_000;
 
-/** Clones a `random` file. `from`: the path of a closed file, or a writer's handle. See master/ops/random-clone.ts for the two steps. */
+/** Clones a random-access file, copy-on-write. `from`: a closed file's path, or a writer's handle. The two steps: master/ops/random-clone.ts. */
 export async function clone(
   { masters }: ClientContext,
   from: string | PanguFile,

@@ -9,7 +9,7 @@ import type { WriterPresence } from './lease.ts';
 import type { LocalChunks } from './local-chunks.ts';
 import type { Masters } from './masters.ts';
 
-/** Shared by all parts of a client. */
+/** Shared by all parts of a Pangu client. `hedges`: hedged reads. `local`: direct reads from this node's disks. `presence`: the writer's lease. */
 export interface ClientContext {
   readonly masters: Masters;
   chunkServerAt(address: string): ServiceClient<ChunkServerContract>;

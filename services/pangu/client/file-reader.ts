@@ -15,7 +15,7 @@ import { visibleLength } from './visible-length.ts';
 const READ_TIMEOUT_MS = 10_000;
 /** Maximum number of parallel requests of one read. */
 const PARALLEL_MAX = 4;
-/** How long a reader retries while servers of a chunk are down. A restart takes a few seconds. */
+/** Default of `patienceMs`: the total time for which a read is retried while servers of a chunk are down. A restart takes a few seconds. */
 const PATIENCE_MS_DEFAULT = 8_000;
 const PAUSE_MS = 250;
 /** Only hedged reads larger than this are cancelled when another replica answers first. */
@@ -26,15 +26,15 @@ const BAD_REPLICA_CODES = ['BadChecksum', 'NoChunk', 'BadRange', 'DiskFailed'];
 
 type LiveReplica = Replica & { address: string };
 
-/** `ticket`: the ticket was refused; `bad`: the replica is damaged; `away`: its server is down and may come back. */
+/** `ticket`: the ticket (a master's signed permission to read) was refused; `bad`: the replica is damaged; `away`: its server is down for now. */
 interface Failure {
   kind: 'ticket' | 'bad' | 'away';
   error: unknown;
 }
 
 /**
- * A file that is being read. It includes bytes that are appended later if the file is still being written. The locations of its chunks are
- * cached, and requested again if no replica answers.
+ * An append-only file or a log that is open for reading. It includes bytes that are appended later if the file is still being written. The locations
+ * of its chunks are cached, and requested again if no replica answers.
  */
 export class FileReader implements PanguFile {
   readonly path: string;

@@ -20,8 +20,8 @@ const AVOID_MS = 3_000;
 const APPEND_TRIES = 5;
 
 /**
- * A file that is being written. Bytes are collected into pieces, and one `ChunkRun` per chunk-sized range of the file sends them (chunk-run.ts).
- * Chunks are reported to a master only at `sync` and `close`.
+ * An append-only file that is being written. Bytes are collected into pieces of up to 1 MiB. Each chunk-sized range of the file is a "run", whose
+ * pieces one `ChunkRangeWriter` sends to the chunk servers. Chunks are reported to a master only at `sync` and `close`.
  */
 export class FileWriter implements PanguFile, RunOwner {
   readonly path: string;
@@ -55,7 +55,7 @@ export class FileWriter implements PanguFile, RunOwner {
   /** Chunks that were not reported to the master yet. */
   #unreported = new Map<string, WrittenChunk>();
   #stat: Promise<FileStat> | undefined;
-  /** The epoch of the writer's lease (master/files/lease.ts). */
+  /** Fencing number of the writer's lease: masters refuse requests with an older one (master/files/lease.ts). */
   readonly #epoch: number;
   /** `a`: the file existed before. `w`: the file is invisible until it is closed. */
   readonly #mode: 'a' | 'w' | 'wx';
@@ -252,7 +252,7 @@ export class FileWriter implements PanguFile, RunOwner {
     }
   }
 
-  // Implementation of `RunOwner`.
+  // Implementation of `ChunkRangeOwner`.
 
   async refreshAllocation(index: number): Promise<Allocation> {
     try {

@@ -20,13 +20,13 @@ export interface HedgedRead<R, T, F> {
   replicas: readonly R[];
   bytes: number;
   ask(replica: R, signal: AbortSignal): Promise<ReadResult<T, F>>;
-  /** Called when a replica has repeatedly lost against hedged reads. */
+  /** Called when a replica was repeatedly slower than the second one that was asked. */
   onStall(replica: R): void;
 }
 
 /**
- * Hedged reads: if the first replica is late, the second one is asked too (core/read-times.ts). Shared by all files of a client, because the
- * statistics are about nodes.
+ * Hedged reads: if the first replica is late, a second one is asked too, within a budget (core/read-times.ts). Shared by all files of a client,
+ * because the latency statistics are per node.
  */
 export class Hedges {
   readonly #clock: Clock;

@@ -10,8 +10,8 @@ const PRESENT_TIMEOUT_MS = 5_000;
 const RETRY_MS = 30_000;
 
 /**
- * Shows masters that this client is writing: an ephemeral node in Nuwa that is deleted with its session. It is created when the first file is
- * opened for writing, and is shared by all files, so that a small file needs no additional call.
+ * The client's write lease: an ephemeral node in Nuwa that is deleted with its session, after which masters close the client's files. It is created
+ * when the first file is opened for writing, and is shared by all files, so that a small file needs no additional call.
  */
 export class WriterPresence {
   readonly #nuwa: NuwaClient | undefined;

@@ -40,7 +40,7 @@ export class LocalChunk {
       const ident = read === dataOffset ? decodeIdent(header, crc) : undefined;
       const records = ident?.chunk === chunk ? readableRecords(header, ident.capacityBytes, crc) : [];
       const [newest] = records;
-      // If an unsealed record still exists, the server must check the chunk first.
+      // The header has two state records. If one still says "open", the seal may be incomplete, and the server must check the chunk first.
       if (!newest || records.some((record) => !record.sealed))
         throw new ChunkError('BadChecksum', `${path} is not the sealed chunk ${chunk}`);
       const table = new Uint32Array(fullBlocks(newest.length));

@@ -21,9 +21,8 @@ interface PendingRecord {
 }
 
 /**
- * One writer of a log. Records that are appended during a call are batched into the next one. So there is only one call at a time, and its sequence
- * number is enough to determine whether its records are in the log after lost replies, server failures and chunk changes
- * (master/logs/log-locations.ts).
+ * One of the writers of a log file. Records appended during a call to the chunk's primary replica are batched into the next call. With one call at a
+ * time, its sequence number shows whether its records are in the log after lost replies and failures (master/logs/log-locations.ts).
  */
 export class LogWriter implements PanguLog {
   readonly path: string;
@@ -193,7 +192,7 @@ export class LogWriter implements PanguLog {
   }
 }
 
-/** The writer's mark from an EDQUOT error, which says whether its last call reached an earlier chunk. */
+/** The writer's mark (the sequence number and offset of its last executed call) from an EDQUOT error. */
 function markIn(error: unknown): LogLocation['mark'] {
   return error instanceof FeitianError ? (error.details.mark as LogLocation['mark']) : undefined;
 }

@@ -1,3 +1,13 @@
+/**
+ * The writer's side of one chunk of a random-access file.
+ * Each write is sent to all replicas in parallel, and is complete when all have it. Such files have mostly small writes, and this way each waits for
+ * one round trip and the slowest disk, not for a chain of them, and it is clear which replica failed.
+ * A failed write may still reach its server later. So it is not simply repeated: first a master gives the chunk a new version without the failed
+ * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old version. Then the write is sent to the remaining
+ * replicas.
+ * Each attempt carries a stamp, a sequence number that is higher than that of all earlier attempts. A replica has every write that was acknowledged
+ * up to its stamp, so a request can name the minimum stamp that it needs (core/random-replicas.ts).
+ */
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../chunk-contract.ts';
@@ -6,19 +16,7 @@ import { crc } from '../crc.ts';
 import { RANDOM_RETURN_MS, type RandomLocation } from '../random-contract.ts';
 import type { ClientContext } from './context.ts';
 
-/**
- * The writer's side of one chunk of a `random` file.
- *
- * Each write is sent to all replicas in parallel. Such files have mostly small writes, and this way each waits for one round trip and the slowest
- * disk, not for a chain of them, and it is clear which replica failed. A write is complete when all replicas have it.
- *
- * A failed write may still reach its server later. So it is not simply repeated: first a master gives the chunk a new version without the failed
- * replicas (master/random/random-replicas.ts), and all servers refuse late writes with the old version. Then the write is sent to the remaining
- * replicas.
- *
- * Each attempt carries a stamp, a write counter that is higher than that of all earlier attempts. A replica has every write that was acknowledged up
- * to its stamp, so a request can name the minimum stamp that it needs (core/random-replicas.ts).
- */
+/** What a chunk's writer needs from the open file. `patienceMs`: how long it waits for servers that are down. */
 export interface RandomOwner {
   readonly context: ClientContext;
   readonly path: string;
@@ -52,13 +50,13 @@ interface Accepted {
   replies: Reply[];
 }
 
-/** A replica that takes longer than this, or than the writer's `patienceMs`, is dropped. */
+/** A replica that takes longer than this, or than the writer's retry timeout (`patienceMs`), is dropped. */
 const WRITE_TIMEOUT_MS = 5_000;
 const PROBE_TIMEOUT_MS = 2_000;
 const PAUSE_MS = 250;
 /** Each retry follows a change of the chunk: the loss of one of at most 16 replicas, or a change made by another process. */
 const TRIES_MAX = 40;
-/** A server answers `Copying` after a second while it copies a shared chunk. Many concurrent copies may take this many retries. */
+/** A server answers `Copying` after a second of copy-on-write for a cloned chunk. Many concurrent copies may take this many retries. */
 const COPYING_TRIES_MAX = 120;
 /** A new writer starts this far above the recorded stamp, and so above the stamps of writes that a failed writer had in flight. */
 const STAMP_GAP = 2 ** 20;

@@ -16,16 +16,19 @@ type Options = WriteOptions & ReadOptions;
 const PATIENCE_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
-/** Interval at which a new size and new stamps are reported to a master; then readers see the size. `sync`, `flush` and `close` report at once. */
+/**
+ * Interval at which the size and the stamps (each chunk's last write sequence number) are reported to a master; then readers see the size. `sync`,
+ * `flush` and `close` report at once.
+ */
 const REPORT_MS = 500;
 const ALLOCATE_TRIES = 6;
 const ALLOCATE_PAUSE_MS = 1_000;
 const END = Number.POSITIVE_INFINITY;
 
 /**
- * A `random` file that is open for writing. Writes to the same bytes are applied in the order of the calls, others in parallel (range-locks.ts). Each
- * chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals. If this process fails before,
- * the size is determined from the chunk servers, which know the end of the last written byte.
+ * A random-access file that is open for writing. Writes to the same bytes are applied in the order of the calls, others in parallel (range-locks.ts).
+ * Each chunk manages its own replicas (random-chunk.ts). The writer knows the size and reports it to a master at intervals; if it crashes before,
+ * masters get the size from the chunk servers. The epoch is the fencing number of the writer's lease.
  */
 export class RandomFile implements PanguFile, RandomOwner {
   readonly context: ClientContext;
@@ -174,7 +177,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       this.#reader.forget();
       if (!cutting) return;
       const index = Math.floor(length / this.#chunkBytes);
-      // Truncating a shared chunk needs disk space, and no error is harmless here: if the file grew again, the old bytes would reappear.
+      // Truncating a chunk that is shared with a clone needs disk space. No error is harmless here: if the file grew again, old bytes would reappear.
       await this.#failIfTorn(() => this.#chunk(index).cut(length % this.#chunkBytes), []);
       this.#stamped(this.#chunk(index));
       await this.#report(false);

@@ -16,12 +16,11 @@ interface Lookup {
 }
 
 /**
- * Caches the locations of the chunks of one `random` file, and shares requests to the masters among parallel reads.
- *
- *   1. A location is valid for `RANDOM_LOCATION_MS`, counted from before its request (master/random/random-replicas.ts). In this time every caller
- *      may use it, whoever began the request.
- *   2. A missing chunk may be created at any time. So a caller takes a chunk as missing only if a request that began after its call says so.
- *   3. Callers use the answer to a request, not the state of the cache afterwards. So `forget` cannot make a chunk look missing.
+ * Caches the locations of the chunks of one random-access file, and shares requests to the masters among parallel reads.
+ * 1. A location is valid for `RANDOM_LOCATION_MS`, counted from before its request (master/random/random-replicas.ts). In this time every caller may
+ *    use it, whoever began the request.
+ * 2. A missing chunk may be created at any time. So a caller takes a chunk as missing only if a request that began after its call says so.
+ * 3. Callers use the answer to a request, not the state of the cache afterwards. So `forget` cannot make a chunk look missing.
  */
 export class RandomLocations {
   readonly #clock: Clock;

@@ -21,11 +21,10 @@ const PAUSE_MS = 250;
 const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
 
 /**
- * Reads a `random` file. The locations of its chunks are cached for a short time (random-locations.ts). Bytes from a replica are accepted only if a
- * location that names this replica is valid when they arrive. So a replica that missed a write is never read (master/random/random-replicas.ts).
- *
- * A replica refuses a read if its stamp (write counter) is below the one that the master or this process knows, so a rolled-back disk is never read.
- *
+ * Reads a random-access file, and never from a stale replica. Two counters of each chunk ensure that:
+ * - Its version, which a master raises when it drops a replica that missed a write. Locations are cached briefly (random-locations.ts), and bytes are
+ *   accepted only if a location that names their replica is valid when they arrive (master/random/random-replicas.ts).
+ * - Its stamp, which the writer raises with each write. A replica refuses a read that names a higher stamp, so a rolled-back disk is never read.
  * While the file is open for writing, all readers of a chunk use the same replica as long as it answers. A write in progress reaches the replicas at
  * different times, so otherwise readers could see it appear and disappear.
  */
@@ -47,7 +46,7 @@ export class RandomReader implements PanguFile {
   #open: boolean;
   #closed = false;
 
-  /** `stampOf`: for the file's writer, the stamp of its last acknowledged write to a chunk. */
+  /** `patienceMs`: the total time for which a read is retried. `stampOf`: for the file's writer, the stamp of its last acknowledged write to a chunk. */
   constructor(
     context: ClientContext,
     file: string,
@@ -190,7 +189,7 @@ export class RandomReader implements PanguFile {
             this.#reported.add(located.location);
             continue;
           }
-          // The cached version or the ticket is outdated: get new ones from the master.
+          // The cached version or the ticket (the master's signed permission to read) is outdated: get new ones from the master.
           if (hasCode(failure, 'StaleVersion', 'NoTicket')) break;
           failures.note(node, clock.monotonicMs());
           if (hasCode(failure, ...BAD_REPLICA_CODES)) reportBadReplica(this.#context, chunk, node, failure);

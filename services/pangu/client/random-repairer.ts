@@ -18,8 +18,8 @@ interface RepairedFile {
 }
 
 /**
- * Creates missing replicas for chunks of a `random` file that is open for writing, including chunks that this writer has not used. Masters do not
- * repair such a file on their own while it is open.
+ * Creates missing replicas for chunks of a random-access file that is open for writing, including chunks that this writer has not used. Masters do
+ * not repair such a file on their own while it is open.
  */
 export class RandomRepairer {
   readonly #owner: RepairedFile;
@@ -56,7 +56,7 @@ export class RandomRepairer {
     }, ms).unref();
   }
 
-  /** @returns whether there may be more to do */
+  /** Repairs the under-replicated chunks that `randomShort` lists. Returns whether there may be more to do. */
   async #repairAll(): Promise<boolean> {
     const { indexes } = await this.#owner.context.masters.randomShort({ file: this.#owner.file });
     for (const index of indexes) {
@@ -66,10 +66,10 @@ export class RandomRepairer {
     return indexes.length > 0;
   }
 
-  /** Adds one replica. Writes to the chunk are blocked only while the last changes are copied. */
+  /** Adds one replica in two calls: the first copies the chunk while writes continue, the second blocks them and copies the last changes. */
   async #repair(index: number): Promise<void> {
     const { context, file, epoch } = this.#owner;
-    // Lock the range so that the file is not truncated meanwhile: a request with the old epoch would fail as if the lease were lost.
+    // Lock the range against a truncation, which raises the lease's epoch: a request with the old epoch would fail as if the lease were lost.
     const { chunk, place } = await this.#owner.hold(index, async () => {
       const chunk = this.#owner.chunk(index);
       return { chunk, place: await chunk.location() };

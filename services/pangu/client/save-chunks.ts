@@ -35,7 +35,7 @@ export interface SaveChunksOptions {
 
 /**
  * `copied`: written now. `there`: the store already had it. `failed`: no server could return it; see `reason`. `settled` is false for a chunk of a
- * `random` file that kept changing: each block is consistent, but the blocks may be from different points in time.
+ * random-access file that kept changing: each block is consistent, but the blocks may be from different points in time.
  */
 export type SavedOutcome =
   | { outcome: 'copied'; stored: StoredChunk; settled: boolean }
@@ -47,10 +47,9 @@ const PARALLEL_DEFAULT = 8;
 const CHANGES_MAX = 3;
 
 /**
- * Copies chunks to a backup, several in parallel, and returns the result of each as soon as it is complete. An interrupted run can be repeated:
- * it skips what is in the store. Deletions must be suspended (`holdDeletions`) from before the tables are read until this has finished.
- *
- * A chunk that cannot be read does not stop the others. Errors of the store or of masters do.
+ * Copies chunks to a backup, several in parallel, and yields the result of each as soon as it is complete. An interrupted run can be repeated: it
+ * skips what is in the store. Deletions must be suspended (`holdDeletions`) from before Pangu's tables are read until this has finished. A chunk that
+ * cannot be read does not stop the others. Errors of the store or of masters do.
  */
 export async function* saveChunks(options: SaveChunksOptions): AsyncGenerator<SavedOutcome> {
   const ending = new AbortController();
@@ -146,14 +145,14 @@ class ChunkSaver {
   }
 }
 
-/** The length of all complete, acknowledged records. */
+/** The length of all complete, acknowledged records in a log's open chunk. */
 async function endOf(source: ChunkSource): Promise<number> {
   if (source.length !== undefined) return source.length;
   // The log was removed, which sealed its last chunk.
   return (await source.callAnyReplica((server, target, options) => server.chunkState(target, options))).length;
 }
 
-/** `sums`: the expected checksums of the blocks. Throws ChunkChanged. */
+/** Reads a range of a random-access chunk. Throws ChunkChanged if its blocks do not have the checksums `sums`. */
 async function readRandom(source: ChunkSource, offset: number, length: number, sums: Uint32Array | undefined): Promise<Uint8Array> {
   const first = offset / RANDOM_BLOCK_BYTES;
   const wanted = sums?.subarray(first, first + blocksIn(length));

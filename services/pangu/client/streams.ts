@@ -10,7 +10,7 @@ import type { OpenedReader } from './open-reader.ts';
 const FOLLOW_MS_MIN = 100;
 const FOLLOW_MS_MAX = 1_000;
 
-/** `start` and `end` are inclusive, as in node:fs. */
+/** Streams a Pangu file, with read-ahead. `start` and `end` are inclusive, as in node:fs. `follow` waits for more data, like `tail -f`. */
 export function createReadStream(open: () => Promise<OpenedReader>, range: StreamOptions = {}): Readable {
   const start = range.start ?? 0;
   const end = Math.min(range.end ?? Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER - 1);

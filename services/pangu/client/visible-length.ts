@@ -16,8 +16,8 @@ export interface VisibleLength {
 /**
  * Returns how much of an open chunk readers may see: the shortest length among the replicas that answer, because this stays valid however the writer
  * ends (core/recovery.ts). A replica with less than the length reported to a master has been dropped by the writer. A restarted one may have lost
- * unsynced bytes. For a log, the primary knows what is acknowledged, unless it was restarted or is down. The first records of a chunk are reported to
- * a master before they are acknowledged.
+ * unsynced bytes. For a log, the primary replica (`leads`) knows what is acknowledged, unless it was restarted or is down. The first records of a
+ * log's chunk are reported to a master before they are acknowledged.
  */
 export async function visibleLength(context: ClientContext, chunk: LocatedChunk): Promise<VisibleLength> {
   const { replicas, primary } = chunk;
@@ -49,7 +49,7 @@ interface State {
   certain?: boolean | undefined;
 }
 
-/** Asks the replicas for the chunk's state and returns the answers that arrive. `changed`: the chunk's location or the ticket is outdated. */
+/** Asks the replicas for the chunk's state, and returns the answers that arrive. `changed`: the location or ticket from the master is outdated. */
 async function getStates(
   { chunkServerAt }: ClientContext,
   chunk: LocatedChunk,
