@@ -5,7 +5,7 @@ export interface Alarmed extends Due {
   due(): void;
 }
 
-/** Calls each item's `due` when its deadline passes. One timer serves all items, and no timer runs while there are none. */
+/** Calls each item's `due` when its deadline (`atMs`) passes. One timer serves all items, and no timer runs while there are none. */
 export class Alarm {
   readonly #clock: Clock;
   readonly #wheel = new DeadlineWheel<Alarmed>();
@@ -26,7 +26,6 @@ export class Alarm {
     this.#wheel.remove(item);
   }
 
-  /** After this, no item becomes due any more. */
   close(): void {
     this.#closed = true;
     this.#sleep?.controller.abort();
@@ -46,7 +45,7 @@ export class Alarm {
         for (const item of this.#wheel.takeDue(this.#clock.monotonicMs())) item.due();
         if (this.#wheel.size > 0 && this.#sleep === undefined && !this.#closed) this.#sleepUntilNext();
       },
-      () => {}, // aborted: replaced by an earlier alarm, or closed
+      () => {}, // aborted: replaced by an earlier deadline, or closed
     );
   }
 }

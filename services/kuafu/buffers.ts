@@ -1,7 +1,7 @@
 /**
- * A pool of large buffers. The garbage collector counts every new buffer and scans the whole heap every few tens of MiB: ten times a second at 500
- * MB/s, and for longer the more memory the process uses. Callers that move bulk data return an attachment's buffer to the pool when they are done
- * with it. Not returning it only costs speed.
+ * A pool of large buffers for attachments (the raw bytes that accompany an RPC message). The garbage collector counts every new buffer and scans the
+ * whole heap every few tens of MiB: ten times a second at 500 MB/s, and for longer the more memory the process uses. Callers that move bulk data
+ * return a buffer to the pool when they are done with it. Not returning it only costs speed.
  */
 const STEP_BYTES = 64 * 1024;
 /** Maximum size of unused buffers that are kept. */
@@ -69,7 +69,7 @@ export function recycleWhenSent(attachment: Uint8Array, buffer: Uint8Array = att
   lent.set(attachment, buffer);
 }
 
-/** Returns a callback that recycles the buffer of `piece`, if it has one. The socket writer must call it once the bytes are in the kernel. */
+/** Returns a callback that recycles the pooled buffer of `attachment`, if any. The socket writer calls it once the bytes are in the kernel. */
 export function recycleCallbackOf(piece: Uint8Array): (() => void) | undefined {
   const buffer = lent.get(piece);
   if (!buffer) return undefined;

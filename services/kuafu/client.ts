@@ -52,7 +52,7 @@ interface Target {
   address: string;
   /** The identity with which calls are made. */
   identity: Identity | undefined;
-  /** A `nuwa://` address, which must be resolved. */
+  /** The address is a `nuwa://` name, which must be resolved to the addresses of instances. */
   named: boolean;
   manyInstances: boolean;
   pick: PickRule;
@@ -87,7 +87,7 @@ interface Call extends Callee {
   tries: number;
   /** Instances that were tried in this round. */
   tried: Set<string> | undefined;
-  /** Number of tried instances that failed with one of the `elsewhere` codes. */
+  /** Number of tried instances that failed with one of `target.elsewhere`, the error codes that mean "try another instance". */
   declined: number;
   failure: unknown;
   /** The version of the credentials that were sent last. */
@@ -115,7 +115,7 @@ class Client implements KuafuClient {
   readonly #instances: Instances;
   readonly #unread: Unread;
   readonly #closing = new AbortController();
-  /** Ends all waits that `#awaitUntil` has started. */
+  /** Callbacks that end the waits of `#awaitUntil` when the client closes. */
   readonly #waits = new Set<(why: KuafuError) => void>();
   #closed = false;
 

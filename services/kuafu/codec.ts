@@ -3,8 +3,8 @@ import { messageOf } from '../base/errors.ts';
 import { messageProblem } from './core/message-bounds.ts';
 
 /**
- * Bodies are plain MessagePack that any language can read: no records, and no extensions except the timestamp. `undefined` fields are omitted,
- * and `undefined` in an array becomes nil. Binaries are copied, so that keeping one does not keep the socket's read buffer.
+ * Encodes and decodes the bodies of RPC frames as plain MessagePack that any language can read: no records, and no extensions except the timestamp.
+ * `undefined` is omitted as a field and becomes nil in an array. Binaries are copied, so that they do not pin the socket's read buffer.
  */
 const packr = new Packr({
   useRecords: false,

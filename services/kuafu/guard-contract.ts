@@ -51,8 +51,8 @@ export interface Caller {
   /** Fingerprint of the key; empty for NOBODY. */
   readonly key: string;
   /**
-   * Digest of the token, which nobody can choose. Anything issued for this token (such as tickets) ends with it, even if the same key has other
-   * tokens. Empty for NOBODY.
+   * Digest of the token, which nobody can choose. What is issued for this token (such as Pangu's tickets for chunks) expires with it, even if the
+   * same key has other tokens. Empty for NOBODY.
    */
   readonly token: string;
   /** The name of the identity that delegated the rights, if it differs. It is for the audit log. */

@@ -3,8 +3,8 @@ import { defineService, KuafuError, streamMethod } from './contract.ts';
 import { wholeOf } from './resource-contract.ts';
 
 /**
- * The protocol between the proxies of two hosts: one stream for each channel between a local and a remote process. Messages have no bodies; their
- * attachments are the channel's raw bytes. The first message from the remote side is empty and confirms that the target process was reached.
+ * The protocol between the RPC proxies of two hosts: one stream for each channel (a connection between a local and a remote process). Messages have
+ * no bodies; their attachments are the channel's raw bytes. The remote side's first message is empty and confirms that the target was reached.
  *
  * Errors: `PermissionDenied`: the remote proxy does not open this address; `Unavailable` with `details.target`: nothing listens at the address. Any
  * other error means that the remote proxy cannot help, and the local one connects directly.

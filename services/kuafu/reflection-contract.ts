@@ -12,7 +12,7 @@ export const methodDescriptionSchema = z.object({
   kind: z.enum(['unary', 'stream']),
   idempotent: z.boolean(),
   replyAttachment: z.boolean(),
-  /** `open`, `identified`, or the required operation; absent: a server with a guard refuses all calls. */
+  /** Who may call: `open` (anyone), `identified` (any identity), or the required operation. If absent, a server with a guard refuses all calls. */
   access: z.string().optional(),
   request: schema,
   response: schema,

@@ -12,7 +12,7 @@ const ALWAYS_ZERO = {
   },
 } as const satisfies MetricSpecs;
 
-/** Adds the counters of meter.ts to this process's metrics. */
+/** Exposes Kuafu's in-memory counters (meter.ts: one `CallMeter` per method and side) as this process's Prometheus metrics. */
 export function reportKuafu(): void {
   const metrics = createMetrics(KUAFU_METRICS);
   collectOnScrape(metrics.calls, () => meters.flatMap(callsOf));

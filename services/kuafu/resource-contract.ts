@@ -2,8 +2,8 @@ import { escapeSegment } from '../base/escape-segment.ts';
 import { KuafuError } from './contract.ts';
 
 /**
- * Builds the name of a resource for `access` of methods, such as `fuxi://local/runs/4711`. Segments come from the request. An invalid segment is
- * refused, not repaired: otherwise the checked resource could differ from the one that is used. Characters that names cannot contain are escaped.
+ * Builds the name of a resource that permissions refer to, such as `fuxi://local/runs/4711`, for a method's `access` rule. Segments come from the
+ * request. An invalid one is refused, not repaired, or the checked resource could differ from the used one. Forbidden characters are escaped.
  */
 export function resourceOf(scheme: string, cluster: string, ...segments: readonly string[]): string {
   for (const segment of segments) {
@@ -13,7 +13,7 @@ export function resourceOf(scheme: string, cluster: string, ...segments: readonl
   return `${scheme}://${cluster}/${segments.map(escapeSegment).join('/')}`;
 }
 
-/** The resource for operations that concern a service as a whole. */
+/** An `access.on` function for operations on a service as a whole: `wholeOf('fuxi')` yields `fuxi://<cluster>/`. */
 export const wholeOf =
   (scheme: string) =>
   (_request: unknown, cluster: string): string =>

@@ -3,12 +3,12 @@ import type { z } from 'zod';
 export type Parsed = { value: unknown; problem?: undefined } | { value?: undefined; problem: Problem };
 
 export interface Problem {
-  /** Each invalid field with its problem, for people. */
   text: string;
-  /** The same problems for programs. */
+  /** The same problems as `text`, for programs. */
   issues: { path: string; message: string }[];
 }
 
+/** Validates a decoded RPC body against its zod schema. Returns the value, or a problem that lists each invalid field. */
 export function parseWith(schema: z.ZodType, raw: unknown): Parsed {
   const result = schema.safeParse(raw);
   if (result.success) return { value: result.data };

@@ -26,7 +26,7 @@ export function implement<S extends ServiceContract>(contract: S, handlers: Serv
 }
 
 /**
- * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its dependency `what` as `Unavailable`. It does not matter
+ * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its `dependency` as `Unavailable`. It does not matter
  * whether such a call ran, so `notRun` is set to let callers retry until their deadline.
  */
 export function unavailableWhile(isOutage: (error: unknown) => boolean, what: string) {

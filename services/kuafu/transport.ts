@@ -51,7 +51,7 @@ export interface ChannelAccounts {
   readonly unsent?: UnsentBudget;
 }
 
-/** A direct route to the peer of a proxied channel, for when the proxy hangs. */
+/** A direct route to the peer of a proxied channel, for when the host's RPC proxy hangs. */
 export interface Detour {
   /** The proxy is known to hang, so new connections should bypass it at once. */
   readonly wanted: boolean;

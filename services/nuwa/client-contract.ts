@@ -1,6 +1,6 @@
 import type { Acl, NuwaEvent, NuwaNode, ServiceInfo } from './contract.ts';
 
-/** Nuwa's client interface: sessions, operations, and locks, elections and similar recipes on top of them. */
+/** Nuwa's client interface, modelled on ZooKeeper: a tree of nodes, sessions, watches, and recipes such as locks and elections. */
 export interface CreateOptions {
   /** The node belongs to this client's session and is deleted with it. @default false */
   ephemeral?: boolean;

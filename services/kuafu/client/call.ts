@@ -15,7 +15,7 @@ export class ConnectionBroken extends Error {}
 /** The instance has not responded for a while, and another instance or a direct connection could answer. */
 export class PeerSilent extends Error {}
 
-/** One attempt of a call over one connection. It ends with the first of: reply, error, broken connection, deadline, abort. */
+/** One attempt of an RPC over one connection. It ends with the first of: reply, error, broken connection, deadline (`due`), abort. */
 export class CallAttempt implements PendingCall, Alarmed {
   readonly atMs: number;
   readonly promise: Promise<unknown>;
@@ -48,9 +48,8 @@ export class CallAttempt implements PendingCall, Alarmed {
     flags: number;
     body: Uint8Array;
     attachment: Attachment | undefined;
-    /** The call may be repeated. */
     idempotent: boolean;
-    /** Another instance could answer. */
+    /** Another instance of the service, not tried yet, could answer. */
     othersLeft: boolean;
     patient: boolean;
   }) {
@@ -111,7 +110,7 @@ export class CallAttempt implements PendingCall, Alarmed {
     this.giveUp(new KuafuError('DeadlineExceeded', `no reply of ${this.#contract.name}.${this.#name} in time`));
   }
 
-  /** The caller's signal aborted. */
+  /** Listens for `abort` on the caller's signal. */
   handleEvent(): void {
     this.giveUp(new KuafuError('Cancelled', `${this.#contract.name}.${this.#name} was cancelled`, { cause: this.#signal?.reason }));
   }

@@ -17,7 +17,7 @@ export interface PendingCall {
   /** An error frame arrived. */
   failed(frame: Frame): void;
   broken(reason: string): void;
-  /** Slot number of the caller's credentials on this connection; see `slotOf`. */
+  /** The number (slot) under which the server knows the caller's credentials on this connection; see `slotOf`. */
   readonly slot: number;
   /**
    * Called when the peer has not responded for a while, for a call that can be repeated elsewhere or over another connection. The peer may still
@@ -26,9 +26,9 @@ export interface PendingCall {
   silent?(reason: string): void;
   /** Another instance could answer the call. */
   readonly othersLeft?: boolean;
-  /** See `CallOptions.patient`. */
+  /** A long poll or similar call, which needs only rare pings; see `CallOptions.patient`. */
   readonly patient?: boolean;
-  /** Called when data or credit for a stream arrived. Returns a description of the error if the frame is invalid. */
+  /** Called when a stream's data or flow-control credit arrived. Returns a description of the error if the frame is invalid. */
   streamed?(frame: Frame): string | undefined;
 }
 
@@ -88,11 +88,11 @@ export class ClientConnection implements ChannelEvents, Alarmed {
   #silentMs = 0;
   /** Number of pending calls that could move to another instance or to a direct connection. */
   #movable = 0;
-  /** Number of pending calls without the `patient` option. */
+  /** Number of pending calls without the `patient` option. While there are none, the connection is "resting": it is checked less often. */
   #urgent = 0;
   #isResting = false;
 
-  /** Backpressure for the messages of this connection's streams; see `Wire`. */
+  /** Backpressure for the messages of this connection's streams. */
   readonly throttle: SendThrottle;
   readonly #unsent: UnsentBudget;
 
@@ -129,7 +129,7 @@ export class ClientConnection implements ChannelEvents, Alarmed {
     return this.#silentMs < SILENT_MS;
   }
 
-  /** Set if a proxy carries this connection. */
+  /** A direct route to the peer; set only if a proxy carries this connection. */
   get detour(): Detour | undefined {
     return this.#channel.detour;
   }

@@ -31,7 +31,7 @@ interface Endpoint {
   lastError?: KuafuError;
 }
 
-/** One connection per address, created when it is first needed and again after it broke. */
+/** A client's connection pool: one connection per address, created when it is first needed and again after it broke. */
 export class Connections {
   readonly #endpoints = new Map<string, Endpoint>();
   readonly #live = new Set<ClientConnection>();
@@ -82,7 +82,7 @@ export class Connections {
     return this.#endpoints.get(address)!.backoffUntilMs <= this.#options.clock.monotonicMs();
   }
 
-  /** Tries a direct connection, because the proxy that carries `old` may hang. If it fails, `old` is kept: its peer may still respond. */
+  /** Tries a direct connection (`detour`), because the proxy that carries `old` may hang. On failure `old` is kept: its peer may respond. */
   #bypassProxy(address: string, endpoint: Endpoint, old: ClientConnection): Promise<ClientConnection> {
     const { detour } = old;
     if (!detour) return Promise.resolve(old);

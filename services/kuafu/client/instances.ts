@@ -2,8 +2,8 @@ import { allowsCall, type Breaker, begin, CLOSED, end, isBlank, type Outcome } f
 import { totals } from '../meter.ts';
 
 /**
- * What a client tracks for each instance besides its connection: the number of pending replies, the circuit breaker (core/breaker.ts), and the delay
- * that the instance requested with `Overloaded`.
+ * What a client tracks for each instance of a service: the number of pending replies, the circuit breaker (core/breaker.ts), and until when to avoid
+ * it because it answered `Overloaded` with a retry-after delay (`restUntilMs`).
  *
  * Invariant: an instance without pending replies or recent failures is soon forgotten, so old addresses do not accumulate.
  */
@@ -39,7 +39,7 @@ export class Instances {
     if (instance.breaker !== CLOSED) instance.breaker = begin(instance.breaker, this.#nowMs());
   }
 
-  /** Records the end of an attempt. `restMs` is the retry-after delay that the instance requested. */
+  /** Records the end of an attempt. `retryAfterMs` is the delay that the instance requested. */
   end(address: string, outcome: Outcome, restMs = 0): void {
     const instance = this.#byAddress.get(address);
     if (!instance) return;

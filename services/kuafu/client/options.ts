@@ -15,7 +15,7 @@ export interface KuafuClientOptions {
   random?: Random;
   log?: Logger;
   transports?: Transports;
-  /** Maximum size of unread messages of all streams. Above this, windows shrink; at twice this size, streams are ended. @default 256 MiB */
+  /** Limit on the unread messages of all streams. Above it, flow-control windows shrink; at twice it, streams are ended. @default 256 MiB */
   unreadBytesMax?: number;
   /** Needed for `tls://` addresses. */
   tls?: TlsMaterial;

@@ -11,8 +11,8 @@ import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';
 
 /**
- * The caller's side of a stream. The call itself, with retries of its opening, its deadline and its result, works like a unary call (client.ts).
- * This class handles what happens between request and reply.
+ * The caller's side of a streaming RPC. The call itself (retries of its opening, its deadline, its result) works like a unary call, in client.ts.
+ * This class handles the messages between request and reply.
  */
 export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly reply: Promise<unknown>;
@@ -81,7 +81,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
     return this.incoming;
   }
 
-  /** The call was sent over this connection. */
+  /** Called when an attempt has sent the stream's request over `connection`. */
   opened(opening: StreamAttempt, connection: ClientConnection, flags: number): void {
     this.#try = opening;
     this.outgoing.open(connection, opening.id, connection.windowBytes, flags);

@@ -2,9 +2,9 @@ import type { Access } from '../contract.ts';
 import { type Caller, NOBODY } from '../guard-contract.ts';
 
 /**
- * Decides in two steps whether a call is allowed. What depends only on the caller is checked before the request is parsed, so that
- * unauthenticated callers cost almost nothing. The resources are checked afterwards, with the same parsed values that the handler gets, so that
- * what is checked is what is used.
+ * Decides in two steps whether an RPC is allowed; each `refuse…` function returns a Refusal, or undefined to allow it. What depends only on the
+ * caller is checked before the request is parsed, so that unauthenticated callers cost almost nothing. The resources (such as `pangu://local/books`)
+ * are checked afterwards, with the same parsed values that the handler gets, so that what is checked is what is used.
  */
 export interface Refusal {
   readonly code: 'Unauthenticated' | 'PermissionDenied' | 'Overloaded';
@@ -33,7 +33,7 @@ export function refuseOverSubsystemLimit(access: Access, what: string, bytes: nu
   return access === 'identified' ? refuseOverLimit(what.split(/[-.]/, 1)[0]!, [], bytes, caller) : undefined;
 }
 
-/** Checks each of the resources that `on` returned. */
+/** Checks each of the resources that the method's access rule (`Access.on`) found in the request. */
 export function refuseResources(operation: string, resources: string | readonly string[], caller: Caller): Refusal | undefined {
   if (typeof resources === 'string') return refuseResource(operation, resources, caller);
   if (resources.length === 0) return denied(operation, NO_RESOURCE, 'the method finds no resource in the request');

@@ -59,7 +59,7 @@ export function allowsCall(breaker: Breaker, nowMs: number): boolean {
   }
 }
 
-/** Whether the breaker has no information worth keeping. */
+/** Whether the breaker is closed and has no failure in its time window, so that it need not be kept. */
 export function isBlank(breaker: Breaker, nowMs: number): boolean {
   return breaker.kind === 'closed' && (breaker.failed === 0 || nowMs - breaker.sinceMs > WINDOW_MS);
 }

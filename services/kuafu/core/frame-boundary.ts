@@ -1,11 +1,11 @@
 import { FRAME_BYTES_MAX, HEADER_BYTES } from './frame.ts';
 
+const LENGTH_BYTES = 4;
+
 /**
  * Finds frame boundaries in a byte stream by reading only the frames' lengths. At a boundary a proxy can insert its own go-away frame before it
  * closes. Reads four bytes of each frame; nothing is stored, copied or decoded.
  */
-const LENGTH_BYTES = 4;
-
 export class FrameBoundary {
   /** Missing bytes of the current frame, if its length is known. */
   #leftBytes = 0;
@@ -14,12 +14,12 @@ export class FrameBoundary {
   #lengthFilled = 0;
   #lost = false;
 
-  /** True if the bytes passed so far end at a frame boundary. */
+  /** True if the bytes given to `pass` so far end at a frame boundary. */
   get reached(): boolean {
     return !this.#lost && this.#leftBytes === 0 && this.#lengthFilled === 0;
   }
 
-  /** Returns the offset in the chunk at which its last frame ends; -1 if none does. After invalid frames, no end is ever reported again. */
+  /** Consumes the next chunk of the stream. Returns the offset at which its last frame ends; -1 if none does, and always after an invalid frame. */
   pass(chunk: Buffer): number {
     let last = -1;
     let at = 0;

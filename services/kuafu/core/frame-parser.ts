@@ -13,7 +13,7 @@ const GROWTH = 4;
 export type DropCause = 'unknown' | 'full';
 
 /**
- * Splits a stream of bytes into frames.
+ * Splits a stream of bytes into frames: a header, a MessagePack body and an attachment of raw bytes (frame.ts).
  *
  * There are two ways to add bytes. `push` takes bytes from a reused read buffer, and copies what must be kept. While an attachment is being received,
  * `target` returns the buffer for its next bytes; the caller can read into it directly and then call `advance`, without a copy. An attachment's
@@ -156,7 +156,6 @@ export class FrameParser {
     return this.#violation;
   }
 
-  /** Ignores everything from now on. */
   stop(): void {
     this.#stopped = true;
     this.#forget();

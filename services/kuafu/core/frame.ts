@@ -15,7 +15,7 @@ export const HEADER_BYTES = 16;
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 /** Decoding blocks the event loop, about 50 ms for 8 MiB, and the objects are many times as large. Put bulk data into the attachment. */
 export const BODY_BYTES_MAX = 8 * 1024 * 1024;
-/** The maximum size of a frame before the peer has sent its hello. */
+/** The maximum size of a frame before the peer has sent its hello (the handshake frame). */
 export const HELLO_BYTES_MAX = 4 * 1024;
 
 export const FRAME_KINDS = {

@@ -1,7 +1,7 @@
 import { type ErrorClass, FeitianError } from '../../base/errors.ts';
 import { KUAFU_CODES, type KuafuCode, KuafuError, type ServiceContract } from '../contract.ts';
 
-/** The bodies of frames. Each `parse…` returns undefined for an invalid body. */
+/** The bodies of Kuafu's frames: the hello (handshake), requests and errors. Each `parse…` returns undefined for an invalid body. */
 export const MAGIC = 'kuafu';
 export const VERSION = 2;
 

@@ -1,16 +1,15 @@
 /**
- * Limits the memory for incomplete frames of all connections of a server. Such a frame is not a call yet, so no other limit applies to it, and
- * its sender can claim 64 MiB with a header of 16 bytes.
+ * Limits the memory for incomplete (partly received) frames of all connections of a server. Such a frame is not a call yet, so no other limit applies
+ * to it, and its sender can claim 64 MiB with a header of 16 bytes.
  *
- * Connections that have not authenticated yet, where this is required, have a limited share. Even with thousands of connections they can only
- * fill this share, so that only their own frames are refused.
+ * Connections that have not authenticated yet, where this is required, have a limited share. Even with thousands of connections they can only fill
+ * this share, so that only their own frames are refused.
  *
  * Invariant: `bytes` <= `bytesMax`, and unauthenticated connections stay within their share. Each reservation is released once, when the frame is
  * complete or dropped.
  */
 export const PARTIAL_FRAME_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Share of the limit that unauthenticated connections may use. */
 const UNAUTHENTICATED_SHARE = 1 / 8;
 
 export class PartialFrameBudget {

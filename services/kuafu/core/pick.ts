@@ -16,14 +16,14 @@ export interface Choice {
 export interface PickState {
   /** Increases with each choice. Clients start at different values; otherwise all first calls would go to the same instance. */
   turn: number;
-  /** The last chosen instance. Only the rule `one` uses it. */
+  /** The last chosen instance. Only the sticky rule `one` uses it. */
   current: string | undefined;
 }
 
 /**
- * Chooses an instance. Two preferences outrank the rule: an instance that this call has not tried yet, and then one that is healthy (connectable and
- * recently responsive). If all instances are unhealthy, one is called anyway, which is how the first to recover is found. `addresses` must not be
- * empty.
+ * Load balancing: chooses the instance for a call. Two preferences outrank the rule (`roundRobin`, or `one`: stay with one instance): an instance
+ * that this call has not tried yet, and then one that is healthy (connectable and recently responsive). If all are unhealthy, one is called anyway,
+ * which is how the first to recover is found. `addresses` must not be empty.
  */
 export function pickInstance(rule: PickRule, addresses: readonly string[], facts: InstanceFacts, state: PickState): Choice {
   const turn = state.turn++;

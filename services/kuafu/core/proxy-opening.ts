@@ -1,6 +1,7 @@
 /**
- * The first frame that a process sends to its host's proxy, instead of a hello. It names the target of the channel. All later bytes pass between the
- * process and its target, so the next frame that the process reads is the target's hello, or a go-away with the reason if the target is unreachable.
+ * The opening: the first frame that a process sends to its host's RPC proxy, instead of a hello (handshake). It names the server to connect to. All
+ * later bytes pass between the process and that server, so the next frame that the process reads is the server's hello, or a go-away with the reason
+ * if the server is unreachable.
  */
 export const OPENING_MAGIC = 'kuafu-proxy';
 export const OPENING_VERSION = 1;

@@ -1,8 +1,8 @@
 import { parseAddress } from './address.ts';
 
 /**
- * Routing for the proxy: which route a channel takes, and which addresses a proxy opens for other proxies. Host names are compared as written, never
- * resolved. Otherwise a name that resolves differently on two hosts could be checked on one and used on the other.
+ * Routing for the per-host RPC proxy: which route a channel (a proxied connection) takes, and which addresses a proxy opens for other proxies. Host
+ * names are compared as written, never resolved: a name that resolves differently on two hosts could be checked on one and used on the other.
  */
 export interface RemoteProxy {
   /** The id of the node on which the proxy runs. */

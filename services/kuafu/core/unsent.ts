@@ -1,6 +1,6 @@
 /**
- * Limits the memory for data that the connections of one server or client have queued but their peers have not read. Credit alone is not enough,
- * because a peer could grant a lot and then not read its socket.
+ * Limits the memory for data that the connections of one server or client have queued but their peers have not read. Flow-control credit alone is not
+ * enough, because a peer could grant a lot and then not read its socket.
  *
  * A stream may send its next message while its connection has less than CONNECTION_UNSENT_BYTES_MAX queued. While all connections together have more
  * than `bytesMax`, the limit is CONNECTION_UNSENT_BYTES_SHRUNK instead.
@@ -43,7 +43,7 @@ export class UnsentBudget {
     return this.full ? UNREAD_BYTES_SHRUNK : UNREAD_BYTES_MAX;
   }
 
-  /** Updates a connection's share from `before`. Returns the counted size, which is the next call's `before`. */
+  /** Replaces a connection's share of the total, which was `before`. Returns its new share, to be passed as `before` next time. */
   count(before: number, unsentBytes: number): number {
     const now = Math.max(0, unsentBytes - CONNECTION_UNSENT_BYTES_SHRUNK);
     this.#bytes += now - before;

@@ -36,7 +36,7 @@ export function keepsOrder(kind: FrameKind): boolean {
 }
 
 export class WaitingFrames<F extends Waiting> {
-  /** High, normal, low. */
+  /** One queue (lane) per priority: high, normal, low. */
   readonly #lanes: [Entry<F>[], Entry<F>[], Entry<F>[]] = [[], [], []];
   /** The lane and the number of waiting frames of each call. */
   readonly #calls = new Map<number, { lane: Entry<F>[]; count: number }>();

@@ -2,9 +2,9 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import { pause } from '../../base/pause.ts';
 import type { GoAwayInjector } from './go-away-injector.ts';
 
-/** A channel that a proxy carries, and must end when it stops. */
+/** A connection between two processes that the host's RPC proxy carries. `Channels` tracks them, to end them when the proxy stops. */
 export interface OpenChannel {
-  /** Absent until the target has been reached. */
+  /** Sends the caller a go-away frame ("finish your calls and reconnect"). Absent until the target process has been reached. */
   goAway?: GoAwayInjector;
   cut(reason: string): void;
 }

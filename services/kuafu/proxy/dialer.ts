@@ -26,8 +26,8 @@ export interface DialerOptions {
 }
 
 /**
- * Connects to a target process through the proxy of its host, over the one connection that all channels to that host share. If that host has no
- * working proxy, connects directly, because reaching the process matters more than saving connections.
+ * The outgoing half of a host's RPC proxy. Connects to a target process through the proxy of its host, over one connection that all channels (proxied
+ * connections) to that host share. Without a working proxy there it connects directly: reaching the process matters more than saving connections.
  */
 export class Dialer {
   readonly #options: DialerOptions;
@@ -40,7 +40,7 @@ export class Dialer {
     this.#clock = options.clock ?? systemClock;
   }
 
-  /** Throws KuafuError if nothing listens at the endpoint, or if the remote proxy refuses to open it. */
+  /** Returns the byte stream (`Side`) to the endpoint. Throws KuafuError if nothing listens there, or if the remote proxy refuses to open it. */
   async reach(endpoint: Endpoint, signal: AbortSignal): Promise<Side> {
     const { own, others, log } = this.#options;
     const route = routeOf(endpoint, own, others());

@@ -4,11 +4,11 @@ import { FrameBoundary } from '../core/frame-boundary.ts';
 import type { Side, SideEvents } from './side.ts';
 
 /**
- * Wraps the side of a channel that leads back to the calling process, and can inject a go-away frame into it. A proxy that is shutting down sends its
- * callers a go-away, as a server would. They finish running calls and use another connection for new ones, so that a restart of the proxy fails no
- * calls.
+ * Wraps the byte stream (`Side`) from a host's RPC proxy back to the calling process, and can inject a go-away frame into it. A proxy that is
+ * shutting down sends its callers a go-away, as a server would. They finish running calls and use another connection for new ones, so that a restart
+ * of the proxy fails no calls.
  *
- * The go-away can only be inserted between two frames of the server. With TLS that is impossible, and the channel is closed after the grace period.
+ * The go-away can only be inserted between two frames of the server. With TLS that is impossible, and the connection is closed after a grace period.
  */
 export class GoAwayInjector implements Side {
   readonly #side: Side;

@@ -15,7 +15,7 @@ export interface InboundOptions {
   log: Logger;
 }
 
-/** Handles a request from another proxy: opens a channel to a process on this host. */
+/** The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). */
 export async function open({ address }: { address: string }, context: StreamContext<void, void>, options: InboundOptions): Promise<void> {
   const { own, ports, channels, log } = options;
   const endpoint = parseEndpoint(address);

@@ -15,13 +15,13 @@ import { SocketSide } from './socket-side.ts';
 /** A process must name its target within this time. */
 const OPENING_TIMEOUT_MS = 5_000;
 
-/** Connects to an endpoint. Throws KuafuError on failure. */
+/** Connects to an endpoint, and returns the byte stream (`Side`) to it. Throws KuafuError on failure. */
 export type Reach = (endpoint: Endpoint, signal: AbortSignal) => Promise<Side>;
 
 /**
- * A connection from a process on this host to its proxy:
+ * A connection from a process on this host to the host's RPC proxy, which relays it to the target that its first frame names:
  *
- *   opening --first frame--> reaching --connected--> joined
+ *   opening --first frame--> connecting to the target --connected--> relaying
  *
  * The process can disconnect in any state. While the target is being connected, nothing more is read from the process.
  */

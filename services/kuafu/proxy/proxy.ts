@@ -20,7 +20,7 @@ export interface ProxyOptions {
   hosts: readonly string[];
   /** Ports of this host that are opened for other hosts. @default all */
   ports?: readonly PortRange[];
-  /** The currently known proxies of other hosts, by host name (core/proxy-route.ts, `byHost`). */
+  /** The currently known proxies of other hosts, by host name. */
   others: () => ReadonlyMap<string, RemoteProxy>;
   /** Decides which other proxies may connect. */
   guard: Guard | 'none';
@@ -33,9 +33,8 @@ export interface ProxyOptions {
 }
 
 export interface Proxy {
-  /** The address for other proxies. */
   readonly address: string;
-  /** Number of open channels in both directions. */
+  /** Number of open channels (connections between two processes that this proxy relays), in both directions. */
   readonly channels: number;
   /** Accepts no new channels, lets running calls complete over the open ones, and closes. */
   stop(options?: { graceMs?: number }): Promise<void>;
@@ -45,9 +44,9 @@ export interface Proxy {
 const CHANNELS_MAX = 65_536;
 /** Equal to a server's own grace period, because closing a channel fails its calls. */
 const GRACE_MS = 5_000;
-/** Loopback addresses always mean this host. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 
+/** Starts a host's RPC proxy, which multiplexes the connections of all local processes to another host over one connection to its proxy. */
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const { local, listen, ports = [{ from: 1, to: 65_535 }], others, guard, cluster, identity, tls, log = silentLogger } = options;
   const hosts = new Set(options.hosts.map(normalizeHost));

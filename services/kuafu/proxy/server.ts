@@ -18,7 +18,7 @@ export interface ProxyRoleOptions {
   log?: Logger;
 }
 
-/** Starts the proxy of a host and registers it in Nuwa, where other proxies find it. */
+/** Starts the RPC proxy of a host (one shared connection to each other host) and registers it in Nuwa, where other proxies find it. */
 export async function startProxyRole(config: RoleConfig, options: ProxyRoleOptions = {}): Promise<RunningRole> {
   if (!config.node) throw new Error('role kuafu-proxy needs a node');
   const { cluster: name, nuwa, node, identity, guard = 'none' } = config;
@@ -63,7 +63,7 @@ class ProxyDirectory {
   readonly #following: Promise<{ ended: Promise<void> } | undefined>;
   #byHost: ReadonlyMap<string, RemoteProxy> = new Map();
 
-  /** `own`: the name of this host, which is left out. */
+  /** `ownNodeId`: the node of this proxy, which is left out. */
   constructor(nuwa: NuwaClient, own: string, log: Logger) {
     this.#following = followService(nuwa, PROXY_SERVICE, {
       signal: this.#closing.signal,

@@ -1,7 +1,6 @@
 /**
- * For a proxy, a channel has two sides, each with bytes in both directions: the socket of a process, or a stream to another proxy. The proxy
- * joins them. Each side is read only as fast as the other one can write, so a channel whose reader has stopped uses a few buffers and does not
- * affect others.
+ * A connection that a host's RPC proxy relays has two sides, each with bytes in both directions: the socket of a process, or a stream to another
+ * proxy. Each side is read only as fast as the other can write, so a connection whose reader has stopped uses a few buffers and affects no others.
  *
  *   open --ended--> no more bytes arrive from there; `end` tells the other side
  *        --broken--> closed in both directions; the other side is closed too

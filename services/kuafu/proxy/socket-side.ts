@@ -14,7 +14,7 @@ const LINGER_MS = 1_000;
  */
 const SCRATCH = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** The socket of a process, with raw bytes in both directions. */
+/** One side of a connection that the host's RPC proxy relays: the socket of a process, with raw bytes in both directions and backpressure. */
 export class SocketSide implements Side {
   /** Resolves when the socket is closed, for whatever reason. */
   readonly closed: Promise<void>;

@@ -5,7 +5,7 @@ import type { Side, SideEvents } from './side.ts';
 /** One end of a stream between two proxies: the call on the client side, or the handler's context on the server side. */
 export interface ByteStream {
   readonly messages: AsyncIterable<StreamMessage<unknown>>;
-  /** Resolves when there is credit for more. */
+  /** Resolves when flow control (credit) allows the next chunk. */
   send(chunk: Buffer): Promise<void>;
   end(): void;
   break(reason: string): void;
@@ -18,8 +18,8 @@ export interface ByteStream {
 const WAITING_MAX = 2;
 
 /**
- * The side of a channel that leads to another host's proxy. Written bytes become stream messages, and messages are read only as fast as the other
- * side can write them.
+ * The side of a relayed connection that leads from this host's RPC proxy to another host's. Written bytes become stream messages, and messages are
+ * read only as fast as the other side can write them.
  */
 export class StreamSide implements Side {
   readonly #stream: ByteStream;

@@ -19,8 +19,8 @@ export interface CalledMethod {
 }
 
 /**
- * Authorizes calls and streams, and reports each decision to the guard for its audit log. One for each server with a guard; callers.ts determines the
- * caller.
+ * Authorizes a server's calls and streams, and reports each decision to the guard (Zhongkui's authorizer) for its audit log. The `refuse…` methods
+ * return an error, or undefined to allow the call.
  */
 export class Admission {
   readonly guard: Guard;
@@ -43,8 +43,8 @@ export class Admission {
   }
 
   /**
-   * Checked after the request is parsed, right before the handler: why this caller may not make this request. Throws the error of `on` if the
-   * request is invalid.
+   * Checked after the request is parsed, right before the handler: why this caller may not make this request. Throws if the method's access rule
+   * (`on`) finds the request invalid.
    */
   refuseRequest(called: CalledMethod, caller: Caller, request: unknown, requestBytes: number): KuafuError | undefined {
     const { guard } = this;

@@ -9,9 +9,9 @@ import { type Caller, type Challenge, NOBODY } from '../guard-contract.ts';
 import type { Admission } from './admission.ts';
 
 /**
- * The state of one slot: credentials that are being checked (`admitting`), the resulting caller, or the reason for a refusal.
+ * The state of one slot (the number under which a client sent credentials on this connection, and which its requests name):
  *
- *   admitting --admit--> admitted | refused --identify--> admitting …
+ *   admitting (being checked) --admit--> admitted | refused --identify (new credentials)--> admitting …
  */
 interface Slot {
   state: 'admitting' | 'admitted' | 'refused';
@@ -28,7 +28,7 @@ interface Waiting {
   readonly sinceMs: number;
 }
 
-/** A guard normally only needs memory and signatures. If it takes longer, it is waiting for something that is down. */
+/** The guard (Zhongkui's verifier of credentials) needs only memory and signatures. If it takes longer, it waits for something that is down. */
 const ADMISSION_TIMEOUT_MS = 5_000;
 /**
  * Each rejected set of credentials costs one or two signature checks. After this many in a row, a connection without an authenticated caller is
@@ -53,7 +53,7 @@ const NONE: Slot = {
 
 export interface CallersOptions {
   admission: Admission;
-  /** The TLS channel binding; see `Challenge.binding`. */
+  /** The TLS channel binding, which ties credentials to this connection. */
   binding: Uint8Array | undefined;
   clock: Clock;
   alarm: Alarm;

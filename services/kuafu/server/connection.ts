@@ -31,7 +31,7 @@ const NOTHING = Buffer.alloc(0);
 const UNROUTED = meterOf('server', '', '');
 
 /**
- * The server side of one connection.
+ * The server side of one RPC connection: authorizes each request, runs its handler and sends the reply.
  *
  *   greeting --hello--> open --drain--> draining --last reply, peer closes--> closed
  *

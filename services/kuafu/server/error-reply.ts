@@ -5,7 +5,7 @@ import { encodeBody } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
 import { errorToBody } from '../core/messages.ts';
 
-/** Logs an untyped error, whose details the caller must not see. Returns the id of the log entry, or '' for a typed error. */
+/** Logs an error that is no FeitianError, whose details the RPC's caller must not see. Returns the log entry's id, or '' for a FeitianError. */
 export function logHiddenError(log: Logger, reported: unknown, cause: unknown, event: string, fields: object): string {
   if (reported instanceof FeitianError) return '';
   const logged = randomBytes(6).toString('hex');

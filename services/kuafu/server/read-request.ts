@@ -2,7 +2,7 @@ import { tryDecodeBody } from '../codec.ts';
 import { NO_UTF8 } from '../core/message-bounds.ts';
 import { parseRequest, type RequestBody, remainingProblem } from '../core/messages.ts';
 
-/** `violation`: the peer violates the protocol. `refusal`: only this call is invalid, and the others on the connection are not affected. */
+/** The result of decoding a request frame. `violation`: the peer breaks the protocol. `refusal`: only this call fails, not the connection. */
 export type ReadRequest = { request: RequestBody } | { violation: string } | { refusal: string };
 
 export function readRequest(frameBody: Buffer): ReadRequest {

@@ -2,11 +2,6 @@ import type { AnyMethod, KuafuError } from '../contract.ts';
 import type { UnsentBudget } from '../core/unsent.ts';
 import type { Channel } from '../transport.ts';
 
-/**
- * Limits concurrent replies with attachments. They are as large as callers want, and a caller could request thousands at once and read none. So only
- * this many such handlers run at a time for one connection, and none starts while the connection has too much unread data (core/unsent.ts). The rest
- * wait in FIFO order. With pieces of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
- */
 const RUNNING_MAX = 16;
 
 interface Call {
@@ -14,6 +9,11 @@ interface Call {
   readonly abortedWith: KuafuError | undefined;
 }
 
+/**
+ * Limits concurrent replies with attachments (bulk bytes). They are as large as callers want, and a caller could request thousands and read none. So
+ * only RUNNING_MAX such handlers run at a time for one connection, and none starts while it has too much unread data (core/unsent.ts). The rest wait
+ * in FIFO order. With replies of 4 MiB, the largest that Pangu returns, a connection uses at most 128 MiB.
+ */
 export class ReplyLimiter {
   readonly #channel: Channel;
   readonly #unsent: UnsentBudget;

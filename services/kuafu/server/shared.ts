@@ -29,16 +29,16 @@ export interface ServerShared {
   readonly log: Logger;
   /** Log of protocol violations, with repeats aggregated. */
   readonly violations: Repeats;
-  /** Undefined: everybody may call everything. */
+  /** Authorizes calls. Undefined: everybody may call everything. */
   readonly admission: Admission | undefined;
   /** Running calls on all connections. */
   calls: number;
   requestBytes: number;
-  /** Unread messages of streams. */
+  /** Memory budget for the unread messages of streams. */
   readonly unread: Unread;
-  /** Incomplete frames. */
+  /** Memory budget for partly received frames. */
   readonly partialFrames: PartialFrameBudget;
-  /** Replies and messages that peers have not read. */
+  /** Memory budget for replies and messages that peers have not read. */
   readonly unsent: UnsentBudget;
   closed(connection: ServerConnection): void;
 }

@@ -9,7 +9,7 @@ import { type Fault, Incoming } from '../streams/incoming.ts';
 import { Outgoing, type Wire } from '../streams/outgoing.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 
-/** A running stream on the server; the handler gets it as its context. */
+/** A running streaming RPC on the server. The handler gets it as its context: it reads `incoming` and calls `send`, under flow control (credit). */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
   readonly incoming: Incoming<unknown>;
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */

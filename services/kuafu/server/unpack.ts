@@ -3,12 +3,12 @@ import { recycleAttachment } from '../buffers.ts';
 import { FLAGS, type Frame } from '../core/frame.ts';
 
 /**
- * Decompresses frames. Callers may compress their frames; Feitian's own client does not. A compressed frame has a body of 8 bytes: the uncompressed
+ * Decompresses RPC frames. Callers may compress theirs; Feitian's own client does not. A compressed frame has a body of 8 bytes: the uncompressed
  * sizes of the original body and attachment. Its attachment is both of them, concatenated, as one raw DEFLATE stream (RFC 1951). The sizes are
  * checked first and bound the output, which prevents decompression bombs.
  */
 const SIZES_BYTES = 8;
-/** Unpacking 8 MiB blocks the event loop for 19 ms, about as long as decoding the largest body. */
+/** Decompressing 8 MiB blocks the event loop for 19 ms, about as long as decoding the largest body. */
 export const UNPACKED_BYTES_MAX = 8 * 1024 * 1024;
 
 export const isPacked = (frame: Frame): boolean => (frame.flags & FLAGS.compressed) !== 0;

@@ -57,7 +57,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     schema: z.ZodType;
     unread: Unread;
     meter: CallMeter;
-    /** Sends the total credit to the writer. */
+    /** Tells the writer how many bytes it may have sent in total (flow-control credit). */
     grant: (totalBytes: number) => void;
     /** Called for an invalid message. Ends the stream; the reader gets the returned error. */
     invalid: (problem: string) => KuafuError;

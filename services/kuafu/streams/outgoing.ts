@@ -27,7 +27,7 @@ interface Message {
   costBytes: number;
 }
 
-/** A pending `send`. It holds its message until that is sent, then waits for credit and capacity for the next one. */
+/** A pending `send`. It holds its message until that is sent, then waits for credit (the reader's flow-control grant) and capacity for the next. */
 interface Sending {
   message: Message | undefined;
   sinceMs: number;

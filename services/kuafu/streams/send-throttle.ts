@@ -1,9 +1,9 @@
 import type { UnsentBudget } from '../core/unsent.ts';
 
 /**
- * Backpressure for the streams of a connection. Besides credit there are two limits on sending: data that the peer has not read (core/unsent.ts), and
- * work in one turn of the event loop. Without the latter, a handler with much credit and a fast connection could starve everything else. Streams that
- * must wait are queued here until the peer has read, or until the next turn.
+ * Backpressure for the streams of a connection. Besides flow-control credit there are two limits on sending: data that the peer has not read
+ * (core/unsent.ts), and work in one turn of the event loop. Without the latter, a handler with much credit and a fast connection could starve
+ * everything else. Streams that must wait are queued here until the peer has read, or until the next turn.
  */
 /** Bytes per turn of the event loop: a few milliseconds of small messages. Large ones reach the other limit first. */
 const TURN_COST_MAX = 4 * 1024 * 1024;

@@ -7,7 +7,7 @@ import { totals } from '../meter.ts';
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
-/** The unread bytes of one server or client. They also count in the total of the process. */
+/** Counts the received but unread stream bytes of one server or client, and adds them to the process's metric. */
 export class UnreadAccount implements Unread {
   readonly bytesMax: number;
   #bytes = 0;

@@ -6,11 +6,11 @@ import type { PartialFrameBudget } from '../core/partial-frame-budget.ts';
 import { totals } from '../meter.ts';
 
 /**
- * Reads frames from a socket without allocating a buffer for each read.
+ * Reads RPC frames from a socket without allocating a buffer for each read.
  *
- * A Node socket with `data` events allocates 64 KiB for each read, and the garbage collector has to handle all of this memory: at several hundred
- * MB/s it does little else. With `onread`, the socket asks for a buffer: either the current attachment, or one scratch buffer that all sockets of
- * the process share, because the data is parsed before the next read.
+ * A Node socket with `data` events allocates 64 KiB for each read, and at several hundred MB/s the garbage collector does little else. With `onread`,
+ * the socket asks for a buffer: either the current frame's attachment (its raw payload), or one scratch buffer that all sockets of the process share,
+ * because the data is parsed before the next read.
  */
 const SCRATCH = Buffer.allocUnsafeSlow(64 * 1024);
 /** Smaller reads are copied, because an additional system call would cost more. */
@@ -109,8 +109,8 @@ export function readInto(accepted: Socket, reader: { readonly onread: FrameReade
 }
 
 /**
- * Like `readInto`, for a socket that is already being read and cannot be moved, such as the server side of a TLS connection, which is bound to its
- * session. Node stores the read buffer of each socket under three symbols, which can be set. If they are not found, the socket is read as usual.
+ * Like `adoptAcceptedSocket`, for a socket that is already being read and cannot be moved, such as the server side of a TLS connection, which is
+ * bound to its session. Node stores each socket's read buffer under three symbols, which can be set. Without them, the socket is read as usual.
  */
 export function readOn(socket: Socket, reader: FrameReader): void {
   const { _handle: handle } = socket as { _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } };

@@ -29,7 +29,7 @@ export function hostTls(): TlsMaterial | undefined {
 
 const DEFAULTS: Transports = { tcp: tcpTransport, unix: unixTransport, mem: processNetwork.transport() };
 
-/** The transports of one client or server: the given ones, with TLS from its certificates. */
+/** The transports of one client or server: the given ones, plus TLS from its certificates. `strangers`: accept peers without a certificate. */
 export function transportsWith(tls: TlsMaterial | undefined, transports: Transports = {}, strangers = false): Transports {
   const material = tls ?? hostMaterial;
   if (strangers && material && !transports.tls) return { ...transports, tls: tlsTransport(material, { strangers }) };

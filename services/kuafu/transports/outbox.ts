@@ -2,8 +2,8 @@ import { HEADER_BYTES, writeHeader } from '../core/frame.ts';
 import type { OutgoingFrame } from '../transport.ts';
 
 /**
- * Batches frames for a socket into as few writes as possible: small pieces are copied into a slab, so that all small frames of a turn become one
- * piece; larger pieces are passed on without a copy.
+ * Batches frames for a socket into as few writes as possible. Small buffers are copied into a slab (a large shared buffer), so that all small frames
+ * of one event-loop turn become one buffer; larger ones are passed on without a copy.
  */
 /** Copying 4 KiB costs about as much as one more entry in a writev. */
 const COPIED_BYTES_MAX = 4 * 1024;

@@ -5,14 +5,14 @@ import type { Logger } from '../../base/log.ts';
 import type { Channel, Detour } from '../transport.ts';
 
 /**
- * Monitors this host's proxy. If it is not running, connections are refused at once. If it hangs, the kernel still accepts connections for it, and
- * the only sign is that nothing is received.
+ * Monitors this host's RPC proxy, which relays connections to other hosts. If it is not running, connections are refused at once. If it hangs, the
+ * kernel still accepts connections for it, and the only sign is that nothing is received.
  *
  * The proxy is bypassed when it stays silent while a direct connection works, or when it does not answer a ping. It is used again once it answers a
  * ping. While it is bypassed, connections are made directly, and from time to time one also starts a ping in the background.
  *
- * Channels through the proxy have a detour: if their peer is silent, the client connects directly, and the proxy is pinged to find out whether it is
- * the cause.
+ * Channels through the proxy have a direct fallback (`detour`): if their peer is silent, the client connects directly, and the proxy is pinged to
+ * find out whether it is the cause.
  */
 /**
  * How long to wait for the proxy before also connecting directly. The local proxy itself gives a remote one a second; the rest of a connection's 3 s

@@ -14,9 +14,9 @@ import { byteLength, Outbox } from './outbox.ts';
  */
 const CONGESTED_BYTES = 1024 * 1024;
 /**
- * Once this much is queued it is written immediately, before the end of the turn. It corresponds to about sixty small calls, so splitting the write
- * costs little, and the peer can start on them while the rest of the turn runs here. With 512 parallel calls and a CPU for each end, this almost
- * doubles the throughput.
+ * Once this much is queued it is written at once, before the end of the event-loop turn. It is about sixty small calls, so splitting the write costs
+ * little, and the peer can start on them while the rest of the turn runs here. With 512 parallel calls and a CPU for each end, this almost doubles
+ * the throughput.
  */
 const EAGER_BYTES = 8 * 1024;
 /** Frames with smaller attachments never wait. */

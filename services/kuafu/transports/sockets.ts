@@ -8,7 +8,7 @@ import type { Channel, Listener } from '../transport.ts';
 /** TCP keepalive, to detect a vanished peer. Connections with running calls have a faster check (see client/connection.ts). */
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
-/** `ready`: the socket's event after which it can be used; `channelOf` may still throw if the peer is refused. */
+/** Opens a socket and wraps it in a channel. `ready`: the event after which the socket is usable. `channelOf` may throw to refuse the peer. */
 export function connectThrough(
   address: string,
   signal: AbortSignal,

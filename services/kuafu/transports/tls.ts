@@ -75,7 +75,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
   };
 }
 
-/** `over`: an existing connection to the address, such as through a proxy. */
+/** Connects to `address` with TLS. `existingSocket`: a connection to that address, such as one through a proxy. */
 export function secureChannel(material: TlsMaterial, address: string, signal: AbortSignal, over?: Socket): Promise<Channel> {
   const { host, port } = addressOf('tls', address);
   const reader = new FrameReader();

@@ -10,10 +10,7 @@ import type { Group } from '../group/group.ts';
 const EVERY_MS = 500;
 const TIMEOUT_MS = 2_000;
 
-/**
- * If this server's address differs from the one in the group's configuration, asks the leader to correct it, and repeats that until it is
- * corrected.
- */
+/** Runs at a Nuwa server's start. If its address differs from the one in its Raft group's configuration, keeps asking the leader to correct that. */
 export async function correctAddress(options: {
   group: Group;
   address: string;

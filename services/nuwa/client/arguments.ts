@@ -32,18 +32,17 @@ const OPERATIONS: Readonly<Record<string, Shape>> = {
   check: { version: 'integer', createRevision: 'integer', absent: 'boolean' },
 };
 
-/** Errors: BadArguments. */
 export function assertPath(path: string): void {
   if (typeof path !== 'string') throw bad(`a path must be a string, not ${describe(path)}`);
 }
 
-/** Errors: ValueTooLarge, BadArguments. */
+/** Errors: ValueTooLarge. Like all checks here, it throws BadArguments for a wrong type. */
 export function assertValue(value: Uint8Array): void {
   if (!(value instanceof Uint8Array)) throw bad(`a value must be a Uint8Array, not ${describe(value)}`);
   if (value.length > VALUE_BYTES_MAX) throw new NuwaError('ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
 }
 
-/** Errors: BadArguments. Missing options have their defaults. */
+/** Checks the type of each option that is present. */
 export function assertOptions(options: object | undefined, shape: Shape): void {
   if (options === undefined) return;
   if (typeof options !== 'object' || options === null) throw bad(`options must be an object, not ${describe(options)}`);
@@ -54,7 +53,6 @@ export function assertOptions(options: object | undefined, shape: Shape): void {
   }
 }
 
-/** Errors: BadArguments, ValueTooLarge. */
 export function assertOperations(operations: readonly unknown[]): void {
   if (!Array.isArray(operations)) throw bad(`operations must be an array, not ${describe(operations)}`);
   const { length } = operations;
@@ -70,12 +68,10 @@ export function assertOperations(operations: readonly unknown[]): void {
   }
 }
 
-/** Errors: BadArguments. */
 export function assertName(what: string, name: string): void {
   if (typeof name !== 'string') throw bad(`the name of ${what} must be a string, not ${describe(name)}`);
 }
 
-/** Errors: BadArguments. */
 export function assertConnect(options: { addresses: readonly string[]; cluster: string; creator: string }): void {
   if (options === undefined) throw bad('options are missing: addresses, cluster and creator');
   assertOptions(options, CONNECT);

@@ -6,7 +6,7 @@ import { keepFollowing } from './keep-following.ts';
 export interface ServiceInstance extends RegisteredService {
   /** The name of the instance within its service. */
   readonly instance: string;
-  /** The revision that created the registration. Each start of an instance creates a new one. */
+  /** The revision (Nuwa's change counter) that created the registration. Each start of an instance creates a new one. */
   readonly registration: number;
 }
 

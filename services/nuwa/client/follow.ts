@@ -64,7 +64,7 @@ export async function* followNodes(options: {
   }
 }
 
-/** Knows which changes a snapshot already contains. */
+/** Knows which changes a snapshot already contains. Its pages were read between the revisions `revision` and `readTo`. */
 class SeenNodes {
   readonly readTo: number;
   readonly #modifyRevisions = new Map<string, number>();

@@ -5,8 +5,8 @@ import { ensureNode } from './ensure-node.ts';
 const NOBODY: Acl = [{ permissions: 0, scheme: 'world', id: 'anyone' }];
 
 /**
- * Creates the private subtree of a guest: a ZooKeeper client that Feitian itself runs. Only a client with this login (`user:password`) can use the
- * node, and no ZooKeeper client can create or delete such a node. The guest must set ACLs on the nodes that it creates below.
+ * Creates the private subtree of a ZooKeeper client that Feitian itself runs (a "guest" here, unrelated to ECS). Only a client with this login
+ * (`user:password`) can use the node, and no ZooKeeper client can create or delete it. The guest must set ACLs on the nodes that it creates below.
  */
 export async function admitGuest(nuwa: NuwaClient, name: string, login: string): Promise<void> {
   await ensureNode(nuwa, GUESTS_PATH, { acl: NOBODY });

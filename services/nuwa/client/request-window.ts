@@ -8,7 +8,7 @@ import type { RequestId } from '../core/tree/command.ts';
 export class RequestWindow {
   readonly #session: string;
   #next = 1;
-  /** Unanswered request numbers. Sorted, because they are added in ascending order. */
+  /** Unanswered request numbers, in ascending order. The lowest is sent as `settled`: the servers may forget the replies below it. */
   readonly #open = new Set<number>();
   #waiting: (() => void)[] = [];
 
