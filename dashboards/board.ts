@@ -14,7 +14,7 @@ import {
 import { DATASOURCE, type Link, withoutPlacement } from './panels.ts';
 import type { Metric } from './promql.ts';
 
-/** Settings that depend on where the dashboards are used. */
+/** The dashboards' settings that differ between deployments. */
 export interface Settings {
   /** URL of Temporal's Web UI, as the users of the dashboards can reach it. */
   temporalUi: string;
@@ -30,7 +30,7 @@ interface Contents {
   panels: (Builder<Panel> | RowBuilder)[];
 }
 
-/** Creates a dashboard with the common settings, variables, and links to the other dashboards. */
+/** Creates a Grafana dashboard with what all of ours share: time range, Temporal variables, and links to the other dashboards. */
 export function board(uid: string, title: string, description: string, settings: Settings, contents: Contents): Dashboard {
   const { choices = [], links = [], panels } = contents;
   const dashboard = new DashboardBuilder(`Feitian / ${title}`)
@@ -57,7 +57,7 @@ export function board(uid: string, title: string, description: string, settings:
   return dashboard.build();
 }
 
-/** A dashboard variable that offers the current values of a label, by default all. Queries use it with `like('$<name>')`. */
+/** A drop-down that offers the current values of a label, by default all. Queries filter by it with `like('$<name>')`. */
 export function labelVariable(name: string, label: string, metric: Metric): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(label)

@@ -9,11 +9,11 @@ import { rolloutsRunning } from './running.ts';
 const SELECTED = { application: like('$application') };
 const ROLLOUTS = workflowList('rollouts in the Web UI', 'dayuRollout');
 
-/** Counts each instance once. After an agent has restarted, its old and new target both exist for some seconds. */
+/** Counts each service instance once. After Dayu's agent on a node has restarted, its old and new scrape targets both exist for some seconds. */
 const distinctInstances = (matchers: Matchers<typeof DAYU_AGENT_METRICS.instances>): string =>
   max(series(DAYU_AGENT_METRICS.instances, matchers), 'application', 'service', 'version', 'state', 'node');
 
-/** Services: the versions on each node and their health, and rollouts. */
+/** Dashboard of the deployed services: the versions on each node and their health, and rollouts. */
 export function dayuDashboard(settings: Settings): Dashboard {
   const age = max(series(DAYU_MASTER_METRICS.rolloutSeconds, SELECTED), 'application', 'version', 'workflow_id');
   const instances = (state: string) => orZero(sum(distinctInstances({ ...SELECTED, state })));

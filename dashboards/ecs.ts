@@ -9,6 +9,7 @@ const GUEST = '{{machine}}';
 const OPERATION = '{{machine}}: {{operation}}';
 const DISK_REQUESTS = sum(rate(GUEST_METRICS.diskRequests), 'machine', 'operation');
 
+/** Dashboard of ECS guests. The label `machine` is a guest's name. */
 export function ecsDashboard(settings: Settings): Dashboard {
   return board('ecs', 'VMs and containers', 'Virtual machines and system containers: state, load, disks and quotas.', settings, {
     panels: [

@@ -23,7 +23,7 @@ const usageGraph = (
     queries: [{ expression: max(series(metric), 'user', 'group'), legend: '{{user}} in {{group}}' }],
   });
 
-/** Jobs: outcomes, waiting requests, and the nodes where they run. */
+/** Dashboard of jobs: outcomes, waiting container requests, and the nodes where they run. Its "backups" are speculative attempts. */
 export function fuxiDashboard(settings: Settings): Dashboard {
   return board('fuxi', 'Fuxi jobs', 'Jobs: outcomes, waiting requests, and the nodes where they run.', settings, {
     choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],

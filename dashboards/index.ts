@@ -16,7 +16,7 @@ import { rdsDashboard } from './rds.ts';
 import { temporalDashboard } from './temporal.ts';
 import { zhongkuiDashboard } from './zhongkui.ts';
 
-/** All dashboards, in the order of the menu. */
+/** The builders of all Grafana dashboards, in the order of the menu. */
 export const DASHBOARDS: readonly ((settings: Settings) => Dashboard)[] = [
   overviewDashboard,
   nodesDashboard,

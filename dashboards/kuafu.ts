@@ -6,7 +6,7 @@ import { like, not, quantile, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { role: like('$role') };
 
-/** Calls between processes. */
+/** Dashboard of the RPC calls between processes. "Credit" is the flow-control window of a stream; "breakers" are circuit breakers. */
 export function kuafuDashboard(settings: Settings): Dashboard {
   return board('kuafu', 'Kuafu', 'Calls between processes.', settings, {
     choices: [labelVariable('role', 'role', KUAFU_METRICS.connections)],

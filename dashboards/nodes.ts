@@ -10,7 +10,7 @@ const SELECTED = { node: like('$node') };
 /** Legend for a process. Cluster-wide processes (masters, workers, Nuwa) have no node label. */
 const PROCESS = '{{role}} {{node}}';
 
-/** The resources of each node, and how much each process uses. */
+/** Dashboard of the resources of each node, and of how much each process uses. */
 export function nodesDashboard(settings: Settings): Dashboard {
   const usedShare = (metric: typeof NODE_METRICS.diskBytes | typeof NODE_METRICS.memoryBytes, kind: string) =>
     `1 - ${shareOf(series(metric, { ...SELECTED, kind }), series(metric, { ...SELECTED, kind: 'total' }), 'kind')}`;

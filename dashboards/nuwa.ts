@@ -4,7 +4,7 @@ import { board, type Settings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { max, orZero, quantile, rate, series, sum } from './promql.ts';
 
-/** The Nuwa group: its leader, whether the other servers keep up, and the load from clients. */
+/** Dashboard of Nuwa's Raft group: its leader, whether the other servers keep up, and the load from clients. */
 export function nuwaDashboard(settings: Settings): Dashboard {
   return board('nuwa', 'Nuwa', 'The coordination service: its servers, sessions and data.', settings, {
     panels: [

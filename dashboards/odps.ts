@@ -5,7 +5,6 @@ import { graph, stat } from './panels.ts';
 import { max, not, orZero, quantile, rate, series, sum } from './promql.ts';
 import { largeQueriesRunning } from './running.ts';
 
-/** SQL queries: their outcomes and resource usage. */
 export function odpsDashboard(settings: Settings): Dashboard {
   return board('odps', 'SQL', 'SQL queries: their outcomes and resource usage.', settings, {
     panels: [

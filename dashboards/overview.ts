@@ -12,7 +12,6 @@ import { graph, stat, table } from './panels.ts';
 import { count, max, not, orZero, rate, series, sum } from './promql.ts';
 import { jobsRunning, rolloutsRunning } from './running.ts';
 
-/** The health of the cluster on one screen, with links to the details. */
 export function overviewDashboard(settings: Settings): Dashboard {
   return board('overview', 'Overview', 'The health of the cluster, with links to the details.', settings, {
     links: [workflowList('Jobs', 'fuxiJob'), workflowList('Failed jobs', 'fuxiJob', 'Failed'), workflowList('Rollouts', 'dayuRollout')],

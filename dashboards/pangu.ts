@@ -11,7 +11,7 @@ const MASTER = PANGU_MASTER_METRICS;
 const HEALING = PANGU_HEALING_METRICS;
 const SCRUB = PANGU_SCRUB_METRICS;
 
-/** The file system: replicas of chunks, reads and writes, and the distribution of data. */
+/** Dashboard of Pangu: replicas of chunks, reads and writes, and the distribution of data. "Random files" are random-access files. */
 export function panguDashboard(settings: Settings): Dashboard {
   return board('pangu', 'Pangu', 'The file system: replicas, traffic, and the distribution of data.', settings, {
     choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],

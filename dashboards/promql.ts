@@ -22,7 +22,7 @@ export const not = (value: string): Matcher => ({ operator: '!=', value });
 export const like = (value: string): Matcher => ({ operator: '=~', value });
 export const unlike = (value: string): Matcher => ({ operator: '!~', value });
 
-/** Computed by Grafana from the width of the graph; at least four scrapes. Alert rules need a fixed window instead. */
+/** The default window of rates. Grafana computes it from the graph's width; at least four scrapes. Alert rules need a fixed window instead. */
 const WINDOW = '$__rate_interval';
 
 export function series<const M extends Metric>(metric: M, matchers: Matchers<M> = {}, suffix = ''): string {
@@ -53,7 +53,7 @@ export function quantile<const M extends Histogram>(q: number, histogram: M, by:
 }
 
 export const sum = (expression: string, ...by: string[]): string => aggregate('sum', expression, by);
-/** Use this for metrics that several processes report for the whole cluster. They report the same value, so a sum would be wrong. */
+/** Use this for a metric that several processes report for the whole cluster: all report the same value, so a sum would be wrong. */
 export const max = (expression: string, ...by: string[]): string => aggregate('max', expression, by);
 export const min = (expression: string, ...by: string[]): string => aggregate('min', expression, by);
 export const count = (expression: string, ...by: string[]): string => aggregate('count', expression, by);
@@ -62,7 +62,7 @@ export const top = (n: number, expression: string): string => `topk(${n}, ${expr
 /** Returns 0 if there is no series, so that a panel does not show "No data". */
 export const orZero = (expression: string): string => `${expression} or vector(0)`;
 
-/** The share of one label value in the total, such as free bytes of all bytes. */
+/** PromQL for `part / whole`, two series that differ only in `label`, such as free bytes of all bytes. */
 export const shareOf = (of: string, whole: string, label: string): string => `${of} / ignoring(${label}) ${whole}`;
 
 function aggregate(aggregation: string, expression: string, by: readonly string[]): string {

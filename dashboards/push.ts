@@ -12,9 +12,7 @@ export interface GrafanaEndpoint {
 
 /**
  * Creates or updates the folder, the data source and all dashboards in a running Grafana. Manual changes to these dashboards are overwritten; other
- * dashboards are not changed.
- *
- * @returns the URLs of the dashboards. Errors: one sentence with the reason and what to do.
+ * dashboards are not changed. @returns the URLs of the dashboards. Errors: one sentence with the reason and what to do.
  */
 export async function pushDashboards(grafana: GrafanaEndpoint, dashboards: readonly Dashboard[], prometheusUrl: string): Promise<string[]> {
   const request = (method: string, path: string, body?: object) => requestGrafana(grafana, method, path, body);
@@ -34,7 +32,6 @@ export async function pushDashboards(grafana: GrafanaEndpoint, dashboards: reado
   return addresses;
 }
 
-/** Timeout of a request. A healthy Grafana responds much sooner. */
 const REQUEST_TIMEOUT_MS = 15_000;
 
 /** @returns the response body; undefined if a GET returns 404. */

@@ -7,6 +7,7 @@ import { max, rate, series, sum } from './promql.ts';
 const DATABASE = '{{database}}';
 const INSTANCE = '{{database}} on {{node}}';
 
+/** Dashboard of RDS. `KEEPER_METRICS` come from the keeper that runs each Postgres instance. */
 export function rdsDashboard(settings: Settings): Dashboard {
   return board('rds', 'Databases', 'Postgres databases: instances, load, disks and backups.', settings, {
     panels: [

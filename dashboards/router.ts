@@ -4,7 +4,7 @@ import { like, quantile, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { application: like('$application') };
 
-/** Panels about the requests that the router proxied, for the Dayu dashboard. */
+/** Panels about the requests that the router proxied to deployed services, for the Dayu dashboard. Status `cut` is an aborted response. */
 export const requestPanels = () => [
   graph({
     title: 'Requests',

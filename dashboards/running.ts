@@ -3,10 +3,10 @@ import { workflowList } from './board.ts';
 import { stat } from './panels.ts';
 import { max, orZero, series } from './promql.ts';
 
-/** Number of executions of a workflow type, as counted by Temporal. */
+/** PromQL for the number of workflow executions of a type and status, as counted by Temporal. */
 export const executions = (type: string, status: string): string => orZero(max(series(SHENNONG_METRICS.workflows, { type, status })));
 
-/** Panels with running workflows. The overview and the dashboard of the subsystem both use them. */
+/** Panels that count running workflows. The overview and the dashboard of the subsystem both use them. */
 export const jobsRunning = () => running('Jobs', 'fuxiJob');
 export const rolloutsRunning = () => running('Rollouts', 'dayuRollout');
 export const largeQueriesRunning = () => running('Large queries', 'odpsQuery');

@@ -5,9 +5,9 @@ import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER } from '
 import { graph } from './panels.ts';
 import { max, not, quantile, rate, series, sum, top, unlike } from './promql.ts';
 
-/** Excludes long polls, which wait on purpose. */
+/** Matches all operations except long polls, which wait on purpose. */
 const NO_POLLS = unlike('Poll.*|GetWorkflowExecutionHistory');
-/** Only Feitian's own processes, because the Temporal server contains an SDK too. */
+/** Matches only Feitian's own processes, because the Temporal server contains an SDK too. */
 const OURS = { role: not('temporal') };
 
 /** Temporal: its workflows, load and latency, and whether Feitian's workers keep up. */

@@ -15,10 +15,8 @@ export interface WriteOptions extends Settings {
 }
 
 /**
- * Writes `<out>/dashboards/<uid>.json`, `<out>/provisioning/…`, which makes Grafana load them (its path `provisioning` must point there), and
- * `<out>/rules/feitian.yaml` for Prometheus.
- *
- * @returns the paths of all files.
+ * For `feitian dashboards` and local clusters: writes `<out>/dashboards/<uid>.json`; `<out>/provisioning/…`, which makes Grafana load them (its
+ * setting `provisioning` must point there); and `<out>/rules/feitian.yaml` for Prometheus. @returns the paths of all files
  */
 export async function writeDashboards(out: string, options: Partial<WriteOptions> & { prometheusUrl: string }): Promise<string[]> {
   const folder = join(out, 'dashboards');
@@ -45,7 +43,6 @@ export async function writeDashboards(out: string, options: Partial<WriteOptions
   return written;
 }
 
-/** The folder of the dashboards in Grafana. */
 export const FOLDER = { uid: 'feitian', title: 'Feitian' };
 
 /**

@@ -7,7 +7,7 @@ import { like, max, min, not, orZero, rate, series, sum, top } from './promql.ts
 
 const SELECTED = { role: like('$role') };
 
-/** Authentication and permissions: accepted and refused callers, and the remaining lifetime of tokens and certificates. */
+/** Dashboard of authentication: accepted and refused callers, and the remaining lifetime of tokens and certificates. */
 export function zhongkuiDashboard(settings: Settings): Dashboard {
   return board('zhongkui', 'Zhongkui', 'Accepted and refused callers, and the remaining lifetime of tokens and certificates.', settings, {
     choices: [labelVariable('role', 'role', ZHONGKUI_METRICS.revocations)],

@@ -6,7 +6,7 @@ export interface Alert {
   expression: string;
   /** How long the condition must hold before the alert fires. Choose it longer than problems that resolve themselves. @default '0s' */
   for?: string;
-  /** `critical`: something does not work now. `warning`: something will soon fail, has fewer copies, or affects a single job. */
+  /** `critical`: something does not work now. `warning`: something will soon fail, has lost redundancy, or affects a single job. */
   severity: 'critical' | 'warning';
   /** One line for lists. This and the description may contain labels as `{{ $labels.node }}`, and the value as `{{ $value }}`. */
   summary: string;

@@ -5,7 +5,7 @@ import type { AlertGroup } from './alert.ts';
 
 /** Longer than a careful rollout with a few waves takes. Rollouts that wait for a person should cause an alert too. */
 const STUCK_SECONDS = 1800;
-/** With the restart backoff, a process that always crashes on startup exits about 30 times in this window. */
+/** More exits than `most` in `window` raise an alert. With the restart backoff, a process that always crashes exits about 30 times. */
 const CRASHES = { window: '15m', most: 4 };
 
 const NOT_HEALTHY = sum(
@@ -19,7 +19,7 @@ const NOT_HEALTHY = sum(
 const HAS_APPLICATION = { application: not('') };
 const byService = (expression: string): string => sum(expression, 'application', 'service');
 const requests = (status: string): string => byService(rate(ROUTER_METRICS.requests, { ...HAS_APPLICATION, status: like(status) }, '1m'));
-/** Mean request latency by service. `offset` is a PromQL modifier, such as ` offset 10m`. */
+/** PromQL for the mean request latency of each service. `offset` is a PromQL modifier, such as ` offset 10m`. */
 const meanSeconds = (window: string, offset = ''): string =>
   ['_sum', '_count']
     .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, HAS_APPLICATION, part)}[${window}]${offset})`))

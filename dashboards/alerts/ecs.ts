@@ -2,7 +2,7 @@ import { GUEST_METRICS, GUEST_RECORD_METRICS } from '../../services/ecs/metrics.
 import { max, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
-/** Longer than Pangu needs to replace a master or a chunk server. */
+/** Longest wait of a guest's disk for Pangu that raises no alert. Longer than Pangu needs to replace a master or a chunk server. */
 export const DISK_WAIT_SECONDS_MAX = 60;
 /** Most boots in 15 minutes that raise no alert. Allows for a few manual restarts. */
 export const BOOTS_MAX = 5;
@@ -19,7 +19,7 @@ export const ecsAlerts: AlertGroup = {
   alerts: [
     {
       name: 'MachineDown',
-      // Every worker reports `wanted`, and during a move two keepers report `running`.
+      // The label `machine` is the guest's name. `max`: every worker reports `wanted`, and during a move two keepers report `running`.
       expression: `${max(series(GUEST_RECORD_METRICS.wanted), 'machine')} == 1 unless ${max(series(GUEST_METRICS.running), 'machine')} == 1`,
       // Longer than a boot, or a start on another node.
       for: '5m',

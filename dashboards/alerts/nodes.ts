@@ -7,6 +7,7 @@ import type { AlertGroup } from './alert.ts';
 const FREE = series(NODE_METRICS.diskBytes, { kind: 'free' });
 const FREE_SHARE = shareOf(FREE, series(NODE_METRICS.diskBytes, { kind: 'total' }), 'kind');
 
+/** Alerts about nodes, their processes and their disks. A remedy is a workflow that an alert starts to repair the problem. */
 export const nodeAlerts: AlertGroup = {
   name: 'feitian-nodes',
   alerts: [
@@ -41,7 +42,7 @@ export const nodeAlerts: AlertGroup = {
     },
     {
       name: 'NodeSick',
-      // A node whose attempts fail is suspended for a minute and then tried again, so the gauge flaps and must be averaged.
+      // Tubo reports its node as sick when attempts keep failing there. It retries after a minute, so the gauge flaps and must be averaged.
       expression: `${max(`avg_over_time(${series(TUBO_METRICS.sick)}[4m])`, 'node')} > 0.5`,
       for: '2m',
       severity: 'warning',

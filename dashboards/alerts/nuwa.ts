@@ -10,7 +10,7 @@ export const nuwaAlerts: AlertGroup = {
   alerts: [
     {
       name: 'NuwaWithoutLeader',
-      // If no server answers there is no series, which is as bad as a zero.
+      // If no Nuwa server answers, the query has no result. `orZero` makes that a 0, which fires too.
       expression: `(${orZero(sum(series(NUWA_METRICS.leader)))}) == 0`,
       for: '30s',
       severity: 'critical',

@@ -17,7 +17,7 @@ export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   },
   {
     name: 'IndexNotFilled',
-    // The minimum over five minutes, so that a restart of the frontend does not reset the `for` timer.
+    // `unfilled` is 1 during an index's backfill. The minimum over five minutes keeps a restart of OTS from resetting the `for` timer.
     expression: `${max(`min_over_time(${series(OTS_METRICS.unfilled)}[5m])`, 'table', 'index')} == 1`,
     for: '1h',
     severity: 'warning',

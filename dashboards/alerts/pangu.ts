@@ -2,6 +2,7 @@ import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU
 import { increased, like, max, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
+/** Alerts of Pangu. "Healing" is re-replication and cleanup, which one elected master controls. A remedy is an automatic repair workflow. */
 export const panguAlerts: AlertGroup = {
   name: 'feitian-pangu',
   alerts: [

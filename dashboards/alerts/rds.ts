@@ -3,6 +3,7 @@ import { max, rate, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
 const WANTED = max(series(DATABASE_METRICS.instances), 'database');
+/** 0: normal; 1: almost full; above 1: writes are refused. */
 const DISK_LEVEL = max(series(KEEPER_METRICS.diskLevel), 'database');
 /** Maximum age of the newest base backup: a day, plus the time that a large backup takes. */
 const BACKUP_SECONDS_MAX = 36 * 3_600;

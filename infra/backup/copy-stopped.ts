@@ -55,12 +55,12 @@ async function withCallbackTimeout(work: Promise<void>): Promise<void> {
   const waiting = delay(CALLBACK_MS_MAX, undefined, { signal: late.signal }).then(() => {
     throw new Error(`the work during the suspension took more than ${CALLBACK_MS_MAX} ms`);
   });
-  waiting.catch(() => {}); // aborted
+  waiting.catch(() => {}); // it rejects when the timer is cancelled
   await Promise.race([work, waiting]).finally(() => late.abort());
 }
 
 function startGuard(pid: number): ChildProcess {
-  // Started in its own session and without our environment, so that killing this process's group or its marked processes does not kill it too.
+  // In its own session and without our environment, by which a cluster's cleanup finds processes. So it survives a kill of either kind.
   const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', String(pid)], {
     stdio: ['pipe', 'ignore', 'ignore'],
     detached: true,
@@ -68,7 +68,7 @@ function startGuard(pid: number): ChildProcess {
     env: { PATH: process.env.PATH },
   });
   if (guard.pid === undefined) throw new Error('cannot start a shell, so no process is suspended');
-  guard.stdin!.on('error', () => {}); // it has already exited
+  guard.stdin!.on('error', () => {}); // the shell has already exited
   return guard;
 }
 

@@ -8,8 +8,8 @@ import { Keepers, Records } from '../../services/rds/client.ts';
 const FLUSH_MS_MAX = 60_000;
 
 /**
- * Makes each RDS database archive its current WAL segment. A backup contains only a database's archive, which would otherwise lack the last minute's
- * commits. A failing database does not stop the backup; `rds restore` reports where its archive ends.
+ * Before a backup, makes each RDS database archive its current WAL segment. A backup contains only a database's WAL archive, which would otherwise
+ * lack the last minute's commits. A failing database does not stop the backup; `rds restore` reports where its archive ends.
  */
 export async function flushDatabaseLogs(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
   const flushes = (await new Records(services.nuwa).list()).map(async (database) => {

@@ -26,10 +26,7 @@ export interface DumpProgress {
   rows: number;
 }
 
-/**
- * @param prefix prefix of the file names in the store, ending with a slash
- * @param options.snapshot id from `pg_export_snapshot`; the tables are dumped as of that snapshot
- */
+/** `prefix` starts the file names in the store, and ends with a slash. `snapshot` is an id from `pg_export_snapshot`, as of which to dump. */
 export async function dumpDatabase(
   url: string,
   store: BackupStore,
@@ -76,7 +73,7 @@ export async function dumpDatabase(
   }
 }
 
-/** The chunks that the saved tables refer to. */
+/** The Pangu chunks that the dumped tables refer to, and that the backup must therefore copy. */
 export async function* chunksToSave(sql: Sql): AsyncIterable<ChunkToSave> {
   for await (const rows of sql.unsafe<ChunkToSave[]>(CHUNKS_TO_SAVE).cursor(CURSOR_ROWS))
     for (const row of rows) yield { ...row, length: Number(row.length), capacityBytes: Number(row.capacityBytes) };

@@ -1,11 +1,7 @@
 import { type PostgresHome, postgresCommand, postgresEnvironment } from '../cluster/postgres.ts';
 import { type GuardedProcess, startGuarded } from './guarded-process.ts';
 
-/**
- * Starts a Postgres that stops when this process dies.
- *
- * @param settings override those of the cluster's Postgres
- */
+/** Starts a Postgres for a restore, guarded by a shell that stops it when this process dies. `settings` override the cluster's usual ones. */
 export function startGuardedPostgres(
   home: PostgresHome,
   { port, settings, logFile }: { port: number; settings?: Readonly<Record<string, string>>; logFile: string },

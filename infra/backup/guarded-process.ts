@@ -27,7 +27,7 @@ export async function startGuarded(
     cwd: '/',
     ...options,
   });
-  guard.stdin!.on('error', () => {}); // it has already exited
+  guard.stdin!.on('error', () => {}); // the shell has already exited
   const ended = new Promise<number | null>((resolve) => {
     guard.once('error', () => resolve(null));
     guard.once('exit', (code) => resolve(code));

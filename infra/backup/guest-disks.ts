@@ -15,7 +15,7 @@ import { find } from '../../services/pangu/master/tree/inodes.ts';
 const cloneName = (set: string): string => `backup-${set}`;
 const PARALLEL_MAX = 8;
 
-/** Call this while chunk deletion is suspended, so that the clones survive. A failed clone does not stop the backup; the restore reports it. */
+/** Call this while Pangu's chunk deletion is suspended, so that the clones survive. A failed clone is logged, and the restore reports it. */
 export async function withClonedDisks<T>(services: DiskServices & { log: Logger }, set: string, readTables: () => Promise<T>): Promise<T> {
   const { nuwa, pangu, log } = services;
   const guests = await new Guests(nuwa).list();
@@ -42,7 +42,7 @@ export async function withClonedDisks<T>(services: DiskServices & { log: Logger 
   }
 }
 
-/** Replaces each disk with its clone in freshly restored tables. Idempotent. @returns the guests whose disks have no consistent copy in the backup */
+/** Replaces each disk with its clone in freshly restored tables. Idempotent. @returns the guests whose disks have no clone in the backup */
 export function useClonedDisks(db: Database, set: string): Promise<string[]> {
   return inTransaction(db, async (tx) => {
     const root = await find(tx, DISKS_DIRECTORY).catch(unless('ENOENT'));

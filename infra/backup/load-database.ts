@@ -20,11 +20,7 @@ import { columnList, countTable, type DumpProgress, nameOf } from './dump-databa
 import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter } from './table-text.ts';
 
-/**
- * @param options.checkTables read each table again after loading and compare it with the dump
- *
- * Errors: BadConfig (the database already has tables of Feitian, or the dump comes from a newer version); Damaged.
- */
+/** `checkTables`: compare each loaded table with the dump. Errors: BadConfig (Feitian's tables exist, or the dump is of a newer version), Damaged. */
 export async function loadDatabase(
   url: string,
   store: BackupStore,

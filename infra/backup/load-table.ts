@@ -1,4 +1,4 @@
-/** Loads one table of a dump next to the live table, so that an operator can inspect its rows and copy some back. */
+/** Loads one table of a backup next to the live table, so that an operator can inspect its rows and copy some back. */
 
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
@@ -11,10 +11,7 @@ import { loadTable } from './load-database.ts';
 /** A separate schema, which migrations and backups ignore. */
 export const RESTORED_SCHEMA = 'restored';
 
-/**
- * Creates `restored.<schema>_<table>`, or `restored.<name>`, with the columns that the table had. Errors: BadConfig, if the table exists.
- * @returns the name of the new table
- */
+/** Creates `restored.<schema>_<table>`, or `restored.<name>`, with the dumped columns, and returns that name. Errors: BadConfig, if it exists. */
 export async function loadTableBeside(url: string, store: BackupStore, table: TableDump, name?: string): Promise<string> {
   const target = nameOf({ schema: RESTORED_SCHEMA, name: name ?? `${table.schema}_${table.name}` });
   const client = connectForBackup(url);

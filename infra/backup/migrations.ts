@@ -12,9 +12,9 @@ export type Sql = postgres.ISql;
 export interface Migrations {
   /** All schemas that contain Feitian's tables. */
   schemas: string[];
-  /** The migrations up to `migratedTo`, and those after it. */
+  /** The migrations up to the timestamp `migratedTo`, and those after it. */
   split(migratedTo: number): { until: MigrationMeta[]; after: MigrationMeta[] };
-  /** Time of the newest migration. */
+  /** Timestamp of the newest migration. Drizzle identifies a migration by its timestamp. */
   newest: number;
 }
 
@@ -41,7 +41,6 @@ export async function migratedTo(sql: Sql): Promise<number | undefined> {
   return newest!.at === null ? undefined : Number(newest!.at);
 }
 
-/** Creates the table in which drizzle-orm records applied migrations. */
 export async function prepareMigrations(sql: Sql): Promise<void> {
   await sql.unsafe(`create schema if not exists "${MIGRATIONS_SCHEMA}"`);
   await sql.unsafe(`create table if not exists ${APPLIED} (id serial primary key, hash text not null, created_at bigint)`);

@@ -16,7 +16,7 @@ import { ignoreNotFound, PAUSE_REASON, type PausedWork, pausedWork, type Run, TE
 import { OPEN } from '../temporal/running-workflows.ts';
 import { pauseWorkflows } from './pause-workflows.ts';
 
-/** Workflow types that keep running: they change no contents and have no external effects. A paused repair would also block the next one. */
+/** Workflow types that keep running: they change no user data and have no external effects. A paused repair would also block the next one. */
 const CONTINUED: readonly string[] = [...Object.values(PANGU_WORKFLOWS), OSS_WORKFLOWS.compact, OTS_WORKFLOWS.addIndex];
 /** Workflow types that concern the original's state or its backups. The copy starts its own when it needs them. */
 const TERMINATED: readonly string[] = [
@@ -27,7 +27,7 @@ const TERMINATED: readonly string[] = [
   OTS_WORKFLOWS.expire,
 ];
 
-/** A workflow type that no worker implements. */
+/** Type of the marker workflow of `untilListsAreCurrent`. No worker implements it. */
 const MARKER = 'restoreMarker';
 const LISTED_MS_MAX = 120_000;
 /** gRPC status code. */
@@ -42,7 +42,7 @@ export interface PauseOutcome extends PausedWork {
 export async function pauseWork(client: Client, startedAtMs: number): Promise<PauseOutcome> {
   const unpausable: string[] = [];
   const seen = new Set<string>();
-  // The server can have been starting a child or a scheduled run, so repeat until nothing new appears.
+  // The server may have been starting a child workflow or a scheduled run, so repeat until nothing new appears.
   for (let known = -1; known < seen.size; ) {
     known = seen.size;
     await untilListsAreCurrent(client);
@@ -81,7 +81,7 @@ async function pauseSchedule(client: Client, scheduleId: string): Promise<void> 
   if (!schedule.state?.paused) schedule.state = { ...schedule.state, paused: true, notes: PAUSE_REASON };
   const action = schedule.action?.startWorkflow;
   const document = action?.workflowType?.name === BACKUP_WORKFLOW ? action.input?.payloads?.[0] : undefined;
-  // Only a person may let the copy take over the original's backups.
+  // Drop `takeOver` from a backup schedule: only a person may let the restored copy claim the original's backup store.
   if (document) document.data = Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(document.data!).toString()), takeOver: undefined }));
   await workflowService.deleteSchedule({ namespace, scheduleId });
   await workflowService.createSchedule({ namespace, scheduleId, schedule, memo, searchAttributes, requestId: randomUUID() });

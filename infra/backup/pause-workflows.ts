@@ -1,5 +1,5 @@
 /**
- * Pauses workflows on a server that has no workers.
+ * Pauses the workflows of a restored Temporal server, which has no workers yet.
  *
  * If a workflow task is scheduled but not started, Temporal's pause fails that task. The SDK cannot replay such a history, so the workflow would
  * never run again. A started task does no harm, and no second task can be scheduled while it runs. So each workflow gets a signal, which schedules a
@@ -13,7 +13,7 @@ import { hasEnded, runStatus } from '../temporal/running-workflows.ts';
 
 /** A signal that no workflow handles. */
 const SIGNAL = 'feitianRestored';
-/** A poll waits for a minute. A task that one of the original's workers had started is redelivered within two minutes. */
+/** A poll waits for a minute. A task that a worker of the backed-up cluster had started is redelivered within two minutes. */
 const EMPTY_POLLS_MAX = 3;
 const POLL_MS_MAX = 70_000;
 

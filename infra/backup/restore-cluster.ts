@@ -1,11 +1,12 @@
 /**
- * Creates a cluster's directory from a backup, ready for `feitian up`. Every file is verified against its checksum while it is read.
+ * Creates a cluster's directory from a backup, ready for `feitian up`. Every file is verified against its checksum while it is read. A backup's id is
+ * called `set`, and its manifest lists its contents.
  *
  * Each finished step is recorded. An interrupted restore repeats its current step and continues from there. Until everything is done, `feitian up`
  * refuses the directory.
  *
  * The new cluster is independent of the original's processes: Nuwa is a new group with its own ports, and its fencing tokens are higher than all old
- * ones. Its schedules and workflows are paused, because the original may still run them.
+ * ones. Its schedules and workflows are paused, because the original may still run them. So is the expiry of objects and items (`expiryPaused`).
  */
 
 import { existsSync } from 'node:fs';
@@ -40,13 +41,13 @@ import { withScratchTemporal } from './scratch-temporal.ts';
 import { writeStored } from './write-stored.ts';
 
 export interface RestoreOptions {
-  /** The store of the backups; see `openStore`. */
+  /** Location of the backup store. */
   from: string;
-  /** @default the newest finished backup */
+  /** Id of the backup. @default the newest finished backup */
   set?: string | undefined;
   /** Directory of the new cluster; empty or missing. */
   dir: string;
-  /** Restore the database from its WAL archive to this point in time, and everything else from the newest earlier backup. */
+  /** Target time: restore the database from its WAL archive to this point, and everything else from the newest earlier backup. */
   moment?: number | 'latest' | undefined;
   /** Use this Postgres instead of the cluster's own. `feitian up` also needs it, in FEITIAN_DATABASE_URL. */
   databaseUrl?: string | undefined;
@@ -69,7 +70,6 @@ export interface RestoreContext
   extends Pick<RestoreOptions, 'dir' | 'databaseUrl' | 'checkTables' | 'skipDamaged' | 'moment' | 'onChunks'> {
   store: BackupStore;
   manifest: Manifest;
-  /** Directory for temporary files. */
   scratch: string;
 }
 
@@ -114,7 +114,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
     writePrivateFile(stateFile, JSON.stringify(state));
     onStep?.({ name, ms: Math.round(performance.now() - startedMs), detail });
   }
-  // The new cluster may run next to the original, so it gets a new storage id.
+  // The next start accepts all restored data as it is, and gives it a new storage id, because the copy may run next to the original.
   acceptParts(layoutOf(dir));
   const paused: PauseOutcome | undefined = await readFile(join(scratch, PAUSED), 'utf8').then(JSON.parse, () => undefined);
   const usesWorkflowPause = paused !== undefined && paused.workflows.length > 0;
@@ -139,7 +139,7 @@ export async function chooseSet(store: BackupStore, set: string | undefined, bef
   );
 }
 
-/** The finished steps of an interrupted restore. Errors: BadConfig, if the directory has anything else in it. */
+/** The finished steps of an interrupted restore of the backup `backupId`. Errors: BadConfig, if the directory has anything else in it. */
 async function doneSteps(dir: string, stateFile: string, set: string): Promise<string[]> {
   const all = await contentsOf(dir).catch((error: Error) => {
     throw new ClusterError('BadConfig', `${dir} cannot be used: ${error.message}`, { cause: error });

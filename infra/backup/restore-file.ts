@@ -1,4 +1,4 @@
-/** Restores one file from a backup. Needs no cluster, because the saved tables say which chunks the file has. */
+/** Restores one Pangu file from a backup. Needs no cluster: the dumped tables list the file's chunks. `manifest.set` is the backup's id. */
 import { open, rm } from 'node:fs/promises';
 import { gunzipped, readLines, readStored } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
@@ -39,7 +39,7 @@ export async function restoreFile(store: BackupStore, manifest: Manifest, path: 
       }
       end = Math.max(end, position);
     }
-    // A file of kind `random` may end with a range that was never written.
+    // A random-access file may end with a range that was never written.
     const length = inode.state === 'closed' ? Number(inode.size) : end;
     await file.truncate(length);
     await file.sync();
@@ -70,10 +70,10 @@ async function findInode(store: BackupStore, table: TableDump, path: string): Pr
   return at;
 }
 
-/** Reads the rows of a saved table without a database. */
+/** A row of a dumped table, with each value as text. */
 export type SavedRow<Column extends string> = Record<Column, string | null>;
 
-/** Each row, reduced to these columns. Errors: Damaged, after the last row at the latest. */
+/** Reads the `wanted` columns of a dumped table, without a database. Errors: Damaged, after the last row at the latest. */
 export async function* readRows<Column extends string>(
   store: BackupStore,
   { columns, file }: TableDump,

@@ -1,4 +1,7 @@
-/** Writes the file chunks to the disks of the nodes that the restored tables name, before any chunk server starts. */
+/**
+ * The last step of a restore: writes the backup's chunks to the disks of the nodes, before any chunk server starts. First it adapts the restored
+ * tables: it closes open files, and replaces the disks of ECS guests with the clones that the backup (id `manifest.set`) made of them.
+ */
 
 import { sql } from 'drizzle-orm';
 import { BackupError, readLines } from '../../services/backup/client.ts';
@@ -55,7 +58,10 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
   });
 }
 
-/** Drops the original's queued notifications, which it sends itself, and resolves its alerts, which must not start remedies in the copy. */
+/**
+ * Drops the notifications (`messages`) queued by the backed-up cluster, which sends them itself, and resolves its alerts (`anomalies`), which must
+ * not start automatic repairs in the restored one.
+ */
 async function dropOriginalsAlerts(db: Queryable): Promise<void> {
   await db.execute(sql`delete from shennong.messages`);
   await db.execute(sql`update shennong.anomalies set state = 'resolved', ends_at = now(), updated_at = now() where state = 'firing'`);

@@ -1,4 +1,4 @@
-/** Creates the files for one server of a new Nuwa group from a snapshot. */
+/** Creates the files for one server of a new Nuwa group from a snapshot, for the restore of Nuwa or of a whole cluster. */
 import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { messageOf } from '../../services/base/errors.ts';
 import { type Logger, silentLogger } from '../../services/base/log.ts';
@@ -9,10 +9,10 @@ import type { LoadedSnapshot } from '../../services/nuwa/log/port.ts';
 import type { Restore } from '../../services/nuwa/log/restore.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
-/** The functions that write and read a server's files. */
+/** The functions that write and read a Nuwa server's files. */
 export interface NuwaFiles {
   restoreFiles(restore: Restore, log: Logger): Promise<LoadedSnapshot>;
-  /** Log position of a snapshot file. */
+  /** Index and term of the last log entry that a snapshot file covers. */
   snapshotMark(path: string): Promise<Pick<SnapshotMark, 'index' | 'term'>>;
 }
 

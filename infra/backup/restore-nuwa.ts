@@ -12,7 +12,7 @@ import type { RestoreContext } from './restore-cluster.ts';
 import { restoreServer } from './restore-nuwa-server.ts';
 import { writeStored } from './write-stored.ts';
 
-/** Makes the files of a new Nuwa group with as many servers as before. It gets new ports, so that it never talks to the old group. */
+/** A step of a cluster's restore: makes the files of a new Nuwa group of the old size. New ports keep it from talking to the old group. */
 export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const layout = layoutOf(dir);
   const known = await readNuwaServers(layout.nuwaFile);

@@ -2,7 +2,7 @@
  * What a restore records in a cluster's directory.
  *
  *     restoring/          exists until the restore has finished; `feitian up` refuses the directory
- *     restored.json       which backup the cluster was restored from, and whether expiry is still paused
+ *     restored.json       the id (`set`) and store (`from`) of the backup, and whether the deletion of expired data is still paused
  */
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Saves a snapshot of a running group: downloads it to a temporary file, checks it, and renames it. */
+/** Saves a snapshot of a running Nuwa group: downloads it to a temporary file, checks it, and renames it. */
 import { rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
@@ -8,7 +8,7 @@ import { syncDir, writePieces } from '../../services/nuwa/log/files.ts';
 import { checkSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
-/** A snapshot of a million nodes takes seconds, or longer on a busy disk. */
+/** How long the server may take to make the snapshot. A tree of a million entries takes seconds, or longer on a busy disk. */
 const MAKE_MS_MAX = 10 * 60_000;
 const PIECE_MS_MAX = 60_000;
 /**

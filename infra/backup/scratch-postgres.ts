@@ -1,4 +1,4 @@
-/** Starts the Postgres of a stopped cluster for as long as this process needs it. */
+/** Starts the Postgres of a stopped cluster temporarily, for the steps of a restore that need it. */
 import { join } from 'node:path';
 import { freePort } from '../cluster/ports.ts';
 import { awaitPostgres, postgresUrl, preparePostgres } from '../cluster/postgres.ts';

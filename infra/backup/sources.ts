@@ -1,4 +1,7 @@
-/** Where a worker gets the parts of a backup: the database, the Nuwa servers, and the launcher of its cluster. */
+/**
+ * Gives the backup activities of a worker the functions that save each part of a cluster: Postgres, Temporal, Nuwa and the configuration. A part that
+ * cannot be saved from here is recorded as `LeftOut`, with the reason.
+ */
 import { createReadStream } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -25,9 +28,7 @@ export interface SourceOptions {
   dir: string | undefined;
   databaseUrl: string | undefined;
   kuafu: KuafuClient;
-  /** Addresses of Nuwa's servers. */
   nuwa: readonly string[];
-  /** Directory for temporary files. */
   scratch: string;
 }
 

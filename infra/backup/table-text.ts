@@ -31,7 +31,7 @@ export class RowCounter {
   }
 }
 
-/** Passes the text of a table through and counts its rows. Pieces can end anywhere in a row. */
+/** Passes the text of a table through and counts its rows. A buffer can end anywhere in a row. */
 export async function* countRows(pieces: AsyncIterable<Uint8Array>, counter: RowCounter): AsyncIterable<Uint8Array> {
   let rest: Uint8Array = Buffer.alloc(0);
   for await (const piece of pieces) {

@@ -1,6 +1,6 @@
 /**
- * Tests a backup: restores it into a temporary cluster and compares the result with what was saved: each table, each node of Nuwa, and each byte
- * of each file, read through the normal servers. Only storage runs there, no worker and no Tubo, so jobs in the backup do not continue.
+ * Tests a backup: restores it into a temporary cluster and compares the result with what was saved: each table, each entry of Nuwa's tree, and each
+ * byte of each file. Only storage runs there, no worker and no Tubo, so jobs in the backup do not continue. `set` is the backup's id.
  */
 
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
@@ -39,7 +39,6 @@ export interface Verified {
   differences: string[];
 }
 
-/** Stop listing differences after this many. */
 const DIFFERENCES_MAX = 100;
 
 /** Servers in the environment belong to the original cluster and must not be used. */

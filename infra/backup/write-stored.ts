@@ -5,7 +5,7 @@ import type { StoredFile } from '../../services/backup/core/manifest.ts';
 
 type Content = AsyncIterable<Uint8Array>;
 
-/** Writes a stored file to a path, readable only by its owner, and syncs it. Errors: Damaged; then the file at the path is useless. */
+/** Copies a file from a backup store to `path`, readable only by its owner, and syncs it. Errors: Damaged; the copy is then useless. */
 export async function writeStored(
   store: BackupStore,
   file: StoredFile,

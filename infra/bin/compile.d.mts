@@ -1,4 +1,4 @@
-/** Path of the compiled `infra/cli/main.ts`; compiles it first if necessary. The runner is next to it. */
+/** Path of the compiled `infra/cli/main.ts`; compiles it first if necessary. The compiled runner process of containers is next to it. */
 export function compiledMain(): Promise<string>;
 /** Compiles a program below `test`. It starts three times as fast as through tsx. */
 export function compiledTestProgram(source: URL): Promise<string>;

@@ -47,10 +47,8 @@ const KEEP_MS = 7 * 24 * 3600 * 1000;
 const KEEP_CODE_MS = 3600 * 1000;
 
 /**
- * Child processes reuse their parent's build (FEITIAN_BUILD), which saves a `stat` of two thousand sources. A build of another installation is
- * ignored.
- *
- * @returns {Promise<string>} the path of the compiled `infra/cli/main.ts`; compiles it first if necessary
+ * The path of the compiled `infra/cli/main.ts`; compiles it first if necessary. Child processes reuse their parent's build (FEITIAN_BUILD), which
+ * saves a `stat` of two thousand sources. A build of another installation is ignored.
  */
 export async function compiledMain() {
   const given = process.env.FEITIAN_BUILD;
@@ -58,10 +56,7 @@ export async function compiledMain() {
   return join(await compiled(SOURCES, PROGRAMS), 'main.js');
 }
 
-/**
- * @param {URL} source a TypeScript program below `test`
- * @returns {Promise<string>} the path of the compiled program, for tests that start many processes
- */
+/** Compiles `source`, the URL of a TypeScript program below `test`, for tests that start many processes. @returns the compiled program's path */
 export async function compiledTestProgram(source) {
   const name = basename(fileURLToPath(source), '.ts');
   return join(await compiled([...SOURCES, 'test'], { [name]: relative(ROOT, fileURLToPath(source)) }), `${name}.js`);

@@ -12,7 +12,7 @@ const { Script } = require('node:vm');
 /** When the code cache is written. By then a process has run most of its startup code, and even a short-lived container process is still alive. */
 const SAVE_AFTER_MS = 1_000;
 
-/** Runs `<name>.code.js` of `directory`, a CommonJS module in its function. */
+/** Runs `<name>.code.js` of `directory`: a CommonJS module that is already wrapped in Node's module function. */
 module.exports = function start(directory, name) {
   const filename = join(directory, `${name}.code.js`);
   const cacheFile = join(directory, `${name}-${flagsHash()}.v8`);

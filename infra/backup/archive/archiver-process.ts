@@ -1,4 +1,4 @@
-/** Role name of the WAL archiver in a local cluster. */
+/** The archiver: a process of a local cluster that saves base backups and the WAL of its Postgres, for point-in-time recovery. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Archiver } from '../../../services/archive/archiver.ts';
@@ -15,7 +15,7 @@ export const ARCHIVER = 'archiver';
 
 const ENTRY = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 
-/** @returns a function that starts the archiver process; `undefined` if the cluster uses an external database */
+/** For the launcher. @returns a function that starts the archiver process; `undefined` if the cluster uses an external database */
 export function archiverStarter(
   { layout, shape, start }: StartContext,
   env: ProcessSpec['env'],
@@ -50,7 +50,7 @@ export async function runArchiver(env: Readonly<Record<string, string | undefine
     keepMs: () => settings.keepMs,
     ...(settings.series ? { series: settings.series } : {}),
     onSeries: (series) => {
-      // Archiving may have been switched off meanwhile.
+      // Saves the id of the WAL series (one unbroken run of WAL), to continue it after a restart, unless archiving is off by now.
       if (readArchiveSettings(clusterDir))
         writeArchiveSettings(clusterDir, { directory: settings.directory, keepMs: settings.keepMs, series });
     },

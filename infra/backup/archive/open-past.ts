@@ -1,6 +1,6 @@
 /**
- * Opens a temporary copy of a database as it was at a point in time, to be read while the original keeps running. The copy's Postgres has no TCP
- * port, only a socket in a directory private to its user. It exits with this process.
+ * For OTS's restores: opens a temporary copy of a database as it was at the point in time `moment`, while the original keeps running. `span` has the
+ * base backup and the WAL to replay. The copy's Postgres has only a socket in a private directory, and exits with this process.
  */
 import { mkdir, statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -27,7 +27,7 @@ export async function removeAbandonedCopies(directory: string): Promise<void> {
   for (const parent of [directory, await publicDirectory()]) await removeAbandonedScratch(parent);
 }
 
-/** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket. */
+/** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket, in a directory open to other users. */
 export async function openPast(directory: string, { span, moment, user, database, ...request }: OpenReplayRequest): Promise<OpenDatabase> {
   const closers = new Closers();
   const isFull = new AbortController();

@@ -6,10 +6,7 @@ const DATE = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.(\d{1,
 
 export const TARGET_TIME_EXAMPLES = '"2026-12-21 10:30", 2026-12-21T10:30:00Z, 10:30, "10 minutes ago" or latest';
 
-/**
- * A timestamp without a time zone is local time, and a time without a date is today.
- * @returns epoch milliseconds or 'latest'; `undefined` for invalid text, including dates that do not exist
- */
+/** Without a zone, the time is local; without a date, today. @returns epoch ms or 'latest'; `undefined` for invalid text or impossible dates */
 export function parseTargetTime(text: string, nowMs: number): number | 'latest' | undefined {
   const given = text.trim().toLowerCase();
   if (given === 'latest') return 'latest';

@@ -34,13 +34,13 @@ const SETTINGS = {
   archive_mode: 'off',
   // A logical replication subscription in the copy would consume changes meant for the original.
   max_logical_replication_workers: '0',
-  // Forces paginated reads of items to use the primary key index, whatever the statistics say.
+  // Forces paginated reads of OTS items to use the primary key index, whatever the statistics say.
   enable_seqscan: 'off',
   enable_bitmapscan: 'off',
   jit: 'off',
 };
 
-/** Resolves when the WAL is replayed. Errors: RecoveryFailed, or the signal's abort reason. */
+/** Starts Postgres on a temporary copy of a database (open-past.ts) and waits for its WAL replay. Errors: RecoveryFailed, or the abort reason. */
 export async function startPastPostgres(past: PastPostgresOptions, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
   const { bin, dataDir, sockets, runAs, user, database, signal } = past;
   // The original's configuration may refer to files and libraries that this host lacks.

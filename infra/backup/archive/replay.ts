@@ -1,6 +1,6 @@
 /**
- * Runs a Postgres that replays the WAL over an unpacked base backup and then stops. It has no TCP port, only a socket in a directory private to its
- * user. So it needs no password, and the cluster's password can be set through it.
+ * Runs a Postgres that replays the WAL of `span` over its unpacked base backup, up to the target time `moment`, and then stops. It has no TCP port,
+ * only a socket in a directory private to its user. So it needs no password, and the cluster's password can be set through it.
  */
 import { chown, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -61,7 +61,7 @@ export function describeRestored({ lastTransactionMs }: PointInTimeResult): stri
   return `up to the transaction of ${formatTime(lastTransactionMs)}`;
 }
 
-/** Finds the base backup and WAL segments needed for the target time. Changes nothing. Errors: NoMoment, which lists the restorable times. */
+/** Finds the span (base backup and WAL segments) for the target time `moment`. Changes nothing. Errors: NoMoment, with the restorable times. */
 export async function planPointInTimeRestore({
   store,
   cluster,
@@ -99,7 +99,7 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
     const logs = join(clusterDir, 'logs');
     await mkdir(logs, { recursive: true, mode: 0o700 });
     const lastTransactionMs = await replay({ home, store, span, moment, log: join(logs, 'postgres-restore.log') });
-    // The database is now older than the other parts of the cluster. That is intended, so tell the next start to accept it.
+    // The database is now older than the data of Nuwa, Temporal and the disks. That is intended, so tell the next start to accept it.
     acceptParts(layoutOf(clusterDir), ['postgres']);
     await moveDataBack(restoring);
     await moveData(restoring, restored);
@@ -114,7 +114,7 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
   const before = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
   if (before) {
-    await moveDataBack(path); // after a crash, its data may be in another directory
+    await moveDataBack(path); // after a crash, `path` may be a link to data in another directory
     await moveData(path, before);
   }
   await moveData(restored, path);

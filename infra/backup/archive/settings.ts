@@ -1,4 +1,4 @@
-/** The WAL archiving settings in a cluster's directory. */
+/** `archive.json` in a local cluster's directory: whether and where the WAL of its Postgres is archived. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -13,7 +13,7 @@ const settingsSchema = z.object({
   directory: z.string(),
   /** Retention: how far back a point-in-time restore can go. */
   keepMs: z.number().positive(),
-  /** The WAL series that the archiver continues at its next start. If unset, it starts a new series. */
+  /** The WAL series (one unbroken run of WAL) that the archiver continues at its next start. If unset, it starts a new series. */
   series: z.string().optional(),
 });
 export type ArchiveSettings = z.output<typeof settingsSchema>;
@@ -44,7 +44,7 @@ export function writeArchiveSettings(clusterDir: string, settings: Omit<ArchiveS
 /** Postgres archives the current WAL segment at least this often, even if it is not full. Bounds the data lost with a disk. */
 const CLOSE_AFTER_S = 60;
 
-/** Additional Postgres settings for archiving. */
+/** The Postgres settings that turn WAL archiving on. */
 export const ARCHIVE_SETTINGS: Readonly<Record<string, string>> = {
   wal_level: 'replica',
   archive_mode: 'on',
@@ -52,6 +52,6 @@ export const ARCHIVE_SETTINGS: Readonly<Record<string, string>> = {
   archive_timeout: `${CLOSE_AFTER_S}s`,
 };
 
-/** Extra settings on the command line of Postgres. */
+/** Extra settings for the command line of this cluster's Postgres: none while archiving is off. */
 export const postgresSettings = (clusterDir: string): Readonly<Record<string, string>> =>
   readArchiveSettings(clusterDir) ? ARCHIVE_SETTINGS : {};

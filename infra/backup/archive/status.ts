@@ -1,4 +1,4 @@
-/** The archiver's status, for `feitian status` and `feitian archive`. */
+/** The status file of the WAL archiver process, which `feitian status` and `feitian archive` read. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ArchiveStatus, archiveStatusSchema } from '../../../services/archive/contract.ts';

@@ -1,4 +1,4 @@
-/** Turns archiving on and off for a running cluster. */
+/** Turns WAL archiving of the cluster's Postgres on and off. Runs in the launcher, for a request on its control socket. */
 import { rm } from 'node:fs/promises';
 import { MARKER, markerSchema } from '../../../services/archive/stored-series.ts';
 import { openStore, readJson, writeJson } from '../../../services/backup/client.ts';
