@@ -21,7 +21,7 @@ export const DAYU_AGENT_METRICS = {
     'number',
   ),
   memoryBytes: gauge('feitian_dayu_memory_bytes', 'Memory of the processes of each instance', 'application', 'service', 'number'),
-  /** `volume`: the volume set's number and the volume's name, such as `1/data`. */
+  /** `volume`: the number of the instance's set of volumes and the volume's name, such as `1/data`. */
   volumeCopyFailed: gauge(
     'feitian_dayu_volume_copy_failed',
     '1 if the last copy of the volume to Pangu failed, 0 if not',

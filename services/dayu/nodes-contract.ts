@@ -12,7 +12,7 @@ const userName = z.string().min(1).max(100).default('default');
 
 export const NODES_MAX = 64;
 
-/** The only argument of `dayuExpand`. */
+/** The input of `dayuExpand`. */
 export const expandSchema = z.strictObject({
   nodes: z
     .array(z.strictObject({ id: nodeName, rack: nodeName }))
@@ -91,7 +91,6 @@ export interface NodesProgress {
 /** Answer of the query `plan`; null until the plan is made. */
 export interface NodesPlan {
   nodes: { id: string; rack: string; replicas: number; bytes: number }[];
-  /** Number of nodes in the cluster afterwards. */
   nodesAfter: number;
   steps: string[];
 }

@@ -2,7 +2,6 @@ import { z } from 'zod';
 
 /** Autoscaling rules, and the load reports that the routers write for them. */
 
-/** The most instances that one role can have. */
 export const INSTANCES_MAX = 1_000;
 
 const common = {
@@ -29,7 +28,6 @@ export const scalingRuleSchema = z
   .refine(({ min, max }) => min <= max, { path: ['min'], message: 'must not be more than "max"' });
 export type ScalingRule = z.output<typeof scalingRuleSchema>;
 
-/** The rules of an application, by role. */
 export const scalingSchema = z.record(z.string(), scalingRuleSchema);
 export type Scaling = z.output<typeof scalingSchema>;
 

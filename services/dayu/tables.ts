@@ -18,7 +18,7 @@ import { type Descriptor, type Instances, type PlanFacts, ROLLOUT_STATES, type R
 import type { Sealed } from './data-contract.ts';
 
 /**
- * The database tables of Dayu's master. Invariants:
+ * The database tables of Dayu's master. A placement says which version of an application a node should run. Invariants:
  *
  * 1. Releases and versions of a configuration never change; new ones are added.
  * 2. Configuration versions of an application are consecutive. Version 0 has no values and no row; it exists from the first release on.
@@ -32,7 +32,6 @@ export const applications = dayu.table('applications', {
   name: text('name').primaryKey(),
   /** How many instances of each role the cluster should run. Null: as the release says. */
   scale: jsonb('scale').$type<Instances>(),
-  /** Autoscaling rules by role. */
   scaling: jsonb('scaling').$type<Record<string, unknown>>(),
   createdAt: time('created_at').notNull().defaultNow(),
 });
@@ -125,7 +124,7 @@ export const rollouts = dayu.table(
     state: text('state', { enum: ROLLOUT_STATES }).notNull(),
     reason: text('reason').notNull().default(''),
     document: json('document').$type<Rollout>().notNull(),
-    /** The facts for the plan. They are returned again if the same run calls `beginRollout` again. */
+    /** The planner's input. It is returned again if the same run calls `beginRollout` again. */
     facts: json('facts').$type<PlanFacts>().notNull(),
     startedAt: time('started_at').notNull().defaultNow(),
     endedAt: time('ended_at'),

@@ -19,8 +19,8 @@ export const READ_BYTES_MAX = 4 * 1024 * 1024;
 export const LIST_MAX = 1_000;
 
 /**
- * The resource that covers all keys with this prefix. Keys are not paths: if a key has a segment that is illegal in resource names, such as an empty
- * one, the segments before it are used.
+ * The resource name, for permission checks, that covers all keys with this prefix. Keys are not paths: if a key has a segment that is illegal in
+ * resource names, such as an empty one, the segments before it are used.
  */
 export const keyResource = (cluster: string, bucket: string, key: string): string => resourceOf('oss', cluster, bucket, ...segmentsOf(key));
 

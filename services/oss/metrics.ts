@@ -13,5 +13,5 @@ export const OSS = {
   almostFullAlert: 'BucketAlmostFull',
 } as const satisfies ServiceWithQuotas;
 
-/** Parts of an upload have the action `PutObject` too. */
+/** The metrics of OSS, named and described from the words above. Parts of an upload have the action `PutObject` too. */
 export const OSS_METRICS = { ...clientServiceMetrics(OSS), quotaShare: quotaShareMetric(OSS) };

@@ -1,4 +1,4 @@
-/** Derives the desired release of an application from the table of rollouts, so that it survives the loss of every placement. */
+/** Derives an application's desired release from the table of rollouts, so that it survives the loss of all placements (node assignments). */
 import { and, desc, eq, gte, inArray, like, not, or, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import { type Application, type Desired, NOT_REMOVED } from '../contract.ts';
@@ -17,7 +17,7 @@ const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflow
  */
 export async function desiredOf(db: Queryable, application: Application): Promise<Desired | undefined> {
   const { placements, releases, rollout } = application;
-  // RDS databases and ECS guests have their own records, and their workflows remove their placements.
+  // RDS databases and ECS guests (built-in roles) have their own records, and their workflows remove their placements.
   if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(({ builtIn }) => builtIn)) return undefined;
   const [last] = await db
     .select({
@@ -30,7 +30,7 @@ export async function desiredOf(db: Queryable, application: Application): Promis
     .orderBy(desc(rollouts.startedAt))
     .limit(1);
   if (last && !last.isRemoval) return { version: last.version, configuration: last.configuration };
-  // A first rollout that was aborted leaves its instances running.
+  // A first rollout that was aborted leaves its instances running. A placement is `settled` once they have been healthy.
   const kept = placements.find(({ settled }) => settled !== false);
   return kept && !isRemovalUnfinished(rollout) ? { version: kept.version, configuration: kept.configuration } : undefined;
 }

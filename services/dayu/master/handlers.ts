@@ -17,7 +17,7 @@ import { setDomains } from './ops/set-domains.ts';
 import { setScaling } from './ops/set-scaling.ts';
 import { split } from './ops/split.ts';
 
-/** The master's RPC handlers. `onChange` is called when an application may have become short of instances. */
+/** The RPC handlers of Dayu's master. Calls `onRule` when a scaling rule changes, and `onChange` when an application may lack instances. */
 export function masterHandlers(
   context: MasterContext,
   { onRule = () => {}, onChange = () => {} } = {},

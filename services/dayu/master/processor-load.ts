@@ -3,7 +3,7 @@ import type { Application, Instance } from '../contract.ts';
 /** Over shorter intervals, the granularity of CPU clock ticks would distort the load. */
 const MEASURE_MS_MIN = 1_500;
 
-/** Measures the CPU load of one role from the CPU times that the agents report for its instances. */
+/** Measures, for the autoscaler, the CPU load of an application's role from the CPU times that the nodes' agents report. */
 export class ProcessorLoad {
   readonly #instancesOn: (node: string) => Promise<Instance[]>;
   #last: { atMs: number; seconds: Map<string, number>; load: number | undefined } | undefined;

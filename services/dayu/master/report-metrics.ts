@@ -11,9 +11,8 @@ import { placements, rollouts } from '../tables.ts';
 type Samples = { labels: Record<string, string>; value: number }[];
 
 /**
- * Reads the metrics from the database each time they are scraped. While Postgres is down, these are missing and the other metrics of the process are still
- * reported.
- * @returns a function that stops reporting
+ * Exports the metrics of Dayu's master, read from the database at each scrape. While Postgres is down, these are missing and the process's other
+ * metrics are still reported. @returns a function that stops reporting
  */
 export function reportMetrics(from: { db: Database; clock: Clock; log: Logger; registry?: Registry }): () => void {
   const { db, clock, log, registry = processRegistry } = from;

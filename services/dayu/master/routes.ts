@@ -24,7 +24,6 @@ export class Routes {
     await this.#write(application, 'scaled', roles.length > 0 ? roles : undefined);
   }
 
-  /** The application's custom host names. */
   async domains(application: string): Promise<string[]> {
     return (await this.#read(application, 'domains')) ?? [];
   }

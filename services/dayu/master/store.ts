@@ -1,4 +1,4 @@
-/** Converts database rows to the types of the contract. Shared by several operations. */
+/** Reads applications, releases and placements (which version each node should run) from Postgres, for the operations of Dayu's master. */
 import { and, desc, eq, inArray, sql } from 'drizzle-orm';
 import type { Queryable } from '../../base/database.ts';
 import {
@@ -30,7 +30,6 @@ export function unknownVersion(application: string, version: string, known: read
   return new DayuError('UnknownVersion', message, { details: { versions } });
 }
 
-/** Newest first. */
 export async function releasesOf(db: Queryable, application: string): Promise<Release[]> {
   const rows = await db.select().from(releases).where(eq(releases.application, application)).orderBy(desc(releases.createdAt));
   return rows.map(toRelease);
@@ -112,7 +111,7 @@ export async function readApplication(db: Queryable, application: string): Promi
   };
 }
 
-/** The deployments for the given versions. The caller must make sure that they exist. */
+/** The deployments (release with configuration) for the given versions. The caller must make sure that they exist. */
 export async function deploymentsOf(
   db: Queryable,
   application: string,

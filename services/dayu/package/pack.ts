@@ -1,4 +1,4 @@
-/** Creates a package from a directory with a descriptor. */
+/** Creates a package, the archive that Dayu deploys, from a directory with a descriptor (`dayu.json`). */
 
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,6 @@ import { type FoundEntry, walk } from './walk.ts';
 
 export interface Packed {
   archive: Buffer;
-  /** SHA-256 of the archive, in hex. */
   digest: string;
   bytes: number;
   descriptor: Descriptor;

@@ -14,7 +14,7 @@ export interface ReadDescriptor {
   json?: Buffer;
 }
 
-/** Errors: InvalidDescriptor. */
+/** Reads and validates the descriptor (`dayu.json`) of a directory that is to be packed. Errors: InvalidDescriptor. */
 export async function readDescriptor(directory: string): Promise<ReadDescriptor> {
   const refuse = (why: string, cause: unknown): never => {
     throw refusal('InvalidDescriptor', directory, [{ path: '', message: `${DESCRIPTOR_FILE}${why}` }], cause);

@@ -7,7 +7,8 @@ export interface FoundEntry extends ArchiveEntry {
 }
 
 /**
- * Lists everything below a directory, sorted by name, each directory before its contents. Leaves out `.git`, and the data and keys of a cluster (`.feitian`).
+ * Lists the entries of a directory for a package, sorted by name, each directory before its contents. Leaves out `.git`, the cache of `node_modules`,
+ * and the data and keys of a cluster (`.feitian`).
  */
 export async function* walk(root: string, below = ''): AsyncGenerator<FoundEntry> {
   const names = (await readdir(join(root, below))).sort();

@@ -5,7 +5,7 @@ export interface SecretId {
   name: string;
 }
 
-/** Encrypts a secret, bound to its application and name. */
+/** Encrypts a secret variable, bound to its application and name. */
 export const seal = (key: Uint8Array, id: SecretId, text: string): string => base.seal(key, textOf(id), text);
 
 /** @returns undefined if the secret was encrypted with another key or for another application or name, or is damaged. */

@@ -4,7 +4,7 @@ import type { CallContext } from '../../kuafu/contract.ts';
 import type { ossService } from '../contract.ts';
 import type { ObjectStore } from '../store-contract.ts';
 
-/** Dependencies of the calls for administration. */
+/** Dependencies of the RPC calls that administer buckets and access keys. */
 export interface AdminContext extends KeysContext {
   readonly store: Pick<ObjectStore, 'createBucket' | 'removeBucket' | 'changeBucket' | 'uploads'>;
 }

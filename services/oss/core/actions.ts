@@ -1,6 +1,6 @@
 import { matchesWildcards } from './wildcards.ts';
 
-/** The actions that policies can name, without `s3:`. Actions on objects apply to the keys of a bucket, all others to the bucket itself. */
+/** The S3 actions that bucket policies can name, without `s3:`. Object actions apply to a bucket's keys, all others to the bucket itself. */
 const OBJECT_ACTIONS = [
   'AbortMultipartUpload',
   'BypassGovernanceRetention',
@@ -72,7 +72,7 @@ export function targetOfPattern(pattern: string): 'any' | 'object' | 'bucket' | 
   return OBJECT_ACTIONS.some(covers) ? 'object' : BUCKET_ACTIONS.some(covers) ? 'bucket' : undefined;
 }
 
-/** The operation that a capability must allow for an S3 action. */
+/** The operation that an access key's rights (capabilities) must allow for an S3 action. */
 export function operationOf(action: string): 'read' | 'write' | 'admin' {
   if (action === 's3:BypassGovernanceRetention') return 'admin';
   if (isObjectAction(action)) return /^s3:(Get|List)/.test(action) ? 'read' : 'write';

@@ -8,7 +8,7 @@ interface Call {
   readonly isCopy: boolean;
 }
 
-/** Refuses calls that need a signature, whatever the bucket allows to everyone. */
+/** Refuses an unsigned S3 request if the operation needs a signature, whatever the bucket allows to everyone. */
 export function checkAnonymousCall({ method, bucket, key, query, isCopy }: Call): void {
   if (bucket === undefined || (method === 'POST' && query.has('delete'))) throw new S3Error('AccessDenied');
   if (query.has('ownershipControls'))

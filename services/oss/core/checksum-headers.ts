@@ -9,7 +9,6 @@ export interface ExpectedChecksum {
   readonly value?: string;
 }
 
-/** Each algorithm with the length of its checksum in bytes. */
 const CHECKSUM_BYTES: Readonly<Record<ChecksumAlgorithm, number>> = {
   CRC32: 4,
   CRC32C: 4,
@@ -52,7 +51,7 @@ export function base64Bytes(text: string): number | undefined {
 
 export const isChecksum = (algorithm: ChecksumAlgorithm, value: string): boolean => base64Bytes(value) === CHECKSUM_BYTES[algorithm];
 
-/** The checksum that a client announces for the body. It may name one algorithm, in up to three headers. */
+/** The checksum that an S3 client announces for the request body. It may name one algorithm, in up to three headers. */
 export function parseChecksumHeaders(headers: Headers): ExpectedChecksum | undefined {
   const named = algorithmOfSdk(headers);
   const given = givenChecksum(headers);

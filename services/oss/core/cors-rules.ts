@@ -16,7 +16,7 @@ export const CORS_METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
 const RULES_MAX = 100;
 export const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 
-/** Errors: MalformedXML, InvalidRequest. */
+/** Parses the XML of PutBucketCors. Errors: MalformedXML, InvalidRequest. */
 export function parseCorsRules(configuration: XmlElement): CorsRule[] {
   const rules = childrenOf(configuration, 'CORSRule');
   if (rules.length === 0 || rules.length > RULES_MAX) throw new S3Error('MalformedXML');

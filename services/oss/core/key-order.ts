@@ -1,4 +1,4 @@
-/** Range bounds for listings, which are sorted by the UTF-8 bytes of keys. */
+/** Range bounds for S3 listings, which are sorted by the UTF-8 bytes of object keys. */
 
 /** Exclusive upper bound of the keys with this prefix; undefined for the empty prefix. UTF-8 has no byte 255, so nothing overflows. */
 export function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
@@ -8,7 +8,6 @@ export function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
   return next;
 }
 
-/** The first key after this one. */
 export function afterKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);

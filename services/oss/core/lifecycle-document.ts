@@ -8,6 +8,7 @@ const DAY_MS = 86_400_000;
 
 type Draft = { -readonly [K in keyof LifecycleRule]: LifecycleRule[K] };
 
+/** Parses the XML of S3's PutBucketLifecycleConfiguration. `lifecycleRuleXml` writes a rule back. */
 export function parseLifecycle(document: XmlElement): LifecycleRule[] {
   const rules = childrenOf(document, 'Rule');
   if (rules.length === 0 || rules.length > RULES_MAX) throw new S3Error('MalformedXML');

@@ -33,7 +33,7 @@ export interface Expired {
   readonly how: 'hide' | 'remove';
 }
 
-/** @param versions all versions of one key, the newest first */
+/** The versions that the rules expire now. @param versions all versions of one key, the newest first */
 export function expired(rules: readonly LifecycleRule[], versions: readonly ObjectVersion[], nowMs: number): Expired[] {
   const found = new Map<ObjectVersion, Expired>();
   for (const rule of rules) {

@@ -32,7 +32,7 @@ function parseGrantee(text: string): string {
   return name === EVERYONE_URI ? EVERYONE : name;
 }
 
-/** Errors: MalformedACLError, InvalidArgument. */
+/** Parses the XML of PutBucketAcl. Errors: MalformedACLError, InvalidArgument. */
 export function parseAclDocument(document: XmlElement, owner: string): Grant[] {
   const named = textOf(childOf(document, 'Owner'), 'ID');
   const grants = childrenOf(childOf(document, 'AccessControlList'), 'Grant').map(parseGrant);

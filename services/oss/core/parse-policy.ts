@@ -10,7 +10,7 @@ const ARN = 'arn:aws:s3:::';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Errors: MalformedPolicy. */
+/** Parses and validates the JSON of an S3 bucket policy. Errors: MalformedPolicy. */
 export function parsePolicy(text: string): Policy {
   if (!text.startsWith('{')) throw malformed("Policies must be valid JSON and the first byte must be '{'");
   const { Version, Statement } = parseJson(text);

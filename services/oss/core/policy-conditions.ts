@@ -10,7 +10,7 @@ export interface Condition {
   readonly values: readonly string[];
 }
 
-/** The value of a condition key for the current request; undefined if the request has none. */
+/** Looks up a condition key, such as `aws:sourceip`, for the current request; undefined if the request has no value for it. */
 export type Facts = (key: string) => string | undefined;
 
 type Compare = (wanted: string, actual: string) => boolean;
@@ -48,7 +48,6 @@ const COMPARISONS: ReadonlyMap<string, Compare> = new Map<string, Compare>([
   ['IpAddress', isAddressIn],
 ]);
 
-/** Negated operators, each mapped to the operator that it negates. */
 const OPPOSITES: ReadonlyMap<string, string> = new Map([
   ['StringNotEquals', 'StringEquals'],
   ['StringNotEqualsIgnoreCase', 'StringEqualsIgnoreCase'],
@@ -68,7 +67,7 @@ function isAddressIn(wanted: string, actual: string): boolean {
   return range !== undefined && address !== undefined && isInRange(range, address);
 }
 
-/** A request has at most one value per key. It must match one of the condition's values, or none if the operator is negated. */
+/** Evaluates a condition. The request's one value for the key must match one of its values, or none if the operator is negated. */
 export function holds({ operator, ifExists, key, values }: Condition, facts: Facts): boolean {
   const actual = facts(key);
   if (operator === 'Null') return values.some((value) => value.toLowerCase() === String(actual === undefined));

@@ -5,7 +5,6 @@ export class S3Error extends Error {
   override readonly name = 'S3Error';
   readonly code: ErrorCode;
   readonly details: Readonly<Record<string, string>>;
-  /** Additional response headers. */
   readonly headers: Readonly<Record<string, string>>;
 
   constructor(code: ErrorCode, message?: string, details: Record<string, string> = {}, headers: Record<string, string> = {}) {

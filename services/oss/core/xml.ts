@@ -27,7 +27,6 @@ export const xmlDocument = (root: string, ...content: readonly string[]): string
 export const xmlText = (name: string, text: string | number | boolean | undefined): string =>
   text === undefined ? '' : `<${name}>${typeof text === 'string' ? escapeXml(text) : text}</${name}>`;
 
-/** An element with child elements. */
 export const xmlGroup = (name: string, ...content: readonly string[]): string => `<${name}>${content.join('')}</${name}>`;
 
 // Characters to escape. A carriage return would be read as a line feed. Other control characters are illegal in XML 1.0 in any form; S3 writes them

@@ -6,6 +6,7 @@ import type { OpenStore } from '../store/open-store.ts';
 
 const CODES = { NoSuchBucket: 'NoSuchBucket', BucketNotEmpty: 'ObjectExists', QuotaExceeded: 'QuotaExceeded' } as const;
 
+/** The RPC handlers through which jobs list and read objects, and publish their output files as objects. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
   list: ({ bucket, prefix, after }: Request<'list'>) =>
     explained(async () => {

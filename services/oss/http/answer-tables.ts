@@ -1,4 +1,4 @@
-/** Serves ODPS tables read-only to other engines: an Iceberg REST catalogue, and a virtual bucket with the files that it names. */
+/** Serves ODPS tables read-only to other SQL engines on the S3 port: an Iceberg REST catalogue, and a virtual bucket with the tables' files. */
 import type { Queryable } from '../../base/database.ts';
 import type { IcebergHandler } from '../../odps/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';

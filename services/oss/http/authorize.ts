@@ -17,8 +17,8 @@ type Request = Incoming & { readonly caller?: KeyHolder };
 const POLICY_ACTIONS = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBucketPolicy'];
 
 /**
- * Throws AccessDenied unless the caller may do the action. One of these is enough: a capability, ownership of the bucket, its policy, or its ACL. An
- * explicit Deny in the policy overrides them all, except that the bucket's administrators can always manage the policy itself.
+ * Throws AccessDenied unless the caller may do the S3 action. One of these is enough: a capability of its access key, ownership of the bucket, its
+ * policy, or its ACL. A Deny in the policy overrides all, except that the bucket's administrators can always manage the policy itself.
  */
 export function authorize(request: Request, cluster: string, action: string, bucket: Bucket, key?: string): void {
   const { caller } = request;

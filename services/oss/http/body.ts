@@ -6,7 +6,7 @@ import { createHasher, type Hasher } from './checksums.ts';
 import type { Body } from './request.ts';
 import { refuseSignature } from './signatures.ts';
 
-/** What the request headers declare about the body; it is verified while the body is read. */
+/** What the headers of an S3 request declare about its body; it is verified while the body is read. */
 export interface BodyOptions {
   readonly size?: number | undefined;
   /** In hex. */

@@ -5,7 +5,6 @@ import type { ChecksumAlgorithm } from '../store-contract.ts';
 
 export interface Hasher {
   update(bytes: Uint8Array): unknown;
-  /** Finalises the hash. */
   digest(): Buffer;
 }
 

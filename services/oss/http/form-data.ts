@@ -1,6 +1,6 @@
 import { S3Error } from '../core/s3-error.ts';
 
-/** A form that a browser sends as `multipart/form-data` (RFC 7578). */
+/** A form that a browser sends as `multipart/form-data` (RFC 7578), to upload an object. */
 export interface FormData {
   /** The fields before the file, with lowercase names. */
   readonly fields: Map<string, string>;
@@ -9,7 +9,6 @@ export interface FormData {
   readonly file: AsyncIterable<Buffer>;
 }
 
-/** Total size limit of all fields. */
 const FIELDS_BYTES_MAX = 64 * 1024;
 
 /** Errors: MalformedPOSTRequest, MaxMessageLengthExceeded, InvalidArgument. */
@@ -48,7 +47,6 @@ class DelimitedReader {
     this.#source = source[Symbol.asyncIterator]();
   }
 
-  /** The bytes before the delimiter, which is left out. */
   async readUntil(delimiter: Buffer): Promise<Buffer> {
     for (;;) {
       const end = this.#rest.indexOf(delimiter);

@@ -23,7 +23,7 @@ const parser = new XMLParser({
 /** A parsed element: its name maps to its content, and `:@` to its attributes. */
 type Node = Record<string, unknown>;
 
-/** @returns the root element. Documents that declare their own entities are refused. */
+/** Parses the XML body of an S3 request into its root element. Documents that declare their own entities are refused. */
 export function readXml(text: string): XmlElement {
   try {
     if (text.includes('<!DOCTYPE') || XMLValidator.validate(text) !== true) throw new S3Error('MalformedXML');

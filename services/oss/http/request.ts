@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { KeyHolder } from '../../access-keys/client.ts';
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 
-/** A request whose URL is parsed, but whose signature is not checked yet. */
+/** An S3 request whose URL is parsed, but whose signature is not checked yet. */
 export interface Incoming {
   readonly message: IncomingMessage;
   /** Request id, sent in `x-amz-request-id` and logged. */

@@ -6,7 +6,7 @@ import { xmlGroup, xmlText } from '../core/xml.ts';
 import type { S3Error } from '../error.ts';
 import type { S3Response } from '../ops/operation.ts';
 
-/** Writes a response. Rejects if the connection or the body stream breaks midway; the client then sees a truncated body. */
+/** Writes an S3 response. Rejects if the connection or the body stream breaks midway; the client then sees a truncated body. */
 export async function sendResponse(response: ServerResponse, id: string, { status = 200, headers = {}, body }: S3Response): Promise<void> {
   const sent = ['x-amz-request-id', id];
   for (const name in headers) if (headers[name] !== undefined) sent.push(name, headers[name]);

@@ -26,8 +26,8 @@ import { endIfDead, type RolloutRun } from './end-dead-rollout.ts';
 const HOLDERS_MAX = 8;
 
 /**
- * Locks the application for one workflow run and returns the facts for its plan. The whole rollout is checked before the lock is taken, so a refusal
- * changes nothing. Temporal is asked about the current lock holder outside the transaction, because that may be slow.
+ * Locks the application for one workflow run and returns the planner's input (`PlanFacts`). The rollout is checked before the lock is taken, so a
+ * refusal changes nothing. Temporal is asked about the current lock holder outside the transaction, because that may be slow.
  */
 export async function beginRollout(context: MasterContext, request: Request<'beginRollout'>): Promise<Reply<'beginRollout'>> {
   const { rollout, workflowId, runId } = request;

@@ -6,7 +6,7 @@ import { configurations, placementHistory, releases, rollouts } from '../../tabl
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication } from '../store.ts';
 
-/** Merges the newest `limit` entries of each kind, which always include the newest `limit` overall. */
+/** An application's history. Merges the newest `limit` entries of each kind, which always include the newest `limit` overall. */
 export async function history({ db }: MasterContext, { application, limit }: Request<'history'>): Promise<Reply<'history'>> {
   await assertApplication(db, application);
   const kinds = await Promise.all(

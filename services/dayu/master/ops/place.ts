@@ -8,8 +8,8 @@ import { assertApplication, unknownVersion } from '../store.ts';
 import { despiteDeadRollout } from './end-dead-rollout.ts';
 
 /**
- * Records which version a node should run, and why. Idempotent. While a rollout has locked the application, only its own run may do this. Otherwise any
- * workflow that changes nodes may, such as a shrink. Errors: UnknownApplication, UnknownVersion, RolloutInProgress.
+ * Stores a placement: which version a node should run, and why. Idempotent. While a rollout has locked the application, only its run may do this;
+ * otherwise any workflow may, such as a shrink. Errors: UnknownApplication, UnknownVersion, RolloutInProgress.
  */
 export function place(context: MasterContext, request: Request<'place'>): Promise<Reply<'place'>> {
   return despiteDeadRollout(context, request.application, () => record(context, request));
@@ -33,7 +33,7 @@ async function record({ db, log }: MasterContext, request: Request<'place'>): Pr
         .values({ application, node, ...values })
         .onConflictDoUpdate({ target: [placements.application, placements.node], set: values });
     }
-    // If only `settled` changes, add no entry to the history.
+    // If only `settled` (whether the instances have been healthy) changes, add no entry to the history.
     if (isRecorded(current, { ...request, settled: current?.settled ?? settled })) return true;
     await tx.insert(placementHistory).values({ application, node, version: version ?? null, configuration, why, workflowId, runId });
     return true;

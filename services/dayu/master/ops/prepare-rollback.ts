@@ -8,7 +8,7 @@ import { isStopped } from '../describe-application.ts';
 import { desiredOf, succeeded } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, readApplication, unknownVersion } from '../store.ts';
 
-/** Finds or stores the configuration for a rollback to a version. The newest configuration keeps its values. */
+/** Finds or stores the configuration (variables) for a rollback to a version. If it stores one, it also stores the newest again after it. */
 export async function prepareRollback({ db }: MasterContext, request: Request<'prepareRollback'>): Promise<Reply<'prepareRollback'>> {
   const { application, version, user } = request;
   return await inTransaction(db, async (tx) => {

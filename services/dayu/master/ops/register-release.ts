@@ -9,7 +9,8 @@ import type { MasterContext, Reply, Request } from '../context.ts';
 import { toRelease } from '../store.ts';
 
 /**
- * Creates the application with its first release. This checks only that the archive is completely in Pangu. Each node checks the contents when it unpacks it.
+ * Registers an uploaded package as a release; the first one creates the application. This checks only that the archive is completely in Pangu. Each
+ * node checks the contents when it unpacks it.
  */
 export async function registerRelease(context: MasterContext, request: Request<'registerRelease'>): Promise<Reply<'registerRelease'>> {
   const { digest, bytes } = request;
