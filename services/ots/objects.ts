@@ -1,4 +1,4 @@
-/** A frontend's client for object storage. It may read and write all objects, so operations must check their caller's rights first. */
+/** OTS's client for OSS, for exports and imports. It may read and write all objects, so operations must check their caller's rights first. */
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
 import { OSS_SERVICE } from '../oss/contract.ts';
 import { ossFilesService } from '../oss/files-contract.ts';

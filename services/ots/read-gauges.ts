@@ -9,7 +9,7 @@ import { findExpired } from './store/expire.ts';
 import { openTasks } from './store/tasks.ts';
 import { tasks } from './tables.ts';
 
-/** The gauges of metrics.ts that are read from the database. */
+/** The OTS gauges (metrics.ts) that are read from Postgres: items, bytes, indexes that are backfilling, overdue expiry, unfinished tasks. */
 export const TABLE_GAUGES = ['contents', 'bytes', 'unfilled', 'expiredAt', 'openTasks'] as const;
 export type TableGauges = Record<(typeof TABLE_GAUGES)[number], Sample[]>;
 

@@ -18,7 +18,7 @@ export interface FrontendMetrics {
   stop(): void;
 }
 
-/** Reports a frontend's metrics. Table gauges are read from the database at each scrape, and are missing while it is unavailable. */
+/** Reports an OTS server's metrics. Table gauges are read from the database at each scrape, and are missing while it is unavailable. */
 export function reportMetrics(store: Pick<Store, 'db'>, log: Logger, registry: Registry = processRegistry): FrontendMetrics {
   const metrics = createMetrics(OTS_METRICS, registry);
   /** The read in flight, shared by all gauges of a scrape, and by later scrapes while it hangs. */

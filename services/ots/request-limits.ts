@@ -7,7 +7,7 @@ import { limits } from './tables.ts';
 /** Cache TTL: a changed limit takes effect on every frontend within this time. */
 const CACHE_MS = 5_000;
 
-/** Rate limits by table and by access key. Each frontend counts separately. */
+/** Enforces the rate limits of tables and access keys, with token buckets. Each frontend (OTS server) counts separately. */
 export class RequestLimits {
   readonly #db: Queryable;
   readonly #clock: Pick<Clock, 'monotonicMs'>;

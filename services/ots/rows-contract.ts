@@ -3,7 +3,7 @@ import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, streamMethod } from '../kuafu/contract.ts';
 import { resourceOf } from '../kuafu/resource-contract.ts';
 
-/** The RPC service through which SQL queries read whole tables. The caller checks the rights of its user. */
+/** The RPC service through which SQL queries (ODPS) read whole OTS tables. The caller checks the rights of its user. */
 export class OtsRowsError extends FeitianError<'UnknownTable' | 'Interrupted'> {
   /** `Interrupted`: the database is unavailable, or the caller was too slow. A retry can succeed. */
   static readonly codes = ['UnknownTable', 'Interrupted'] as const;
@@ -20,8 +20,8 @@ const summarySchema = z.object({
 export type OtsTableSummary = z.output<typeof summarySchema>;
 
 /**
- * Whoever can read this key can derive every access key's secret, and so reach every table anyway. SQL already has this right, so its token needs no
- * new kind of resource, which older processes would reject during an upgrade. A right in Pangu would not do: users have those too.
+ * Callers must be able to read the key from which all access keys' secrets derive, which reaches every table anyway. SQL already has this right, so
+ * its token needs no new kind of resource, which older processes would reject during an upgrade. A right in Pangu would not do: users have those too.
  */
 const SERVICE_ACCESS = { operation: 'read', on: (_request: unknown, cluster: string) => resourceOf('zhongkui', cluster, 's3-key') };
 

@@ -1,4 +1,4 @@
-/** Streams whole tables to SQL queries. Each call is one transaction, which holds a connection for as long as its caller reads. */
+/** Streams whole OTS tables to SQL queries (ODPS). Each call is one transaction, which holds a connection for as long as its caller reads. */
 import { sql } from 'drizzle-orm';
 import { isDatabaseUnavailable, type Queryable } from '../base/database.ts';
 import { Slots } from '../base/slots.ts';

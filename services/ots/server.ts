@@ -27,7 +27,7 @@ import { otsWorkService } from './work-contract.ts';
 /** Interval of the background work. So an item stays about this long after its TTL. */
 const ROUND_MS = 60_000;
 
-/** Starts the role `ots`. All state is in Postgres, so any number of processes can run. */
+/** Starts the role `ots`: one frontend, which serves DynamoDB's protocol. All state is in Postgres, so any number of them can run. */
 export function startOts(
   config: RoleConfig,
   host: OtsHost,
@@ -78,7 +78,7 @@ export function startOts(
       replays,
     };
     const sweepAll = async (signal: AbortSignal): Promise<void> => {
-      // The cluster's own database may still have items of tables that were deleted before a switch.
+      // The cluster's own database may still have items of tables that were deleted before OTS switched to another database.
       for (const db of new Set([database.db, frontend.store.db])) await sweep(db, Date.now(), signal);
     };
     const rounds = { intervalMs: ROUND_MS, isPassing: isTransientFailure, clock: systemClock, log };

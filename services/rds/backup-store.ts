@@ -9,7 +9,7 @@ export function storeOf({ id, backups }: Backups, pangu: PanguClient): BackupSto
   return backups === undefined ? new PanguStore(pangu, `${BACKUPS_DIRECTORY}/${id}`) : openStore(addressBelow(backups, id));
 }
 
-/** The base backup and WAL to restore a point in time from. Errors give times in UTC, since the user may be elsewhere. Errors: NoMoment. */
+/** The span (base backup and WAL) to restore a point in time from. Messages use UTC, since the user may be elsewhere. Errors: NoMoment. */
 export async function findSpan(store: BackupStore, pointInTime: number | 'latest'): Promise<Span> {
   try {
     return spanFor(await readSeries(store), pointInTime, (ms) => new Date(ms).toISOString());

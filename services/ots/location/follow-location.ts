@@ -1,4 +1,7 @@
-/** Keeps a frontend connected to the database that stores the tables. While that is unreachable, every call fails with ServiceUnavailable. */
+/**
+ * Keeps a frontend (OTS server) connected to the location of the tables: the cluster's own database or one of RDS, as set in Nuwa. While that is
+ * unreachable, every call fails with ServiceUnavailable.
+ */
 import { systemClock } from '../../base/clock.ts';
 import { type Database, isDatabaseUnavailable } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
@@ -17,7 +20,7 @@ import { openItemsDatabase, openStore, type Store } from '../store/open-store.ts
 import { watchingFence } from './fence.ts';
 import { archiveOf, locate, readSetting } from './locate.ts';
 
-/** Poll interval while the tables are in RDS, whose record can change too. A changed setting or a fence triggers a poll at once. */
+/** Poll interval while the tables are in RDS, whose record can change too. A changed setting, or a fenced database, triggers a poll at once. */
 const RDS_POLL_MS = 2_000;
 const OWN_DATABASE_POLL_MS = 60_000;
 
@@ -25,7 +28,6 @@ export interface LocationServices {
   readonly cluster: string;
   readonly nuwa: NuwaClient;
   readonly host: Pick<OtsHost, 'ownArchive' | 'migrate'>;
-  /** The cluster's own database. */
   readonly own: { readonly db: Database; readonly url: string };
   readonly log: Logger;
   pangu(): Promise<PanguClient>;

@@ -10,7 +10,7 @@ import { isTransientFailure, type LocationFollower, type LocationServices } from
 import { readSetting } from './locate.ts';
 import { switchLocation } from './switch-location.ts';
 
-/** RPC handlers that report and switch the database that stores the tables. */
+/** RPC handlers behind `feitian ots use`: they report and switch the database (`own` or one of RDS) that stores the OTS tables. */
 export function locationHandlers(services: LocationServices, follower: LocationFollower): ServiceHandlers<typeof otsLocationService> {
   const { cluster, nuwa, own, log } = services;
   const status = async (): Promise<LocationStatus> => {

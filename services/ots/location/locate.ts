@@ -1,4 +1,4 @@
-/** Resolves the location setting in Nuwa to a database URL. Passwords are derived here, and never leave this process. */
+/** Reads the setting in Nuwa that says which database stores the OTS tables, and resolves it to a URL. Passwords never leave this process. */
 import { unless } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
@@ -10,7 +10,7 @@ import type { TableArchive } from '../restore/archive.ts';
 
 export interface Setting {
   readonly location: TablesLocation;
-  /** Version of the Nuwa node, if it exists. */
+  /** Version of the setting in Nuwa; absent if it was never written. */
   readonly version?: number;
 }
 
@@ -32,7 +32,7 @@ export interface Located {
   urlOf(user: string): string;
 }
 
-/** Errors: ResourceNotFoundException, ServiceUnavailable. */
+/** Finds the RDS database's record and credentials. Errors: ResourceNotFoundException, ServiceUnavailable. */
 export async function locate(nuwa: NuwaClient, { database: name, router }: RdsLocation): Promise<Located> {
   const record = await new Records(nuwa).find(name);
   if (!record) throw new OtsError('ResourceNotFoundException', `there is no database ${name}; see: feitian rds ls`);

@@ -1,6 +1,6 @@
 /**
- * Switches the tables' database, in this order: prepare the new one, fence the old one, write the setting, unfence the new one. So at most one of
- * them accepts new tables at any time. If a frontend dies midway, no table can be created until a user switches again, to either database.
+ * Switches the database that stores the OTS tables: prepare the new one, fence the old one (make it reject new tables), write the setting, unfence
+ * the new one. So at most one accepts new tables at any time. If this process dies midway, no table can be created until a user switches again.
  */
 
 import { Closers } from '../../base/closers.ts';
@@ -17,7 +17,7 @@ import { locate, readSetting, writeSetting } from './locate.ts';
 
 const isSame = (a: TablesLocation, b: TablesLocation): boolean => a?.database === b?.database;
 
-/** See `use` in location-contract.ts. */
+/** `force`: switch even if the current database was removed. For the errors, see `use` in location-contract.ts. */
 export async function switchLocation(services: LocationServices, wanted: TablesLocation, force: boolean): Promise<void> {
   const { nuwa, log } = services;
   const closers = new Closers();

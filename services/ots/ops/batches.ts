@@ -1,4 +1,4 @@
-/** `BatchGetItem` and `BatchWriteItem`. */
+/** DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. */
 import type { Item } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, writeCharges } from '../core/capacity.ts';
 import { checkIndexKeys, checkKey, checkKeyIn } from '../core/check-keys.ts';

@@ -1,4 +1,4 @@
-/** The context of an operation, and helpers that check the caller's rights and look up tables. */
+/** The context of one DynamoDB call (`Call`: the server's dependencies and the caller), and helpers that check rights and look up tables. */
 import { OtsError } from '../contract.ts';
 import { tableArn } from '../core/describe.ts';
 import { notFound } from '../core/errors.ts';
@@ -17,7 +17,6 @@ export interface Caller {
 }
 
 export interface Call extends Frontend {
-  /** Such as `GetItem`. */
   readonly action: string;
   readonly caller: Caller;
 }

@@ -1,4 +1,4 @@
-/** All calls of the protocol. */
+/** The table of all calls of DynamoDB's protocol, and the dispatcher that both HTTP and Kuafu requests go through. */
 import { isDatabaseUnavailable } from '../../base/database.ts';
 import { messageOf } from '../../base/errors.ts';
 import { OtsError } from '../contract.ts';

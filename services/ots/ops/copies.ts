@@ -1,4 +1,4 @@
-/** Helpers shared by the export and import calls. */
+/** Helpers shared by the calls that export and import tables. Each such *copy* is a task: a row in Postgres that a workflow then works off. */
 import { hash, randomUUID } from 'node:crypto';
 import { hasCode } from '../../base/errors.ts';
 import { keyResource } from '../../oss/files-contract.ts';
@@ -37,7 +37,7 @@ export const translateStorageError =
   };
 
 /**
- * Starts a task once per caller and `ClientToken`. The task id derives from the token, so the primary key settles concurrent calls.
+ * Starts a task once per caller and `ClientToken`. The task id derives from the token, so concurrent calls create only one row.
  * @param insert creates the task, unless its id exists
  */
 export async function startOnce<State extends CopyState>(

@@ -1,4 +1,4 @@
-/** The calls that export tables to object storage. work/export.ts does the work. */
+/** The calls that export tables to OSS. They only store a task and take a Postgres snapshot for it; a workflow then runs work/export.ts. */
 import { OtsError } from '../contract.ts';
 import { asDirectory, describeExport, type ExportState, summarizeExport } from '../core/copies/export.ts';
 import { exportedTable } from '../core/copies/exported-table.ts';

@@ -1,4 +1,4 @@
-/** The calls that import tables from object storage. work/import.ts does the work. */
+/** The calls that import tables from OSS. They check the source, and create the empty table and a task; a workflow then runs work/import.ts. */
 import { randomUUID } from 'node:crypto';
 import { json } from 'node:stream/consumers';
 import { z } from 'zod';

@@ -1,4 +1,4 @@
-/** Sets and lists rate limits. DynamoDB has no such calls, so they are served only through Kuafu. */
+/** Sets and lists the rate limits of OTS tables and access keys. DynamoDB has no such calls, so they are served only through Kuafu. */
 import { and, eq } from 'drizzle-orm';
 import type { Limit } from '../contract.ts';
 import { limits } from '../tables.ts';

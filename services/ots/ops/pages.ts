@@ -1,4 +1,4 @@
-/** `Query` and `Scan`. Both read a page from a range of storage keys (store/keys.ts). */
+/** DynamoDB's `Query` and `Scan`. Both read one page of items from a range of storage keys (store/keys.ts). */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { invalid } from '../core/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Point-in-time recovery. The database's archive covers all tables, so any can be restored, even a deleted one. Enabling recovery for a table only
- * checks that there is an archive, and changes what `DescribeContinuousBackups` reports.
+ * The calls for point-in-time recovery of tables. Their database's WAL archive covers all tables, so any can be restored, even a deleted one.
+ * Enabling recovery for a table only checks that there is an archive, and changes what `DescribeContinuousBackups` reports.
  */
 import { randomUUID } from 'node:crypto';
 import { BackupError } from '../../backup/client.ts';

@@ -29,7 +29,7 @@ async function streamFor(call: Call, arn: string): Promise<Stream> {
   return stream;
 }
 
-/** Tells a reader that it has missed trimmed records, or that records it has read were lost in a restore. */
+/** Tells a reader that it has missed trimmed (expired) records, or that records it has read were lost in a restore. */
 const lostPosition = ({ trimmed }: Stream, sequence: number): OtsError =>
   new OtsError(
     'TrimmedDataAccessException',

@@ -1,4 +1,4 @@
-/** The calls that create, describe, list, update and delete tables. */
+/** DynamoDB's calls that create, describe, list, update and delete tables. */
 import { randomUUID } from 'node:crypto';
 import { inTransaction } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';

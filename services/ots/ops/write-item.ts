@@ -1,4 +1,4 @@
-/** `PutItem`, `UpdateItem` and `DeleteItem`. */
+/** DynamoDB's calls `PutItem`, `UpdateItem` and `DeleteItem`. */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, writeCharges } from '../core/capacity.ts';
 import { asViolation } from '../core/errors.ts';

@@ -1,4 +1,7 @@
-/** The WAL archive of the tables' database, and the points in time that it can restore. */
+/**
+ * The WAL archive of the OTS tables' database, and the points in time that it can restore. A span is a base backup with the WAL after it; a series is
+ * a period of uninterrupted archiving.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { mergeSpans, readSeries, type Span, spanFor, spansOf } from '../../archive/client.ts';
@@ -8,7 +11,7 @@ import { openDatabase, rows } from '../../base/database.ts';
 
 export interface TableArchive {
   readonly store: BackupStore;
-  /** The name under which the database is archived. Other databases may share the store. */
+  /** The name under which the database is archived; others may share the store. `keepMs` is the retention period. */
   readonly cluster: string;
   readonly keepMs: number;
   /** A superuser's URL for the tables' database. */
@@ -67,7 +70,7 @@ export async function pinRestorePoint(archive: TableArchive, wanted: number | 'l
   return { ms, isLatest, series: span.series.id, base: span.base.id, lastSegment: span.segments.at(-1)!.file };
 }
 
-/** Errors: NoMoment. */
+/** The base backup and WAL files that a restore point has pinned. Errors: NoMoment. */
 export async function spanOf(archive: TableArchive, { ms, series, base, lastSegment }: RestorePoint): Promise<Span> {
   const span = spansOf(await seriesOf(archive)).find((each) => each.series.id === series && each.base.id === base);
   const count = (span?.segments.findIndex(({ file }) => file === lastSegment) ?? -1) + 1;

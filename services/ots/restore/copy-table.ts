@@ -24,7 +24,10 @@ async function sourceIn(past: Queryable, state: RestoreState): Promise<Table> {
   return source;
 }
 
-/** Copies items from the replayed database until the step's time is up, then opens the new table if it is complete. The cursor is the last key. */
+/**
+ * One step of a table restore: copies items from `past`, the database as replayed to the restore point, until the step's time is up. Opens the new
+ * table to clients once it is complete. The cursor is the last key.
+ */
 export async function copyTable(
   { store: { db }, log }: Frontend,
   { id, state, past }: { id: string; state: RestoreState; past: Queryable },

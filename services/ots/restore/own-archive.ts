@@ -5,7 +5,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { OtsHost } from '../host.ts';
 import type { TableArchive } from './archive.ts';
 
-/** The archive of the cluster's own database, if archiving is enabled. */
+/** The WAL archive of the cluster's own database, for restoring OTS tables. Undefined unless archiving is enabled. */
 export async function ownArchive(
   host: Pick<OtsHost, 'ownArchive'>,
   { cluster, url, db }: { cluster: string; url: string; db: Queryable },

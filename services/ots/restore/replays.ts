@@ -1,6 +1,6 @@
 /**
- * The temporary Postgres servers in which this frontend replays the archive, one per restore. A replay takes much longer than a step, so it runs in
- * the background. It is closed when its task ends, possibly on another frontend, or when no step has used it for a while.
+ * The temporary Postgres servers in which this frontend (OTS server) replays the WAL archive, one per table restore. A replay takes much longer than
+ * a step of the restore's workflow, so it runs in the background. It is closed when its task ends, or when no step has used it for a while.
  */
 import { sql } from 'drizzle-orm';
 import type { OpenDatabase, Queryable } from '../../base/database.ts';
@@ -29,7 +29,6 @@ export interface ReplayRequest {
 }
 
 export class Replays {
-  /** Unique id of this frontend. */
   readonly frontendId: string = newId('front');
   readonly #host: Pick<OtsHost, 'openReplay'>;
   readonly #log: Logger;

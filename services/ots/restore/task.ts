@@ -3,13 +3,13 @@ import type { Work } from '../work/work.ts';
 import { OtsWorkError } from '../work-contract.ts';
 import type { RestorePoint } from './archive.ts';
 
-/** The state of a task of the kind `restore`. Its id is the `TableId` of the new table. */
+/** The stored state of a point-in-time restore of an OTS table. The task's id is the `TableId` of the new table. */
 export interface RestoreState {
   readonly source: string;
   readonly target: { readonly id: number; readonly name: string };
   readonly moment: RestorePoint;
   readonly overrides: Overrides;
-  /** Lease of the frontend that replays the archive. Other frontends skip the steps. This only saves work: all replays give the same items. */
+  /** Lease of the frontend (OTS server) that replays the archive; others skip the steps. It only saves work: all replays give the same items. */
   readonly holder?: { readonly front: string; readonly untilMs: number };
 }
 

@@ -3,7 +3,7 @@ import type { Queryable } from '../../base/database.ts';
 import { tasks } from '../tables.ts';
 import type { Task } from './tasks.ts';
 
-/** Thrown when a concurrent step has changed or ended the task since it was read. */
+/** Thrown when a concurrent step of a workflow has changed or ended the task (an export or import) since it was read. */
 export class TaskConflict extends Error {
   override readonly name = 'TaskConflict';
 }

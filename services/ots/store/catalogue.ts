@@ -1,4 +1,4 @@
-/** Table definitions in Postgres. Frontends do not cache them, so a change takes effect everywhere at once. */
+/** OTS's table definitions in Postgres. Servers do not cache them, so a change takes effect everywhere at once. */
 import { eq, gt, type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { OtsError } from '../contract.ts';
@@ -41,7 +41,6 @@ export async function findTables(db: Queryable, names: readonly string[]): Promi
   return names.map((name) => byName.get(name));
 }
 
-/** Sorted by name. */
 export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
   const name = sql`${tables.name} collate "C"`;
   return (await db.select().from(tables).where(gt(name, after)).orderBy(name)).map(toTable);

@@ -1,4 +1,4 @@
-/** Writes the entries of secondary indexes, and the counters in `usage`. */
+/** Writes the entries of secondary indexes, and the counters of items and bytes in the Postgres table `ots.usage`. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';

@@ -1,4 +1,4 @@
-/** Removes items whose TTL has passed. */
+/** Finds and removes the OTS items whose TTL has passed, through a hidden index on their expiry time. */
 import type { Database, Queryable } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
 import { expiryIndex, type Table } from '../core/table.ts';
@@ -20,7 +20,7 @@ export async function findExpired(db: Queryable, table: Table, nowMs: number, li
   return (await readRange(db, { tableId: table.id, indexId: index.id, range, limit })).found;
 }
 
-/** @returns what was removed, or undefined if nothing was due */
+/** Removes up to `limit` expired items. @returns what was removed, or undefined if nothing was due */
 export async function expire(
   db: Database,
   table: Table,

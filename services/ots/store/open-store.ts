@@ -7,12 +7,12 @@ import type { ItemAddress } from './keys.ts';
 import { readItems } from './read.ts';
 import { UnknownOutcome, type Write, type Written, writeAll } from './write.ts';
 
-/** The tables in Postgres. Concurrent requests are batched, so they share statements and commits. */
+/** The OTS tables in Postgres. Concurrent requests are batched by `Gather`, so they share statements and commits. */
 export interface Store {
   readonly db: Database;
   findTable(name: string): Promise<Table | undefined>;
   readItem(address: ItemAddress): Promise<Item | undefined>;
-  /** Resolves when the change is durable. Errors: ResourceNotFoundException, and those of `decide`. */
+  /** Resolves when the change is durable. Errors: ResourceNotFoundException, and those of `write.decide`. */
   write(write: Write): Promise<Written>;
 }
 

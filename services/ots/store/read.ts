@@ -1,4 +1,4 @@
-/** Reads items in one statement, so it sees one snapshot, which includes every acknowledged write. */
+/** Reads OTS items from Postgres. Each read is one statement, so it sees one snapshot, which includes every acknowledged write. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';

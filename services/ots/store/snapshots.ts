@@ -1,6 +1,6 @@
 /**
- * Shares one Postgres snapshot between the steps of a task, on any frontend. One frontend exports it from an idle transaction, and each step imports
- * it. If that frontend or Postgres stops, the snapshot is lost.
+ * Shares one Postgres snapshot between the steps of a table export, which may run on any frontend (OTS server). One frontend exports the snapshot
+ * from an idle transaction, and each step imports it. If that frontend or Postgres stops, the snapshot is lost.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';

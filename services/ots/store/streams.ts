@@ -1,4 +1,4 @@
-/** Stores streams: the change records of a table, in commit order. */
+/** Stores DynamoDB streams: the change records of a table, in commit order. Records up to `trimmed` have expired and were removed. */
 import { and, eq, isNull, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { StreamRecord } from '../core/stream-record.ts';

@@ -1,4 +1,4 @@
-/** Garbage collection of expired tokens, old tasks and stream records, and deleted tables and indexes. Frontends may run it concurrently. */
+/** OTS's garbage collection: idempotency tokens, old tasks and stream records, deleted tables and indexes. Servers may run it concurrently. */
 import { and, eq, gt, isNotNull, lt, or, sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { RECORDS_KEPT_MS } from '../core/stream-record.ts';

@@ -18,7 +18,6 @@ import { addEntries, addUsage, type Entry, entryOf, removeEntries } from './entr
 import { type ItemAddress, idOf } from './keys.ts';
 import { appendRecords } from './streams.ts';
 
-/** Undefined if the item does not exist. */
 export type MaybeItem = Item | undefined;
 
 /** An atomic change of one or more items. */
@@ -27,7 +26,7 @@ export interface Write {
   readonly addresses: readonly ItemAddress[];
   /** Maps the current item at each address to the new one. May run more than once. Throw an OtsError to reject the write. */
   decide(before: readonly MaybeItem[], tables: readonly Table[]): readonly MaybeItem[];
-  /** See `StreamRecord`. */
+  /** Marks a removal by TTL in the stream record. */
   readonly isExpiry?: true;
 }
 

@@ -2,7 +2,7 @@ import { changeTable } from '../store/catalogue.ts';
 import { fillIndex } from '../store/fill-index.ts';
 import { ITEMS_AT_ONCE, type Work } from './work.ts';
 
-/** Backfills the new indexes of a table, one after the other. The cursor has the table id, the index id, and the key of the last item. */
+/** A workflow step that backfills a table's new indexes in turn, while `pace` has time. The cursor is `table id/index id/last item key`. */
 export const addIndex: Work = {
   async step({ store }, work, cursor, pace) {
     const table = await store.findTable(work.table!);

@@ -1,4 +1,7 @@
-/** A step of an export or import. Progress is in Postgres, so any frontend can retry it. The cursor is only what the workflow has counted. */
+/**
+ * The workflow step that exports and imports (*copies*) share. Progress is in Postgres, so any OTS server can retry a step. The cursor holds only the
+ * items and bytes that the workflow has counted. An obstacle is a message that says why the task has to wait.
+ */
 import { hasCode } from '../../base/errors.ts';
 import type { Pace } from '../../base/pace.ts';
 import type { CopyKind, CopyState } from '../core/copies/task.ts';

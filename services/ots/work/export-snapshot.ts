@@ -10,9 +10,9 @@ import { findTask } from '../store/tasks.ts';
 export const IDLE_MS_MAX = 10 * 60_000;
 
 /**
- * Holds a snapshot for an export, until the export has read all items, has ended or is idle. Errors: TableNotFoundException.
- * @param store saves the snapshot in the task
- * @returns false if this frontend holds too many snapshots
+ * Holds a Postgres snapshot for a table export, until that has read all items, has ended or is idle. Errors: TableNotFoundException.
+ * @param saveSnapshot saves the snapshot in the export's task
+ * @returns false if this server holds too many snapshots
  */
 export async function holdExportSnapshot(
   { store: { db }, nowMs, log }: Frontend,

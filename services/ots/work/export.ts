@@ -1,6 +1,6 @@
 /**
- * Exports a snapshot of a table. Each step adds a file to a private directory in Pangu, and the last step publishes all files as objects in one
- * transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one.
+ * Exports a Postgres snapshot of a table to OSS. Each step of the workflow adds a file to a private directory in Pangu, and the last publishes all
+ * files as objects in one transaction. If the snapshot is lost, the files are dropped and the export restarts with a new one.
  */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';

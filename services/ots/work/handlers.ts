@@ -23,7 +23,7 @@ function withoutItems(error: unknown): never {
   throw error instanceof DrizzleQueryError ? error.cause : error;
 }
 
-/** RPC handlers through which workflows run the steps of long-running work on tables. */
+/** RPC handlers through which workflows run long work on tables in steps. `Pace` limits a step's time and rate, and counts its items. */
 export function workHandlers(frontend: Frontend): ServiceHandlers<typeof otsWorkService> {
   return {
     async step({ kind, work, cursor, ...pacing }) {

@@ -1,6 +1,6 @@
 /**
- * Reads the files of an import from the task's position. A compressed file can only be read from its start, so a frontend caches its reader for the
- * next step. This is only an optimisation: a new or outdated reader skips the records that are done.
+ * Reads the files of a table import from the task's position. A compressed file can only be read from its start, so a server caches its reader for
+ * the workflow's next step. This is only an optimisation: a new or outdated reader skips the records that are done.
  */
 import { hasCode } from '../../base/errors.ts';
 import { type ImportState, type SourceFile, shortened } from '../core/copies/import.ts';

@@ -1,6 +1,6 @@
 /**
- * Fills a new table from objects, in key order. Each transaction writes some items and advances the task, so each record counts exactly once. An
- * invalid record is counted and skipped. An unreadable file fails the import, and the table is removed.
+ * Fills a new table from OSS objects, in key order. Each transaction writes some items and advances the task, so each record (a line or row) counts
+ * exactly once. An invalid record is counted and skipped. An unreadable file fails the import, and the table is removed.
  */
 import { inTransaction } from '../../base/database.ts';
 import { unless } from '../../base/errors.ts';

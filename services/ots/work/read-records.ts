@@ -1,4 +1,4 @@
-/** Splits a file's text into records. The split is deterministic, so a record count is a position in the file. */
+/** Splits an imported file into records: JSON lines or CSV rows. The split is deterministic, so a record count is a position in the file. */
 import { isUtf8 } from 'node:buffer';
 import { quantity } from '../../base/units.ts';
 import type { Item } from '../contract.ts';

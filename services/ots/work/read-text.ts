@@ -1,4 +1,4 @@
-/** Streams a file's text as UTF-8, whatever its compression. Only a few blocks are in memory. */
+/** Streams the text of a file that OTS imports, as UTF-8, whatever its compression. Only a few blocks are in memory. */
 import { messageOf } from '../../base/errors.ts';
 
 export type Blocks = AsyncIterable<Uint8Array>;

@@ -3,11 +3,11 @@ import type { WorkStep } from '../../base/stepped-state.ts';
 import type { Frontend } from '../frontend.ts';
 import type { OtsWork } from '../work-contract.ts';
 
-/** One kind of long-running work on a table, done in steps. */
+/** One kind of long-running work on an OTS table. A workflow calls `step` repeatedly, each time with the cursor from the last result. */
 export interface Work {
   /**
-   * Works while `pace` has time, and reports progress to it. May be called again with the same cursor, even concurrently on another frontend. Errors:
-   * WorkFailed; any other error is retried.
+   * Works until the time in `pace` is up, and reports progress to it. `obstacle` says why the work has to wait. May be called again with the same
+   * cursor, even concurrently on another server. Errors: WorkFailed; any other error is retried.
    */
   step(
     frontend: Frontend,
