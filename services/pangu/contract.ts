@@ -36,10 +36,9 @@ export const BLOCK_BYTES = 64 * 1024;
 export const REPLICAS_DEFAULT = 3;
 
 /**
- * What a file is used for; set when it is created.
- * `append`: one writer at a time appends, large pieces in a pipeline. Sealed chunks are immutable.
- * `log`: any number of writers append whole records at the same time; small, synced, with low latency.
- * `random`: one writer at a time writes at any offset and truncates; readers see the changes.
+ * What a file is used for; set when it is created. `append`: one writer at a time appends, large pieces in a pipeline. Sealed chunks are immutable.
+ * `log`: any number of writers append whole records at the same time; small, synced, with low latency. `random` (random-access): one writer at a time
+ * writes at any offset and truncates; readers see the changes.
  */
 export type { FileKind } from './core/states.ts';
 
@@ -63,9 +62,9 @@ export interface FileStat {
 }
 
 /**
- * The quota of a directory and its current usage, including all subdirectories. Bytes are file sizes; replicas do not count. A log, or a `random`
- * file that is open, counts with the size to which its writers may extend it without asking a master: up to twice its length, or 64 KiB, and
- * never more than a quarter of the remaining quota.
+ * The quota of a directory and its current usage, including all subdirectories. Bytes are file sizes; replicas do not count. A log, or an open
+ * random-access file, counts with the size to which its writers may extend it without asking a master: up to twice its length, or 64 KiB, and never
+ * more than a quarter of the remaining quota.
  */
 export interface Quota {
   path: string;
@@ -130,7 +129,7 @@ export interface WriteOptions {
    */
   minReplicas?: number;
   /**
-   * For a `random` file: writes fail with EIO instead of continuing on one chunk server while two or more others are down but not yet declared dead.
+   * For a random-access file: fail with EIO instead of writing to one chunk server while two or more others are down but not yet declared dead.
    * @default false
    */
   quorum?: boolean;
@@ -141,7 +140,7 @@ export interface WriteOptions {
 }
 
 export interface ReadOptions {
-  /** How long a read waits for servers that are down before it fails with EIO. A restart takes a few seconds. @default 8_000 */
+  /** Retry timeout: how long a read waits for servers that are down before it fails with EIO. A restart takes a few seconds. @default 8_000 */
   patienceMs?: number;
   /** Opens the path only if it still names this file (`FileStat.id`). Errors: ENOENT. */
   id?: string;
@@ -174,21 +173,17 @@ export interface PanguFile {
    * known end of a file that is being written, the end is looked up again.
    */
   read(position: number, length: number): Promise<Buffer>;
-  /** Appends. Resolves when the bytes are in the window; the caller may then reuse the buffer. */
+  /** Appends. Resolves when the bytes are buffered for sending; the caller may then reuse the buffer. */
   write(bytes: Uint8Array): Promise<void>;
   /**
-   * Writes at any offset of a `random` file. A gap between the old end and the offset reads as zeros. Resolves when all replicas have the bytes,
+   * Writes at any offset of a random-access file. A gap between the old end and the offset reads as zeros. Resolves when all replicas have the bytes,
    * on disk unless the file was opened with `sync: false`. Readers see the bytes at once, and the new length after `flush`, `sync` or `close`.
-   * Overlapping writes are applied in the order of the calls. Do not change `bytes` before the promise resolves.
-   * Errors: EBADF for other kinds.
+   * Overlapping writes are applied in the order of the calls. Do not change `bytes` before the promise resolves. Errors: EBADF for other kinds.
    */
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
-  /** Sets the length of a `random` file; added bytes are zeros. Errors: EBADF for other kinds. */
+  /** Sets the length of a random-access file; added bytes are zeros. Errors: EBADF for other kinds. */
   truncate(length: number): Promise<void>;
-  /**
-   * Frees the chunks of a `random` file that lie wholly within the range. They read as zeros; all other bytes and the length stay.
-   * Errors: EBADF for other kinds.
-   */
+  /** Frees the chunks of a random-access file that lie wholly within the range; they read as zeros. The length stays. Errors: EBADF for other kinds. */
   discard(position: number, length: number): Promise<void>;
   /**
    * Resolves when all live replicas have everything written so far, possibly only in memory. Readers that open the file or look up its end from
@@ -230,12 +225,10 @@ export interface Publication {
 export interface PanguClient {
   readonly cluster: string;
   /**
-   * `r`: read.
-   * `w`: write a new file. It replaces an existing file, but keeps its owner and attributes, when it is closed (ENOENT if its directory was
-   * removed meanwhile).
-   * `wx`: write a new file, EEXIST if it exists.
-   * `a`: append to a file, which is created if it does not exist. EBUSY while another writer has it open, EBADF if its kind is not `append`.
-   * `r+`: read and write at any offset of an existing `random` file. EBUSY as for `a`, EBADF for other kinds.
+   * `r`: read. `w`: write a new file. It replaces an existing file, but keeps its owner and attributes, when it is closed (ENOENT if its directory
+   * was removed meanwhile). `wx`: write a new file, EEXIST if it exists. `a`: append to a file, which is created if it does not exist. EBUSY while
+   * another writer has it open, EBADF if its kind is not `append`. `r+`: read and write at any offset of an existing random-access file. EBUSY as for
+   * `a`, EBADF for other kinds.
    */
   open(path: string, mode: 'r' | 'w' | 'wx' | 'a' | 'r+', options?: WriteOptions & ReadOptions): Promise<PanguFile>;
   /** Opens a log to append records; creates it if it does not exist. Errors: EBADF (a file of another kind), EISDIR. */
@@ -253,9 +246,9 @@ export interface PanguClient {
   readdir(path: string): AsyncIterable<FileStat>;
   mkdir(path: string, options?: { recursive?: boolean }): Promise<void>;
   /**
-   * Creates `to` with the bytes of a `random` file. The two share their chunks until one is written to. The clone appears whole or not at all.
-   * `from` is the path of a closed file, or the handle of its writer. Then the clone has the writes that were called before, and later ones wait.
-   * Errors: EEXIST, EBUSY (the file is being written), EBADF (another kind of file or handle), EDQUOT, EIO.
+   * Creates `to` with the bytes of a random-access file, copy-on-write. The clone appears whole or not at all. `from` is the path of a closed file,
+   * or the handle of its writer. Then the clone has the writes that were called before, and later ones wait. Errors: EEXIST, EBUSY (the file is being
+   * written), EBADF (another kind of file or handle), EDQUOT, EIO.
    */
   clone(from: string | PanguFile, to: string, options?: CloneOptions): Promise<FileStat>;
   /** Atomic. Replaces an existing file at `to`, or an empty directory when a directory is moved. */
@@ -288,9 +281,9 @@ export interface PanguClient {
   removeAttribute(path: string, name: string): Promise<void>;
   /**
    * Limits the files and bytes in a directory; `null` removes the limit. Operations that would exceed it fail with EDQUOT: `append` of a log,
-   * `pwrite` and `truncate` of a `random` file, and for other files `write`, `sync` or `close`, which report the failure of earlier writes. A file
-   * that is written in mode `w` counts once it becomes visible, so its `close` can fail too; the old file then stays. A `random` file that was open
-   * before the quota was set may grow for another half second; acknowledged bytes stay.
+   * `pwrite` and `truncate` of a random-access file, and for other files `write`, `sync` or `close`, which report the failure of earlier writes. A
+   * file that is written in mode `w` counts once it becomes visible, so its `close` can fail too; the old file then stays. A random-access file that
+   * was open before the quota was set may grow for another half second; acknowledged bytes stay.
    */
   setQuota(directory: string, quota: { files?: number; bytes?: number } | null): Promise<void>;
   /** The quotas that apply to a path, its own first. */

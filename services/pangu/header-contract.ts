@@ -22,8 +22,8 @@ export type ChunkHeader = z.infer<typeof chunkHeaderSchema>;
 
 export const headerMethods = {
   /**
-   * Reads the headers of chunk files on all disks, including quarantine, and does not move the files. Chunks that do not exist are omitted.
-   * `unreadable`: the header is damaged, or the chunk belongs to a random file, whose headers do not name the file.
+   * Reads the headers of chunk files on all disks, including quarantined ones, and does not move the files. Chunks that do not exist are omitted.
+   * `unreadable`: the header is damaged, or the chunk belongs to a random-access file, whose headers do not name the file.
    */
   headers: idempotentMethod({
     request: z.object({ node: nodeSchema, chunks: z.array(idSchema).max(HEADERS_MAX) }),

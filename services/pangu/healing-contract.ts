@@ -6,7 +6,7 @@ import { FSCK_KINDS } from './core/fsck.ts';
 import { healingSchema } from './core/healing.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
 
-/** Master methods for redundancy: the ledger of losses and repairs, current problems, and running repairs. Part of `masterService`. */
+/** Master methods for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. Part of `masterService`. */
 export const LEDGER_LIMIT_MAX = 5_000;
 export const FSCK_LIMIT_MAX = 10_000;
 
@@ -119,7 +119,7 @@ export const healingMethods = {
     response: z.object({ claim: claimSchema.optional() }),
     access: ADMIN,
   }),
-  /** The state of the control loop: missing servers, how much was under-replicated at the last check, and whether a repair workflow is needed. */
+  /** The state of the elected master's repair loop: missing servers, what was under-replicated at the last check, and whether a workflow is needed. */
   controlState: idempotentMethod({
     response: z.object({
       /** The master that runs the control loop, if there is one. */

@@ -14,7 +14,7 @@ import {
   ticketSchema,
 } from './contract-fields.ts';
 
-/** The methods for logs that chunk servers (`logChunkMethods`) and masters (`logMethods`) offer. */
+/** Methods of chunk servers (`logChunkMethods`) and masters (`logMethods`) for log files. A chunk's primary replica orders the writers' records. */
 
 /** Maximum size of the records in one call. Each append costs one disk sync, so records that arrive meanwhile are sent together. */
 export const LOG_CALL_BYTES_MAX = 1024 * 1024;

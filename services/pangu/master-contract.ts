@@ -55,7 +55,7 @@ export const locatedChunkSchema = z.object({
   offset: bytesSchema,
   length: bytesSchema,
   replicas: z.array(replicaSchema),
-  /** Ticket to read the chunk, if chunk servers require tickets. */
+  /** The master's signed permission to read the chunk, if chunk servers require one. */
   ticket: z.string().optional(),
   /** The chunk is being written and may be longer than `length` by now. Its servers know how much of it can be read (`chunkState`). */
   open: z.boolean().optional(),
@@ -118,7 +118,7 @@ export const masterService = defineService('pangu-master', {
     }),
     /** Works like `open`, by file id, so it still finds a file that was renamed. ENOENT if it was deleted permanently. */
     locate: idempotentMethod({
-      /** `settle`: a log's open chunk whose primary does not answer, so that the reader does not know the acknowledged length. */
+      /** `settle`: asks the master to fix the length of this open chunk of a log, because its primary, which alone knows it, does not answer. */
       request: z.object({ file: idSchema, near: nodeSchema.optional(), settle: idSchema.optional() }),
       /** `settled`: the lengths of the chunks include everything that was acknowledged until now. */
       response: z.object({ chunks: z.array(locatedChunkSchema), settled: z.boolean().optional() }),
@@ -158,10 +158,7 @@ export const masterService = defineService('pangu-master', {
       response: allocationSchema,
       access: BY_FILE_ID,
     }),
-    /**
-     * Records what was written. With `close` it also closes the file: chunks that were never recorded are deleted, and a hidden file appears at
-     * its path.
-     */
+    /** Records what was written. `close` also closes the file: unrecorded chunks are deleted, and a file written in mode `w` appears at its path. */
     commit: idempotentMethod({
       request: z.object({ file: idSchema, chunks: z.array(writtenChunkSchema), close: z.boolean(), epoch: leaseFields.epoch }),
       response: statSchema,
@@ -263,7 +260,7 @@ export const masterService = defineService('pangu-master', {
       response: copyOutcomeSchema,
       access: ADMIN,
     }),
-    /** Keys with which chunk servers verify tickets. Secret: for peers only. */
+    /** Keys with which chunk servers verify tickets. Secret: for masters and chunk servers only. */
     ticketKeys: idempotentMethod({
       response: z.object({ keys: z.array(z.object({ id: z.string(), secret: z.instanceof(Uint8Array) })) }),
       access: PEER,

@@ -3,11 +3,10 @@ import { formatPath, NAME_BYTES_MAX, PATH_BYTES_MAX, parsePath } from './path.ts
 import type { FileKind } from './states.ts';
 
 /**
- * Reconstructs files from chunk files that have no row in the database, when the database is lost or older than the disks. Each chunk file records
- * the file it belongs to (core/chunk-origin.ts), its offset there, and its length.
- *
+ * Reconstructs files from stray chunk files, which have no row in the database because it is lost or older than the disks. Each chunk file records
+ * its length and its origin: the file it belongs to, and its offset there (core/chunk-origin.ts).
  * A writer never sends different bytes for the same offset of a file. So if replicas of a chunk have different lengths, the shorter one is a prefix
- * of the longer one, and a chunk can be cut at any point. A broken chain leaves a chunk at the same offset as its replacement: the sealed one is
+ * of the longer one, and a chunk can be cut at any point. A failed write leaves a chunk at the same offset as its replacement: the sealed one is
  * used, otherwise the longest. A chunk ends where the next one begins. A range without a chunk is a gap. The original size of the file is unknown, so
  * it ends with the last chunk found.
  */

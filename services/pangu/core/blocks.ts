@@ -1,6 +1,6 @@
 import { BLOCK_BYTES } from '../contract.ts';
 
-/** The part of a range that is in one block of a chunk. */
+/** The part of a byte range that is in one block (the 64 KiB that one checksum covers) of a chunk. */
 export interface BlockPiece {
   block: number;
   /** Offset in the range. */

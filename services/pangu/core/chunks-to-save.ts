@@ -12,9 +12,8 @@ export interface ChunkToSave {
 }
 
 /**
- * Lists the chunks that a backup needs, as `ChunkToSave`s ordered by id. Run it in the transaction that reads the tables. Removed files and files
- * that are not yet at their path are omitted.
- * All chunks of a `random` file have the same length, so those of a closed file are cut at its end.
+ * SQL that lists the chunks that a backup needs, as `ChunkToSave`s. Run it in the transaction that dumps the tables. Removed files and those not yet
+ * at their path (`target`) are omitted. All chunks of a random-access file have the same length, so those of a closed file are cut at its end.
  */
 export const CHUNKS_TO_SAVE = `
   select c.id as chunk, i.kind, c.state, i.chunk_bytes as "capacityBytes",

@@ -58,7 +58,7 @@ export interface FsckChunk {
   length: number;
   wanted: number;
   nodes: readonly string[];
-  /** According to the ledger, every replica was found damaged, and no valid one has been found since. */
+  /** According to the ledger (the log of replica losses and repairs), every replica was found damaged, and no valid one has been found since. */
   damaged?: boolean;
   /** Reports of the servers that were asked. @default none was asked */
   reports?: readonly ReplicaReport[];
@@ -119,7 +119,7 @@ const IDLE_MS_MAX = 3600_000;
 export function findFileProblems(file: FsckFile, writers: ReadonlySet<string> | undefined): Finding[] {
   const found: Finding[] = [];
   const { state, kind, size, bytes, whole, writer, idleMs } = file;
-  // Chunks of a random file have their full length, and do not exist in holes of the file.
+  // Chunks of a random-access file have their full length, and do not exist in holes of the file.
   if (size !== bytes && kind !== 'random')
     found.push({ kind: 'size', detail: `its recorded size is ${size} bytes, its chunks have ${bytes}`, nodes: [] });
   if (state === 'closed' && kind === 'append' && !whole)

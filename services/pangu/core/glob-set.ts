@@ -16,7 +16,7 @@ const CLASSES: Readonly<Record<string, RegExp>> = {
   xdigit: /[0-9A-Fa-f]/u,
 };
 
-/** Splits a pattern into characters; a `\` and the next character are one piece. */
+/** Splits a glob pattern into characters; a `\` and the next character are one piece. */
 export function piecesOf(pattern: string): string[] {
   return pattern.match(/\\.|./gsu) ?? [];
 }

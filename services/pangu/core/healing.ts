@@ -12,7 +12,7 @@ export const healingSchema = z.object({
   // A disk that reads for two copies still answers other requests.
   copiesPerNode: z.int().min(1).max(64).describe('parallel copies from or to one node'),
   workflowBytesMin: z.int().min(0).describe('when this much must be copied, a workflow does it, which can be watched and paused'),
-  // Allow delayed requests to complete.
+  // The delay lets late requests complete.
   orphanGraceMs: z
     .int()
     .min(0)

@@ -1,6 +1,6 @@
 /**
- * Entries of the ledger: each loss and recovery of redundancy, in order. An entry is written in the same transaction as the change that it
- * describes, so the ledger always agrees with the tables, even after a power failure.
+ * The kinds of entries in Pangu's ledger, a table that logs each loss and recovery of redundancy (`feitian fs ledger`). An entry is written in the
+ * same transaction as the change that it describes, so the ledger always agrees with the other tables, even after a power failure.
  */
 export const LEDGER_KINDS = [
   'nodeDead', // a server was down for so long that its replicas are created again elsewhere; bytes: their total size

@@ -1,11 +1,10 @@
 /**
- * Determines where a log's open chunk ends if one of its servers has failed, was restarted or hangs.
- *
- * The primary starts a batch of records when all replicas have the previous one on disk, and acknowledges it when all have it. So replicas only
- * differ in the last batch, and a replica that ends before the start of that batch (`settledLength`) has lost data: when a server starts, a
- * damaged bit ends the valid part.
- * If a replica that has everything it ever had (`certain`) lacks the last batch, the batch was not acknowledged. If there is no such replica, it
- * is unknown, and the longest one counts. A writer whose reply was lost finds out from its mark whether its records are in the log.
+ * Determines where a log file's open chunk ends if one of its servers has failed, was restarted or hangs.
+ * The primary replica starts a batch of records when all replicas have the previous one on disk, and acknowledges it when all have it. So replicas
+ * only differ in the last batch, and a replica that ends before the start of that batch (`settledLength`) has lost data: a restarted server truncates
+ * a chunk at the first damage. If a replica that has everything it ever had (`certain`) lacks the last batch, the batch was not acknowledged. If
+ * there is no such replica, it is unknown, and the longest one counts. A writer whose reply was lost learns from the stored number of its last call
+ * whether its records are in the log.
  */
 export interface FoundReplica {
   readonly node: string;

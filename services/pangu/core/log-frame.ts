@@ -88,7 +88,7 @@ function decodeFrame(bytes: Uint8Array, crc: Crc): (LogFrame & { size: number })
   return { size, offset, length, dataCrc, calls };
 }
 
-/** The position of each writer's last call in the first `length` bytes. */
+/** Each writer's mark: the sequence number and offset of its last call in the first `length` bytes. */
 export function marksOf(frames: readonly LogFrame[], length: number): { writer: string; sequence: number; offset: number }[] {
   const marks = new Map<string, { writer: string; sequence: number; offset: number }>();
   for (const frame of frames) {

@@ -3,9 +3,9 @@ import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from '.
 import type { FileKind } from './states.ts';
 
 /**
- * Chooses the next chunk to copy, its source and its target. Chunks with the fewest readable replicas come first, and among them the oldest.
- * Each node takes part in a limited number of copies. If all nodes of a chunk are busy, the next chunk is copied first, so that no disk is idle.
- * The same applies if all nodes in the preferred rack are busy: the chunk waits instead of getting two replicas in one rack.
+ * Chooses the next under-replicated chunk to copy, its source and its target. Chunks with the fewest readable replicas come first, and among them the
+ * oldest. Each node takes part in a limited number of copies. If all nodes of a chunk are busy, the next chunk is copied first, so that no disk is
+ * idle. The same applies if all nodes in the preferred rack are busy: the chunk waits instead of getting two replicas in one rack.
  */
 export interface UnderReplicatedChunk {
   chunk: string;

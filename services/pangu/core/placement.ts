@@ -21,7 +21,7 @@ export interface PlacementNode {
   freeBytes: number;
   /** The largest free space on a single disk: a chunk is always on one disk. @default freeBytes */
   chunkRoomBytes?: number;
-  /** Free space for chunks of random files, which are all on one disk. @default as for other chunks */
+  /** Free space for chunks of random-access files, which are all on one disk. @default as for other chunks */
   randomFreeBytes?: number;
   /** Average number of running operations per disk. @default 0 */
   busy?: number;
@@ -36,7 +36,7 @@ export interface PlacementRequest {
   exclude?: readonly string[];
   /** Existing replicas of the chunk. */
   beside?: readonly ReplicaLocation[];
-  /** Kind of the file: chunks of random files have their own disk. @default 'append' */
+  /** Kind of the file: chunks of random-access files (`random`) have their own disk. @default 'append' */
   kind?: FileKind;
 }
 

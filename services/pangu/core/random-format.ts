@@ -20,7 +20,7 @@ import type { Crc } from './blocks.ts';
 export const RANDOM_BLOCK_BYTES = 4096;
 /** Version of a new chunk. Version 0 marks a copy that is not valid yet. */
 export const FIRST_VERSION = 1;
-/** Stamp of a new chunk. 0 means no stamp: the chunk is an unfinished copy, or a version of Feitian without stamps wrote it last. */
+/** Stamp (write sequence number) of a new chunk. 0 means none: the chunk is an unfinished copy, or a release without stamps wrote it last. */
 export const FIRST_STAMP = 1;
 const PAGE_BYTES = 4096;
 export const STATE_BYTES = 512;
@@ -34,7 +34,7 @@ export interface RandomState {
   capacityBytes: number;
   /** Replicas with another version are never read or written. */
   version: number;
-  /** The highest stamp (write counter) of the writes that this replica has (core/random-replicas.ts). */
+  /** The highest stamp of the writes that this replica has (core/random-replicas.ts). */
   stamp: number;
   /** The offset after the last written byte; 0 if nothing was written. */
   end: number;

@@ -2,18 +2,18 @@ import type { Crc } from './blocks.ts';
 import { RANDOM_BLOCK_BYTES } from './random-format.ts';
 
 /**
- * Format of the journal for chunks of random files. All changes are written here before they are written to the chunk files.
+ * Format of the write-ahead journal for chunks of random-access files. A checkpoint later copies its changes to the chunk files.
  *
- * There are two segments, which are used alternately. A segment starts with two copies of its header, followed by the records of one
- * *generation*. Each record starts at a sector boundary, after the previous one. A record has whole blocks, so replaying it does not depend on
- * the old content: a block that was only partly overwritten at a power failure is written again, and replaying all records from any older state
- * results in the newest one.
+ * There are two segments, which are used alternately. A segment starts with two copies of its header, followed by the records of one *generation*.
+ * Each record starts at a sector boundary, after the previous one. A record has whole blocks, so replaying it does not depend on the old content: a
+ * block that was only partly overwritten at a power failure is written again, and replaying all records from any older state results in the newest
+ * one.
  *
  * A segment is reused only when all its blocks are on disk in their chunk files. Its header with the next generation is on disk before its first
  * record is written, so leftover records are recognised by their old generation.
  *
- * Reading ends at the first invalid record. Normally that is an incomplete write that was never acknowledged. But if a later record
- * (`syncedBytes`) or the header of the next generation (`previousBytes`) shows that more had been on disk, the journal is damaged.
+ * Reading ends at the first invalid record. Normally that is an incomplete write that was never acknowledged. But if a later record (`syncedBytes`)
+ * or the header of the next generation (`previousBytes`) shows that more had been on disk, the journal is damaged.
  */
 export const SECTOR_BYTES = 512;
 /**
@@ -35,7 +35,7 @@ const STAMP_BYTES = 8;
 export const RECORD_KINDS = ['make', 'write', 'cut', 'version', 'delete'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
-/** One change of one chunk. `version`, `stamp` and `end` are the values after the change. */
+/** One change of one chunk, with its version, stamp (write sequence number) and end after the change. `make` creates, `cut` truncates. */
 export interface JournalRecord {
   kind: RecordKind;
   chunk: string;

@@ -1,4 +1,4 @@
-/** Returns where two tables of checksums differ, as ranges of up to `blocksMax` adjacent blocks. */
+/** Compares two replicas' block checksums, and returns where they differ, as ranges of up to `blocksMax` adjacent blocks. */
 export function differingRanges(ours: Uint32Array, theirs: Uint32Array, blocksMax: number): { block: number; count: number }[] {
   const ranges: { block: number; count: number }[] = [];
   for (let block = 0; block < theirs.length; block++) {
@@ -10,7 +10,7 @@ export function differingRanges(ours: Uint32Array, theirs: Uint32Array, blocksMa
   return ranges;
 }
 
-/** The part of a file's range that is in one chunk. Chunks of random files are adjacent and each has `chunkBytes`, whether they exist or not. */
+/** The part of a byte range that is in one chunk of a random-access file. Its chunks are adjacent and each has `chunkBytes`, even if not created. */
 export interface IndexedRange {
   index: number;
   /** Offset in the chunk. */

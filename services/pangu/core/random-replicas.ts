@@ -1,9 +1,8 @@
 /**
- * Decides which replicas of a `random` file's chunk can be trusted. Two numbers tell them apart, on the replica and in the chunk's row:
- *
- * The **stamp** is a write counter. It says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each write a
- * higher stamp, a replica keeps the highest, and the writer reports it to a master soon after. A disk that was rolled back to a snapshot has a lower
- * stamp. Its replica is *stale*: it is never read or copied from.
+ * Decides which replicas of a random-access file's chunk can be trusted. Two numbers tell them apart, on the replica and in the chunk's database row:
+ * The **stamp** is a write sequence number. It says whether a replica is *complete*, that is, has every acknowledged write. The writer gives each
+ * write a higher stamp, a replica keeps the highest, and the writer reports it to a master soon after. A disk that was rolled back to a snapshot has
+ * a lower stamp. Its replica is *stale*: it is never read or copied from.
  *
  * The **version** says whether a replica is *current*. A master increases it to fence writes in flight, and when the replicas change. A replica whose
  * server was down then keeps the old version, and stays in the rows. No write is acknowledged without it, so it is still complete, and may become the

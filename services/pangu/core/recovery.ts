@@ -18,7 +18,7 @@ export interface FoundChunk {
   readonly state: ChunkState;
   /** The recorded length: at least this much was acknowledged. */
   readonly length: number;
-  /** The replicas of an open chunk that answered, with their lengths. */
+  /** The replicas of an open chunk that answered, with their lengths. `certain`: its server was not restarted, so it has lost nothing. */
   readonly replicas: readonly { readonly node: string; readonly length: number; readonly certain?: boolean | undefined }[];
 }
 
@@ -81,8 +81,8 @@ export function planWithLosses(chunks: readonly FoundChunk[]): { plan: Recovery;
 }
 
 /**
- * Whether recovery must wait: a chunk has fewer than `minReplicas` while unresponsive servers may come back. Once those count as dead, the file is
- * closed anyway, because only a closed file gets new replicas. This holds for `random` files too.
+ * Whether recovery must wait: a chunk has fewer than `minReplicas` while unresponsive (`silent`) servers may come back. Once those count as dead, the
+ * file is closed anyway, because only a closed file gets new replicas. This holds for random-access files too.
  */
 export function mustAwaitServers(chunk: {
   count: number;

@@ -3,13 +3,13 @@ import type { NodeMoves, Work, WorkKind, WorkPhase, WorkPlan, WorkProgress, Work
 
 const NOTHING: NodeMoves = { replicas: 0, bytes: 0, replicasLeft: 0, bytesLeft: 0, waiting: '' };
 
-/** The state of a repair, balance or drain. */
+/** The progress of a workflow that repairs, rebalances or drains Pangu's replicas. `planned` and `stepped` add the results of its activities. */
 export class WorkState extends LongState<WorkPhase> {
   readonly kind: WorkKind;
   plan: WorkPlan | undefined;
   #replicas: number;
   #bytes: number;
-  /** Remaining work, by node or under the key `all`, depending on the kind of step. */
+  /** Remaining work by scope: the node for a drain, `all` for a repair or balance. */
   readonly #left = new Map<string, { replicas: number; bytes: number; waiting: string }>();
   readonly #nodes: Map<string, NodeMoves>;
 
@@ -60,7 +60,7 @@ export class WorkState extends LongState<WorkPhase> {
     if (phase === 'done') this.#left.clear();
   }
 
-  /** The state that the next run continues with (continue-as-new). */
+  /** The state that the workflow's next run continues with (continue-as-new). */
   get carried(): NonNullable<Work['carried']> {
     const { plan, paused, times } = this;
     const nodes = Object.fromEntries(this.#nodes);
