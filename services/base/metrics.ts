@@ -14,7 +14,7 @@ export interface MetricSpec {
   readonly name: `feitian_${string}`;
   readonly help: string;
   readonly labels?: readonly string[];
-  /** Upper bounds of a histogram's buckets, in the unit of the name. @default SECONDS */
+  /** Upper bounds of a histogram's buckets, in the unit of the name. @default DURATION_BUCKETS */
   readonly buckets?: readonly number[];
 }
 export type MetricSpecs = Readonly<Record<string, MetricSpec>>;

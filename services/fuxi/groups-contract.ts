@@ -3,7 +3,7 @@ import { z } from 'zod';
 /** The quota group for jobs whose own group is not configured. */
 export const DEFAULT_GROUP = 'default';
 
-/** Amounts of resources, by name: `cpu`, `memoryMiB`, or a virtual resource. */
+/** Amounts of resources, by name: `cpu`, `memoryMiB`, or a virtual resource (any other that an operator defines). */
 const amounts = z.record(z.string().min(1).max(100), z.number().nonnegative().max(1e12));
 
 export const groupSettingsSchema = z.strictObject({

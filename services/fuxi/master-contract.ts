@@ -19,7 +19,7 @@ const grantSchema = z.object({
   task: z.string().optional(),
 });
 
-/** Everything that one TaskMaster wants and holds. It is idempotent, and lets FuxiMaster rebuild its state after a crash. */
+/** An exchange: a TaskMaster's message with all containers that it wants and holds. Idempotent, and lets FuxiMaster recover after a crash. */
 export const exchangeSchema = z.object({
   taskWorkflowId: z.string(),
   taskRunId: z.string(),
@@ -149,7 +149,7 @@ export const fuxiMasterService = defineService(FUXI_MASTER_SERVICE, {
       response: z.object({ groups: z.array(groupStateSchema) }),
       access: { operation: 'read', on: wholeOf('fuxi') },
     }),
-    /** Changes the settings of these groups; `null` removes one. With `replace`, all others are removed. If there are problems, nothing is changed. */
+    /** Changes the settings of these groups; `null` removes one. With `replace`, all others are removed. Nothing changes if there are problems. */
     setGroups: idempotentMethod({
       request: z.object({ groups: z.record(groupNameSchema, groupSettingsSchema.nullable()), replace: z.boolean().default(false) }),
       response: z.object({ problems: z.array(z.object({ path: z.string(), message: z.string() })) }),

@@ -1,6 +1,6 @@
 /**
- * The plan of a query that was split into *stages*. Each stage is a task with the operator `query`, and each of its instances runs the same SQL over
- * its own part of the rows. Stages exchange rows as Parquet through the shuffle.
+ * The plan of an SQL query that ODPS has split into *stages*. Each stage is a task with the operator `query`, and each of its instances runs the same
+ * SQL over its own part of the rows. Stages exchange rows as Parquet through the shuffle.
  */
 import type { SplitsFile, TableColumn } from '../datasets/contract.ts';
 

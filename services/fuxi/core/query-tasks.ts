@@ -13,14 +13,14 @@ export interface QueryDestination {
   overwrite?: boolean;
 }
 
-/** The stages that a stage reads, each with its kind of shuffle. */
+/** The upstream stages that a stage of a distributed SQL query reads, each with its kind of shuffle. */
 export function stagesRead({ reads }: QueryStage): { name: string; by: 'broadcast' | 'hash' }[] {
   const read = Object.values(reads).flatMap((each) => ('stage' in each ? [each] : []));
   const isBroadcast = (name: string): boolean => read.some(({ stage, rows }) => stage === name && rows === 'all');
   return [...new Set(read.map(({ stage }) => stage))].map((name) => ({ name, by: isBroadcast(name) ? 'broadcast' : 'hash' }));
 }
 
-/** Builds the tasks and pipes of a job document that runs the stages of a query. `path` is the plan's path in Pangu. */
+/** Builds the tasks and pipes of a job document that runs a query plan, with one task per stage. `path` is the plan's path in Pangu. */
 export function queryTasks(
   { stages, partitions }: QueryPlan,
   path: string,

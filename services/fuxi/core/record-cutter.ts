@@ -1,12 +1,12 @@
 /**
- * Cuts a continuous piece of a file, which arrives in blocks, into records. The caller asks for each record, so that it can wait for an
- * asynchronous program between two of them:
+ * Cuts a contiguous range of a file, which arrives in blocks, into records. The caller asks for each record, so that it can wait for an asynchronous
+ * program between two of them:
  *
  *     cutter.feed(block, start, end);  while (cutter.next()) use(cutter.buffer, cutter.start, cutter.end);
  *     … more blocks …                  cutter.finish(); while (cutter.next()) …
  *
- * A record within one block is a view of that block. Only a record that spans several blocks is copied, and only once.
- * A view stays valid as long as it is referenced. Lines come without their `\n` or `\r\n`; the last line of a file may lack it.
+ * A record within one block is a view of that block. Only a record that spans several blocks is copied, and only once. A view stays valid as long as
+ * it is referenced. Lines come without their `\n` or `\r\n`; the last line of a file may lack it.
  */
 import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, NO_BYTES } from '../../datasets/core/memory.ts';

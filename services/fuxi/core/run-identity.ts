@@ -1,4 +1,7 @@
-/** A run's key in the ledger of runs: group, job, parameters and period. It comes from the document, so even an unstarted run has one. */
+/**
+ * The key under which Shennong records a run of a job: quota group, job name, parameters, and the period of data that the run is for. It comes from
+ * the job document, so even a run that has not started has one. A *dated* document is one that uses dates or parameters.
+ */
 import { dateOf, localMsOf, type Timetable, timetableOf } from '../../base/timetable.ts';
 import { type Fields, isDated } from './job-dates.ts';
 
@@ -51,7 +54,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     ...(timetable.cron ? { schedule: `TZ=${timetable.timezone} ${(fields.schedule as { cron: string }).cron}` } : {}),
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
-    // An undated child workflow is a pipeline step. A backfill's jobs have dates, so they are not.
+    // An undated child workflow is a step of a pipeline. The child jobs of a backfill have dates, so they are not.
     isStep: hasParent && !isDated(document),
   };
 }

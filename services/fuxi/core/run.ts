@@ -1,6 +1,6 @@
 /**
- * A run is a sequence of records sorted by key, encoded as bytes. A record is the length of its key and the length of its value, both as varints (7 bits
- * per byte, least significant first), followed by the key and the value. These may contain any bytes.
+ * Encodes and decodes sorted runs, the contents of shuffle files. A run is a sequence of records sorted by key. A record is the lengths of its key
+ * and its value, as varints (7 bits per byte, least significant first), followed by the key and the value, which may contain any bytes.
  */
 
 import { copyBytes } from '../../datasets/core/bytes.ts';

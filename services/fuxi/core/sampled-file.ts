@@ -1,6 +1,6 @@
 /**
- * The file in which an attempt stores its output for a range shuffle. The key ranges of the readers are not known when it is written, so it is one
- * sorted run with evenly spaced key samples. The samples are used to choose the ranges, and as a sparse index of the run.
+ * The file in which an attempt stores its output for a range shuffle, where each reader gets one range of keys. The ranges are not known yet, so the
+ * file is one run (records sorted by key) with evenly spaced key samples. These serve to choose the ranges, and as a sparse index.
  *
  *     file    = run samples footer
  *     samples = (offset of a record: u64, length: u8, first bytes of its key){n}

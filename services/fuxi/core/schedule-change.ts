@@ -1,6 +1,6 @@
 /**
- * Finds the runs that a schedule change skips or repeats. The old schedule applies until the change and the new one afterwards, so the current day,
- * week, month or year can get fewer or more runs than either schedule has.
+ * Finds the runs that are skipped or repeated when a job's cron schedule is changed. The old schedule applies until the change and the new one
+ * afterwards, so the current day, week, month or year can get fewer or more runs than either schedule has.
  */
 
 import type { Cron } from '../../base/cron.ts';

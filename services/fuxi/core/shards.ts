@@ -1,11 +1,11 @@
 /**
- * A large task is divided among several TaskMasters, so that no workflow history comes near Temporal's limits. An instance that runs alone costs
- * about seven events, and retries and backups cost more. Histories become slow to replay at about 10,000 events.
+ * A large task is divided into shards, each with its own TaskMaster, so that no workflow history comes near Temporal's limits. An instance that runs
+ * alone costs about seven events, and retries and backup attempts cost more. Histories become slow to replay at about 10,000 events.
  */
 export const SHARD_INSTANCES_MAX = 1_000;
 /**
- * In a job with more instances, tasks run as child workflows: an instance costs up to 7 events, and a history should stay below 10,000. Only child
- * workflows read instance facts from a file, so the plan of a smaller task has them inline.
+ * Up to this many instances run in the job's own workflow, at up to 7 history events each. With more, tasks run as child workflows. Only those read
+ * the input sizes and preferred nodes of their instances from a file, so the plan of a smaller task has them inline.
  */
 export const INSTANCES_IN_JOB_MAX = 200;
 /**

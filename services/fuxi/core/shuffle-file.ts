@@ -1,13 +1,13 @@
 /**
- * The file in which an attempt stores its output for the next task: one run per partition, and an index at the end, because the lengths are known
- * only then. Spills on the local disk have the same format.
+ * The file in which an attempt stores its output for the next task: one run (records sorted by key) per partition, and an index at the end, because
+ * the lengths are known only then. Spills (temporary files of records that did not fit in memory) have the same format.
  *
  *     file   = run{partitions} index footer
  *     index  = (offset: u64, length: u64, records: u64){partitions}       all numbers little-endian
  *     footer = see shuffle-footer.ts; the entries are the partitions
  *
- * To get one partition, a reader reads the end of the file (the footer, and usually the whole index) and then one range.
- * There is no checksum: Pangu has its own, and spills are deleted when the process that wrote them ends.
+ * To get one partition, a reader reads the end of the file (the footer, and usually the whole index) and then one range. There is no checksum: Pangu
+ * has its own, and spills are deleted when the process that wrote them ends.
  */
 import { viewOf } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';

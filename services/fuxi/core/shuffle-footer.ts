@@ -1,5 +1,5 @@
 /**
- * The end of all files in which attempts store output for the next task. It tells where the index of the file begins, and in which format it is.
+ * The footer of all shuffle files, in which attempts store output for the next task. It locates the file's index and names its format.
  *
  *     footer = offset of the index: u64, number of its entries: u32, version: u32, magic: 8 bytes       all numbers little-endian
  */

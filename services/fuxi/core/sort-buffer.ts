@@ -1,6 +1,6 @@
 /**
- * Collects records for sorting: keys and values are stored one after the other in one buffer, and their positions in parallel arrays.
- * Invariant: `bytes <= bytesMax`, unless there is only one record.
+ * Collects a program's output records in memory, to sort them for a shuffle. Keys and values are stored one after the other in one buffer, and their
+ * positions in parallel arrays. Invariant: `bytes <= bytesMax`, unless there is only one record.
  */
 import { copyBytes } from '../../datasets/core/bytes.ts';
 import { allocate, copied, grown } from '../../datasets/core/memory.ts';
@@ -8,7 +8,7 @@ import { partitionOf } from './partition.ts';
 import { type KeyOrder, sortKeys } from './sort-keys.ts';
 
 const ENTRIES_MIN = 1 << 10;
-/** Memory per record: its offset, two lengths and partition, and what sorting needs (order, code, entry). */
+/** Memory per record: 14 bytes for its offset, two lengths and partition, and 16 for the working arrays of `sortKeys`. */
 const ENTRY_BYTES = 14 + 16;
 
 export class SortBuffer {

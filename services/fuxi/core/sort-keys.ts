@@ -1,12 +1,12 @@
 /**
- * Sorts keys by (partition, bytes, entry number) without a comparison function per pair.
+ * Sorts the keys of shuffle records ("entries") by partition, key bytes and entry number, without calling a comparison function per pair.
  *
- * A counting sort puts entries into their partitions. Within a partition, each key is turned into one number of 64 bits: four bytes of the key, how many of
- * these four bytes the key really has (0 to 4), and the entry's position in the list. The runtime's numeric sort orders these numbers. Entries that have the
- * same four bytes form a group that is sorted by the next four, and so on (a radix sort from the front). Small groups are sorted by insertion.
+ * A counting sort puts entries into their partitions. Within a partition, each key is turned into a 64-bit *code*: four bytes of the key, how many of
+ * these four bytes the key really has (0 to 4), and the entry's position in the list. The runtime's numeric sort orders the codes. Entries with the
+ * same four bytes form a group that is sorted by the next four, and so on (MSD radix sort). Small groups are sorted by insertion.
  *
- * The byte count is stored below the three bytes, so that a key comes before longer keys that start with it, even if these continue with
- * zero bytes. The position in the list keeps equal keys in their original order.
+ * The byte count ranks below the key bytes, so that a key comes before longer keys that start with it, even if these continue with zero bytes. The
+ * position in the list keeps equal keys in their original order.
  */
 import { assertInvariant } from '../../base/assert.ts';
 import { compareBytes } from '../../datasets/core/bytes.ts';

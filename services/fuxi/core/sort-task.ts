@@ -1,6 +1,6 @@
 /**
- * A task with the operator `sort` becomes two. `<task>.parts` sorts each part of the input, and the task itself merges one key range per instance, so
- * its concatenated outputs are sorted. The name can't collide, because task names in a document can't contain a dot.
+ * Expands a job's task with the built-in operator `sort` into two. `<task>.parts` sorts each part of the input, and the task itself merges one key
+ * range per instance, so its concatenated outputs are sorted. The name can't collide: task names in a document have no dot.
  */
 import { issueProblems, type Refuse } from '../../base/problems.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';

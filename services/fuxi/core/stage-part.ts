@@ -1,9 +1,9 @@
-/** Derives the input of each instance of a stage from the query plan. */
+/** Derives the input of each instance of a stage (one task of a distributed SQL query) from the query plan. */
 import type { QueryPlan, QueryStage, QueryTablePlan } from '../query-contract.ts';
 import { inputFilesOf } from './attempt-inputs.ts';
 import type { Range } from './splits.ts';
 
-/** The part of a table that one instance reads. A stage with a single instance reads the whole table. */
+/** The part of a table that one instance reads. `table.instances` has the ranges of each part. A stage with a single instance reads them all. */
 export function partOfTable(table: QueryTablePlan, { instances }: QueryStage, instance: number): QueryTablePlan {
   const isShared = instances === 'all' && table.instances.length > 1;
   return { ...table, instances: [isShared ? table.instances[instance]! : table.instances.flat()] };

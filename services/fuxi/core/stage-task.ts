@@ -1,6 +1,6 @@
 /**
- * The operator `query` runs one stage of a query (query-contract.ts). Only services create such tasks. The query plan says which files a stage reads,
- * and which rows it takes from other stages. So its pipes only define the order of the tasks, and the destination of the result.
+ * Parses and checks tasks with the operator `query`, which runs one stage of a distributed SQL query. Only services create them. The query plan says
+ * which files and rows a stage reads, so its pipes only define the order of the tasks and the destination of the result.
  */
 import { z } from 'zod';
 import { issueProblems, type Refuse } from '../../base/problems.ts';

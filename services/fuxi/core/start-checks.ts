@@ -1,4 +1,4 @@
-/** The checks of `feitian job` on a document and its schedule, repeated for jobs that a plain Temporal client has started. */
+/** The checks of `feitian job` on a job document and its schedule, repeated in the workflow for jobs that a plain Temporal client has started. */
 import type { Problem } from '../../base/problems.ts';
 import { localMsOf, timetableOf } from '../../base/timetable.ts';
 import { parseJob } from './document.ts';
@@ -33,7 +33,7 @@ export const cronWorkflowProblems = (document: Fields): Problem[] =>
     ? [{ path: '', message: 'uses its date, which is unknown in a workflow with a "cronSchedule"; start it with a Temporal Schedule' }]
     : [];
 
-/** Whether a second run in a repeated hour would duplicate the first one's work. A job that merely refreshes data runs both times. */
+/** Whether a second run in an hour that a clock change repeats would duplicate work. A job that merely refreshes data runs both times. */
 export function runsOncePerDate(document: Fields): boolean {
   const { cron } = timetableOf(document);
   return mentionsHour(document) || (cron !== undefined && cron.hours.length < 24);
@@ -66,7 +66,7 @@ export function scheduleNotes(document: Fields, schedule: ScheduleFields, planne
   ];
 }
 
-/** Validates a backfill: finds an invalid job document, future dates, which have no data yet, and duplicate dates. */
+/** Validates a backfill (one job run for many dates): finds an invalid document, future dates, which have no data yet, and duplicates. */
 export function backfillProblems(job: Fields, dates: readonly string[], nowMs: number): Problem[] {
   const parsed = parseJob({ ...job, date: dates[0] });
   if (!parsed.ok) return parsed.problems.map(({ path, message }) => ({ path: path === '' ? 'job' : `job.${path}`, message }));

@@ -20,7 +20,7 @@ import { type KeyOrder, sortKeys } from './sort-keys.ts';
 const SLOTS_MIN = 1 << 12;
 const RECORD_BYTES_MIN = 1 << 16;
 const HEADER_BYTES = 16;
-/** Memory per record besides the record itself: its share of the slots, and what sorting needs (offset, length, partition, order, code, entry). */
+/** Memory per record besides the record itself: 11 bytes as its share of the slots, and 26 for the working arrays of `sort`. */
 const ENTRY_BYTES = 11 + 26;
 /** The largest position that 25 bits can address. */
 const RECORDS_BYTES_MAX = 2 ** 28 - 8;

@@ -1,7 +1,10 @@
 import type { InputFormat } from '../../datasets/contract.ts';
 import type { TableOptions } from '../contract.ts';
 
-/** Explains why a source's `table` options are invalid. `others`: the options of an earlier source of the same input, if any. */
+/**
+ * Checks the `table` options (how to parse CSV or JSON) of a pipe in a job document, and returns the problem, if any. `others`: the options of an
+ * earlier pipe to the same input, or `'none'` if there is no such pipe.
+ */
 export function tableProblem(
   { kind }: InputFormat,
   table: TableOptions | undefined,

@@ -1,4 +1,4 @@
-/** Resolves the input and output locations of a task from the job's plan, within the private directory of its run. */
+/** Resolves the input and output locations of a task from the job's plan, within the private directory of the job's run. */
 import { type OneOutput, outputDirectory, outputsOf, rangesDirectory, type TaskInput, type TaskOutput, type Winners } from '../contract.ts';
 import { type Job, type OneDestination, outputTo, type Task } from './job.ts';
 import type { PlannedJob } from './planned-job.ts';
@@ -9,7 +9,7 @@ interface PlannedRun {
   planned: PlannedJob;
 }
 
-/** Builds a task's input. `winners` returns the winning attempts of each task that this one reads. */
+/** Builds a task's input. `winners` returns, for each upstream task, the attempts whose output is to be read. */
 export function inputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
   const { splits, instances } = planned.tasks[name]!;
   if (input.kind === 'none') return { kind: 'none' };

@@ -1,9 +1,8 @@
 /**
- * The logic of a TaskMaster: which attempt runs in which container, what is retried, when a backup starts, how many containers are needed.
- * It is pure. Events come in with the current time (`grant`, `lose`, `partial`, …), and `decide(nowMs)` returns what to do now and when to call it again.
- * The workflow `fuxiTask` executes these decisions.
- *
- * Invariants:
+ * The logic of a TaskMaster: which attempt runs in which container, what is retried, when a backup (a second attempt for a slow instance) starts, how
+ * many containers are needed. It is pure. Events come in with the current time (`grant`, `lose`, `partial`, …), and `decide(nowMs)` returns what the
+ * workflow should do now. A batch is a list of attempts that run in turn in one container; its `open` ones have no result yet. A repair reruns
+ * upstream instances whose output was lost. An exchange tells FuxiMaster what the task wants and holds. Invariants:
  * - an instance is `waiting`, `running` (at least one attempt is running), `awaiting-repair` or `done` (exactly one winner, which never changes);
  * - a container runs at most one batch;
  * - attempt numbers of an instance are never reused, so no two attempts share an output path;
@@ -53,7 +52,7 @@ export interface TaskMasterOptions {
   waitsForRepair?: () => boolean;
   /** Whether the same error message twice fails the task. Called only when that happens. @default all attempts are used */
   sameFailureIsFatal?: () => boolean;
-  /** See `batchSize`. */
+  /** False when replaying a task that an older version started, which sized its batches differently (see `batchSize`). */
   hasCurrentBatches?: () => boolean;
 }
 
@@ -409,7 +408,7 @@ export class TaskMaster {
         result.code,
         `instance ${instance.index} failed ${times(instance.counted)}, the last time on ${node}: ${result.message}`,
       );
-    // A user who raises `maxAttempts` expects transient failures, so the rule does not apply then.
+    // The same message twice indicates a bug, unless the user has raised `maxAttempts` and so expects transient failures.
     const isBug =
       hasErrorMessage(result.code, result.message) &&
       normalizeMessage(result.message) === instance.lastFailure &&

@@ -6,7 +6,7 @@ import type { QueryPlan } from '../query-contract.ts';
 import type { Job, OneDestination, Task } from './job.ts';
 import { stagesRead } from './query-tasks.ts';
 
-/** Returns a copy of the plan in which each stage has the name of its task. */
+/** Returns a copy of the query plan in which each stage is renamed to its task name: `<task>.<stage>`, or `<task>` for the last. */
 export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
   const nameOf = (stage: string): string => (stage === plan.stages.at(-1)!.name ? task : `${task}.${stage}`);
   const stages = plan.stages.map((stage) => {

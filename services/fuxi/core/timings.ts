@@ -1,6 +1,6 @@
 /**
- * Durations of finished attempts, and the expected duration of the next one. Both the time per input byte and the total time
- * are used, because a task may read much, little or nothing. Medians are used, because stragglers would distort averages.
+ * Durations of a task's finished attempts, from which its TaskMaster estimates the next one. Both the time per input byte and the total time are
+ * used, because a task may read much, little or nothing. Medians are used, because stragglers would distort averages.
  */
 export interface Timings {
   finished: { bytes: number; ms: number }[];

@@ -2,8 +2,8 @@ import type { JobProgress } from '../contract.ts';
 import { type Job, publishedOutput } from './job.ts';
 
 /**
- * Computes the resource usage of a run. CPU and memory count as reserved by each task, for as long as its attempts ran.
- * @param takenOver tasks that a failed run has finished, and was charged for
+ * Computes the resource usage of a job's run, for accounting. CPU and memory count as reserved by each task, while its attempts ran.
+ * @param takenOver tasks reused from an earlier, failed run, which was already charged for them
  * @param busyMs the busy container time of a task, used if the task has not finished
  */
 export function usageOf(job: Job, { tasks, phase }: JobProgress, takenOver: readonly string[], busyMs: (task: string) => number) {

@@ -4,7 +4,7 @@ export function winningAttempt(winners: Winners, instance: number): number {
   return winners.exceptions[instance] ?? winners.first;
 }
 
-/** Takes the winners of the listed instances from `newer` and all others from `base`. */
+/** Takes the winning attempts of the listed instances from `newer`, such as a rerun of them, and all others from `base`. */
 export function replaceWinners(base: Winners, newer: Winners, instances: readonly number[]): Winners {
   const exceptions = { ...base.exceptions };
   for (const instance of instances) {
@@ -15,7 +15,7 @@ export function replaceWinners(base: Winners, newer: Winners, instances: readonl
   return { ...base, exceptions };
 }
 
-/** Joins the winners of a task's shards. Exceptions are keyed by instance number, so they can't conflict. */
+/** Joins the winners of a task's shards (its parts with separate TaskMasters). Exceptions are keyed by instance number, so they can't conflict. */
 export function joinWinners(parts: readonly Winners[]): Winners {
   return {
     instances: parts.reduce((sum, part) => sum + part.instances, 0),

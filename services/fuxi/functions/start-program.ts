@@ -9,7 +9,7 @@ import type { RunnerServices } from '../runner/parts.ts';
 import { sandboxed } from '../runner/sandbox.ts';
 import { openPipe } from './message-pipes.ts';
 
-/** The sandbox user may be unable to read Feitian's directory, so the script is passed as text. */
+/** Reads a script beside this file. It is passed as text, because the sandbox user may be unable to read Feitian's directory. */
 const textOf = (file: string): string => readFileSync(new URL(file, import.meta.url), 'utf8');
 const COMMANDS: Readonly<Record<SqlFunction['language'], () => readonly string[]>> = {
   python: () => ['python3', '-c', textOf('./serve-python.py')],
@@ -17,7 +17,7 @@ const COMMANDS: Readonly<Record<SqlFunction['language'], () => readonly string[]
 };
 
 export interface StartedProgram {
-  /** File descriptors. */
+  /** File descriptors of the pipes to and from the subprocess. */
   requests: number;
   answers: number;
   /** The exit status, such as `exit code 1`. */
@@ -25,7 +25,7 @@ export interface StartedProgram {
   close(): Promise<void>;
 }
 
-/** Starts a function's subprocess in the container's sandbox. @param directory where its FIFOs are created */
+/** Starts the subprocess that runs a user-defined SQL function, in the container's sandbox (`fence`). @param directory where its FIFOs go */
 export function startProgram(
   { name, language }: SqlFunction,
   { fence, tmpDirectory, workDirectory }: Pick<RunnerServices, 'fence' | 'tmpDirectory' | 'workDirectory'>,

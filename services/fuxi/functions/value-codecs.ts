@@ -11,7 +11,7 @@ import {
   writeDouble,
 } from '../core/function-values.ts';
 
-/** Converts values of one SQL type to and from the JSON exchanged with a function's subprocess. Callers handle null. */
+/** Converts values of one SQL type to and from the JSON exchanged with the subprocess of a user-defined function. Callers handle null. */
 export interface ValueCodec {
   write(value: DuckDBValue): unknown;
   /** @returns undefined if the value is not valid for the type */

@@ -14,7 +14,10 @@ export interface FuxiMasterOptions {
   log: Logger;
 }
 
-/** Connects the pool with its outbox: applies each event, schedules containers, and sends the resulting signals. */
+/**
+ * The shell around the pure scheduler: applies each event to the pool (the scheduling state), schedules containers, and sends the resulting signals
+ * to TaskMasters through the outbox.
+ */
 export class FuxiMaster {
   readonly pool: Pool;
   readonly #outbox: Outbox;
@@ -35,7 +38,7 @@ export class FuxiMaster {
     return this.#clock.nowMs();
   }
 
-  /** @returns the grant for `replyTo`, the key of a requester, if there is one. All other effects are sent as signals. */
+  /** @returns the grant for the TaskMaster with the key `replyTo`, if there is one. All other effects are sent as signals. */
   handle(event: PoolEvent, replyTo?: string): GrantSignal | undefined {
     const wasRecovering = this.pool.recovering !== undefined;
     const effects = apply(this.pool, event);
@@ -88,7 +91,7 @@ export class FuxiMaster {
     }
   }
 
-  /** Asks all TaskMasters of a workflow for a full exchange. @returns when the signal was delivered or the workflow has ended. */
+  /** Asks all TaskMasters of a workflow to report what they want and hold. Resolves when the signal was delivered or the workflow has ended. */
   resync({ taskWorkflowId, taskRunId }: TaskMasterRun): Promise<void> {
     return this.#outbox.send({ taskWorkflowId, taskRunId }, SIGNALS.resync, { epoch: epochName(this.pool) });
   }

@@ -21,10 +21,10 @@ interface PendingSignal {
   settled: () => void;
 }
 
-/** Delays while the workflow engine is unreachable: short enough to continue soon after it returns, without overloading it. */
+/** Delays while Temporal is unreachable: short enough to continue soon after it returns, without overloading it. */
 const RETRY_BACKOFF = { firstMs: 100, maxMs: 2_000 };
 
-/** Sends signals to TaskMasters, each in its own queue and in order. Each signal is retried until the engine accepts it or reports that the run has ended. */
+/** Sends FuxiMaster's signals to TaskMasters, in order for each. A signal is retried until Temporal accepts it or says that the run has ended. */
 export class Outbox {
   readonly #options: OutboxOptions;
   readonly #queues = new Map<string, PendingSignal[]>();

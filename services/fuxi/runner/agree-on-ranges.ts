@@ -1,6 +1,7 @@
 /**
- * The readers of a range shuffle must all use the same key ranges, or records would be lost or read twice, even if some of their input was reproduced
- * with different records. So the ranges are chosen once per job: each reader that finds none proposes some, and the first proposal is published.
+ * In a range shuffle, each reading instance gets one range of keys. All readers must use the same bounds, or records would be lost or read twice,
+ * even if some of their input was lost and rerun with different records. So the bounds are chosen once per job: each reader that finds none in
+ * `directory` proposes some, and the first proposal is published.
  */
 import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';

@@ -31,7 +31,7 @@ export class AttemptLog {
   readonly #takeOthers: () => Iterable<Uint8Array>;
   #polledAtMs = 0;
 
-  /** `takeOthers` returns what other processes have printed for this log since the last call. That goes before the next write. */
+  /** `takeChildOutput` returns what child processes have printed for this log since the last call. That goes before the next write. */
   constructor(path: string, takeOthers: () => Iterable<Uint8Array> = () => []) {
     this.#path = path;
     this.#takeOthers = takeOthers;

@@ -1,6 +1,6 @@
 /**
- * Runs one attempt: finds the program, opens the input and the output, runs the program, and completes the output or removes it. Only this file
- * combines the three kinds of input, four kinds of programs and four kinds of output.
+ * Runs one attempt in a container's runner process: finds the program, opens the input and the output, runs the program, and completes the output or
+ * removes it. Only this file combines the three kinds of input, four kinds of programs and four kinds of output.
  */
 
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
@@ -57,7 +57,7 @@ type OtherProgram = Exclude<Program, QueryProgram>;
 
 async function prepare(program: OtherProgram, order: AttemptOrder, services: RunnerServices, log: AttemptLog): Promise<PreparedProgram> {
   if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, order, services);
-  // Side inputs come first, because a module may read them while it is being imported.
+  // Side inputs (extra files that each instance reads in full) come first, because a module may read them while it is being imported.
   if (order.sideInputs) await storeSideInputs(order.sideInputs, services);
   if ('module' in program) return prepareModule(program.module, order, services);
   if ('operator' in program) return prepareOperator(program, order, services);

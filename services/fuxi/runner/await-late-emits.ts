@@ -1,8 +1,8 @@
 /**
- * A module can return before its work is done, as with `rows.forEach(async …)`. Its attempt must not succeed without the records that come later. So the runner
- * waits while the module has pending work and something still refers to the attempt's `emit`.
- *
- * The second condition spares modules that keep a connection pool or a timer between attempts: if the garbage collector frees `emit`, nothing can call it.
+ * A user's JavaScript module writes its output by calling `emit`, and can return before its work is done, as with `rows.forEach(async …)`. Its
+ * attempt must not succeed without those late records. So the runner waits while the module has pending work and something still refers to `emit`.
+ * The second condition spares modules that keep a connection pool or a timer between attempts: if the garbage collector frees `emit`, nothing can
+ * call it.
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';

@@ -1,4 +1,4 @@
-/** Converts between records and the lines that commands read and write. */
+/** Converts a task's input to the standard input of its command, and the command's standard output to key-value records. */
 
 import type { RecordFormat } from '../../datasets/contract.ts';
 import { countNewlines } from '../../datasets/core/bytes.ts';
@@ -16,8 +16,8 @@ const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 
 /**
- * Passes records on unchanged, except for line ends: `\r\n` becomes `\n`, and a missing `\n` at the end of a file is added, so that the last line does not
- * run into the first line of the next file.
+ * Yields input files as a command's stdin. `pieces` are their blocks, and `first` marks the start of a file range. Only line ends change: `\r\n`
+ * becomes `\n`, and a missing `\n` at the end of a file is added, so that its last line does not run into the next file's first.
  */
 export async function* piecesForCommand(
   pieces: AsyncIterable<Piece>,
@@ -59,7 +59,7 @@ export async function* bytesOf(pieces: AsyncIterable<Piece>, counts: InputCounts
   }
 }
 
-/** Encodes each record of a partition as a line. See key-value-line.ts for `isVerbatim`. */
+/** Encodes shuffle records as `key\tvalue` lines. `isVerbatim`: restore the lines exactly as an upstream command wrote them. */
 export function* groupsForCommand(cursor: Cursor, counts: InputCounts, isVerbatim: boolean): Generator<Uint8Array> {
   const groups = new Groups(cursor);
   const refuse = (): never => {
@@ -81,7 +81,7 @@ export class CommandRecords {
   readonly #output: AttemptOutput;
   readonly #isVerbatim: boolean;
 
-  /** @param isVerbatim the records keep all bytes of their lines */
+  /** @param isVerbatim keep every byte of each line, so that the next task's command gets the same line */
   constructor(output: AttemptOutput, isVerbatim: boolean) {
     this.#output = output;
     this.#isVerbatim = isVerbatim;
@@ -101,10 +101,10 @@ export class CommandRecords {
     const cutter = this.#cutter;
     while (cutter.next()) {
       const { buffer, start } = cutter;
-      // The cutter ends a line before its `\r`.
+      // The cutter ends a line before its `\r`, so take that back in.
       const end = this.#isVerbatim && buffer[cutter.end] === RETURN ? cutter.end + 1 : cutter.end;
       const tab = keyEndOf(buffer, start, end);
-      // The reader adds no tab before an empty value, so that tab stays in the key.
+      // Keep a trailing tab as part of the key, because `encodeLines` writes no tab before an empty verbatim value.
       const keyEnd = this.#isVerbatim && tab === end - 1 ? end : tab;
       this.#output.record(buffer, start, keyEnd, buffer, Math.min(keyEnd + 1, end), end);
     }

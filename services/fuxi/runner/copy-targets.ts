@@ -1,4 +1,7 @@
-/** Destinations of the operator `copy`. A file is written to a private staging path, verified, and then renamed to its final name. */
+/**
+ * Where a task with the operator `copy` writes: Pangu, or a directory that all nodes share. Each file is written to a private staging file, verified,
+ * and then renamed to its final name.
+ */
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, utimes } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -15,17 +18,17 @@ export interface CopyTarget {
   /** Returns undefined if the file does not exist. */
   stat(path: string): Promise<FoundFile | undefined>;
   read(file: FoundFile): Bytes;
-  /** Writes the private file. */
+  /** Writes the staging file. */
   write(bytes: Bytes): Promise<void>;
-  /** Reads the private file. */
+  /** Reads the staging file back. */
   readPart(): Bytes;
-  /** Renames the private file to `path`. */
+  /** Renames the staging file to `path`. */
   publish(path: string, modifiedAtMs: number): Promise<void>;
-  /** Removes the private file, if there is one. */
+  /** Removes the staging file, if there is one. */
   discard(): Promise<void>;
 }
 
-/** `part` is the private file, whose directory must exist. The job removes that directory at its end, so a late attempt can't write. */
+/** A target in Pangu. The directory of `stagingPath` must exist. The job removes it at its end, so a late attempt can't write. */
 export function panguTarget(pangu: PanguClient, part: string, node: string): CopyTarget {
   return {
     stat: (path) => pangu.stat(path).catch(unless('ENOENT')),
@@ -50,7 +53,7 @@ export function panguTarget(pangu: PanguClient, part: string, node: string): Cop
   };
 }
 
-/** A target in a shared directory. `name` is the private file's name, unique among the job's attempts. */
+/** A target in the shared directory `to`. `name` is the staging file's name, unique among the job's attempts. */
 export async function sharedTarget(shared: SharedFiles, to: string, runId: string, name: string): Promise<CopyTarget> {
   const part = Buffer.concat([await shared.realPath(stagingDirectoryOf(to, runId)), Buffer.from(`/${name}`)]);
   return {

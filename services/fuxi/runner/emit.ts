@@ -1,8 +1,9 @@
 /**
- * The `emit` function for module programs. It encodes text into a reused buffer and passes the record to the output.
+ * The `emit` function with which a user's JavaScript module outputs records. It encodes text into a reused buffer.
  *
- * Each attempt gets an `emit` of its own, which is revoked when the module returns, so a late call can't write to the output of another attempt. That function
- * only checks its lease and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count a third faster.
+ * Each attempt gets an `emit` of its own, which is revoked when the module returns, so a late call can't write to the output of another attempt. That
+ * function only checks that its `lease` is valid and calls the shared ones below: V8 inlines those into the program's loop, which makes a word count
+ * a third faster.
  */
 
 import { NO_BYTES } from '../../datasets/core/memory.ts';

@@ -8,8 +8,8 @@ const ROUNDS_MAX = 5;
 const QUICK_MS = 200;
 
 /**
- * Kills the processes that a command left running in the background: members of this process group other than this process and its helpers. On a system without
- * /proc, such processes end with the container.
+ * Kills the processes that a task's command left running in the background: members of this runner's process group, other than the runner and its
+ * helpers. On a system without /proc, such processes end with the container.
  *
  * Reading /proc does not wait for a disk, so this is synchronous, which takes a tenth of the processor time.
  */

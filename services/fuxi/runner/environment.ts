@@ -20,7 +20,7 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
   return passed;
 }
 
-/** The date and parameter variables only. Others, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
+/** Selects the job's date and parameter variables. Others, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
 export const jobVariables = ({ variables = {} }: AttemptOrder): Record<string, string> =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
 

@@ -2,7 +2,7 @@ import type { Resources } from '../../contract.ts';
 import { minus, TOLERANCE } from './resources.ts';
 import type { PoolNode } from './state.ts';
 
-/** The registration of a Tubo in Nuwa, as JSON. `attributes` has the resources of its node. */
+/** The record with which a Tubo announces its node in Nuwa, as JSON. FuxiMaster reads the node's resources and labels from `attributes`. */
 export interface TuboRegistration {
   instance: string;
   node?: string | undefined;
@@ -10,7 +10,7 @@ export interface TuboRegistration {
   attributes: Record<string, string | number | boolean>;
 }
 
-/** Attributes `virtual.<name>` are virtual resources, and `label.<name>` are labels. */
+/** Attributes `virtual.<name>` are amounts of virtual resources (any that an operator defines), and `label.<name>` are node labels. */
 const VIRTUAL = 'virtual.';
 const LABEL = 'label.';
 /** Prefix of the attributes with the resources that services use on the node. */
@@ -43,7 +43,7 @@ export function capacityForJobs(whole: Resources, services: ServicesUse): Resour
   return { ...left, cpu: Math.min(whole.cpu, Math.max(0, Math.ceil(left.cpu - TOLERANCE))), memoryMiB: Math.max(0, left.memoryMiB) };
 }
 
-/** @returns the node, or the reason why the registration is not valid. */
+/** Converts a registration to the scheduler's node. `incarnation` identifies this start of the Tubo. @returns a string, the reason, if invalid */
 export function nodeOfRegistration({ instance, node, rack, attributes }: TuboRegistration, incarnation: string): PoolNode | string {
   const { cpu, memoryMiB, leaving, problem } = attributes;
   if (typeof cpu !== 'number' || !(cpu > 0)) return 'its attribute cpu is not a number above 0';

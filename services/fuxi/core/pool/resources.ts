@@ -1,6 +1,6 @@
 import type { Resources } from '../../contract.ts';
 
-/** Sums of fractions such as 0.1 cpu have small rounding errors. Smaller differences than this are ignored. */
+/** Sums of fractions such as 0.1 cpu have small rounding errors. Comparisons of resource amounts ignore differences smaller than this. */
 export const TOLERANCE = 1e-9;
 
 export function fits(wanted: Resources, within: Resources): boolean {

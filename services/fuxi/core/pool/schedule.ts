@@ -1,8 +1,8 @@
 /**
- * Assigns free resources to waiting requests, in the order of their groups (groups.ts) and of their line (lines.ts). A request that fits on no node
- * is skipped, so that small requests can backfill the gaps. But a stream of small requests must not starve a large one: after `PASSED_OVER_MAX`
- * containers have gone to requests behind it, a node is kept for it until it fits there. Likewise, a group stops granting to other requests when one
- * needs most of its maximum.
+ * FuxiMaster's scheduler: grants free resources to requesters (TaskMasters that wait for containers), in the order of their quota groups (groups.ts)
+ * and of their line, or queue (lines.ts). A request that fits on no node is skipped, so that small requests can backfill the gaps. To avoid
+ * starvation, after `PASSED_OVER_MAX` containers have gone to requests behind it, a node is *kept* for it (closed to others) until it fits there.
+ * Likewise, a group *saves* for a request that needs most of its maximum: it stops granting to others.
  */
 import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
@@ -43,7 +43,7 @@ type Granted = Map<Requester, Container[]>;
 /** Requests that could get a node but wait for one with their input, each with the time at which it accepts any node. */
 type Waits = Map<Requester, number>;
 
-/** Changes `pool` in place. All containers that one requester gets are sent in one grant. `wakeAtMs`: when to call it again if nothing happens before. */
+/** Changes `pool` in place. All containers that a requester gets are sent in one grant. `wakeAtMs`: when to call it again at the latest. */
 export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   if (pool.recovering) return { effects: [], wakeAtMs: undefined };
   const isReading = pool.shapes.readNodes();
@@ -91,7 +91,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
       grantTo(pool, requester, granted, (other) => keptNode(other) ?? (other.gang ? openNode(pool, other) : undefined))
     );
     // Kept nodes stay closed until all preempted containers are back. Otherwise other requests would take the first ones that are freed, and a gang
-    // would never start.
+    // (a task that needs all its containers at once) would never start.
     const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || expectsContainers(pool, requester));
     for (const node of requester.kept) if (!isKept || !isSchedulable(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }

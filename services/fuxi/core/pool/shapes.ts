@@ -1,6 +1,6 @@
 /**
- * A *shape* is a class of requests with the same resources and node constraints, which therefore fit on the same nodes. Each shape indexes the nodes
- * with free capacity for it, so a decision checks only these and not the whole cluster.
+ * An index for FuxiMaster's scheduler. A *shape* is a class of container requests with the same resources and node constraints, which therefore fit
+ * on the same nodes. Each shape lists the nodes with free capacity for it, so a decision need not check the whole cluster.
  */
 import type { Resources } from '../../contract.ts';
 import { countFitting } from './resources.ts';
@@ -12,7 +12,7 @@ export type Labels = Readonly<Record<string, string>>;
 export interface Access {
   /** Labels that the node must have. */
   readonly labels: Labels;
-  /** Groups whose reserved nodes the request can use. */
+  /** Quota groups whose reserved nodes the request can use. */
   readonly reserving: readonly string[];
 }
 
@@ -24,7 +24,7 @@ const SHAPES_KEPT_MAX = 200;
 /** An unordered set of nodes with O(1) insertion and removal. */
 class NodeList {
   readonly nodes: NodeAllocations[] = [];
-  /** The position of each node in the list, by the node's slot. */
+  /** The position of each node in the list, by the node's slot (a small index that is unique among the current nodes). */
   readonly #positions: number[] = [];
 
   add(node: NodeAllocations): void {
@@ -50,7 +50,7 @@ export class Shape {
   freeCount = 0;
   /** Number of containers that would fit if all nodes were idle. */
   idleCount = 0;
-  /** Number of lines that use this shape. */
+  /** Number of lines (queues of waiting requests) that use this shape. */
   lines = 0;
   /** Number of containers that fit on each node, by the node's slot. */
   readonly #freeCountOn: number[] = [];
@@ -104,7 +104,7 @@ export class Shape {
 
 /** Whether the node accepts new containers at all. */
 export const isSchedulable = ({ isGone, leaving, problem }: NodeAllocations): boolean => !isGone && !leaving && problem === undefined;
-/** Whether the node accepts new containers and is not kept for one request. */
+/** Whether the node accepts new containers from any request, and is not being kept free for a single one. */
 const isOpen = (node: NodeAllocations): boolean => isSchedulable(node) && node.keptFor === undefined;
 
 export function hasLabels(labels: Labels, wanted: Labels): boolean {

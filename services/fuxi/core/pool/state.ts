@@ -1,11 +1,9 @@
 /**
- * The state of FuxiMaster: the nodes, the requests, and who holds which containers.
- *
- * Invariants:
+ * The pool, which is the state of FuxiMaster: the nodes, the requesters (one per TaskMaster), and who holds which containers. Invariants:
  * - a container is listed in exactly one node and exactly one requester, as the same object;
- * - containers granted in this epoch never exceed their node's capacity; only containers adopted from an earlier epoch can, and those that a new
- *   service displaces;
- * - a requester is in a line exactly when it wants more than it holds;
+ * - containers granted in this epoch (since this FuxiMaster started) never exceed their node's capacity; only containers adopted from an earlier
+ *   epoch can, and those that a new service displaces;
+ * - a requester is in a line (a queue of waiting requests) exactly when it wants more than it holds;
  * - a requester's `sequence` and `grants`, and the pool's `serial` and `turn`, only increase.
  */
 import { assertInvariant } from '../../../base/assert.ts';
@@ -82,7 +80,7 @@ export interface Requester extends TaskMasterRun {
   group: Group;
   load: Load;
   grants: number;
-  /** The last grant that was sent in a reply. A retry of the same exchange gets it again. */
+  /** The last grant that was sent in a reply. A retry of the same exchange (the TaskMaster's message with this `sequence`) gets it again. */
   replied?: { sequence: number; grant: GrantSignal };
   /** When the requester last received a container. Among the tasks of one job the smallest value is next. */
   turn: number;

@@ -1,15 +1,14 @@
 /**
- * Preemption: takes containers back for a request that waits although its group should have more. There are three claims:
+ * FuxiMaster's preemption: takes containers back for a requester (a TaskMaster) that waits although its quota group should have more. There are three
+ * claims:
  * - minimum: the request is within its group's minimum. Other groups give back what exceeds theirs. Programs that still run after `GRACE_MS` are
  *   killed;
  * - share: the other group exceeds its weighted share, and would not fall below the requesting group. If there are fewer containers than groups, a
  *   group without any gets one after `TURN_MS`, so that they take turns;
  * - priority: the request has a higher priority within the same group.
  *
- * The last two kill no program: containers return when their batch ends, which is within seconds if instances are short.
- *
- * There is no thrashing, because a group that gave up a container has no claim on the group that got it. And nothing is preempted unless the request
- * then fits.
+ * The last two kill no program: containers return when their current batch of attempts ends, within seconds if instances are short. There is no
+ * thrashing, because a group that gave up a container has no claim on the group that got it. Nothing is preempted unless the request then fits.
  */
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
@@ -164,7 +163,7 @@ function preemptChosen(
     if (!trial.isMinimum) continue;
     pool.toKill.add(container);
     const node = pool.nodes.get(container.node)!;
-    // Otherwise smaller requests would fill the gap.
+    // Close the node to other requests. Otherwise smaller ones would fill the gap.
     if (node.keptFor !== requester) keepFor(pool, node, requester);
   }
   return true;

@@ -17,7 +17,7 @@ export interface Waiting {
   why: string;
 }
 
-/** Every waiting request and the reason, the next in line first. */
+/** Lists each requester (a TaskMaster) that waits for containers, the next in line first, with the reason as text for users. */
 export function waiting(pool: Pool): Waiting[] {
   return waitingRequesters(pool).map((requester, index) => ({
     taskWorkflowId: requester.taskWorkflowId,

@@ -23,8 +23,8 @@ export const RECOVERY_MS_MAX = 3_000;
 const WORKER_START_MS_MAX = 20_000;
 
 /**
- * After a start, asks every running TaskMaster to report what it holds. Nothing is granted until all have answered, or until no other has answered for
- * `RECOVERY_MS_MAX`. While the workflow engine is unreachable, this waits, because grants could not be delivered either.
+ * When FuxiMaster starts, it rebuilds its state by asking every running TaskMaster which containers it holds. Nothing is granted until all have
+ * answered, or no other has for `RECOVERY_MS_MAX`. While Temporal is unreachable, this waits, because grants could not be delivered either.
  */
 export async function recover({ master, workflows, clock, random, log, signal }: RecoverOptions): Promise<void> {
   const ask = async (): Promise<void> => {

@@ -11,8 +11,8 @@ export interface SweepOptions extends Omit<RecoverOptions, 'random'> {
 export const SWEEP_INTERVAL_MS = 30_000;
 
 /**
- * Compares the requesters in the pool with the list of running workflows. The list is slightly out of date, so a difference proves nothing:
- * every workflow that is in only one of the two gets a `resync`. It then sends a full exchange, or turns out to have ended.
+ * Periodically compares the TaskMasters that FuxiMaster knows with Temporal's list of running workflows. That list lags, so a difference proves
+ * nothing: a workflow in only one of the two gets the signal `resync`. It then reports its containers, or turns out to have ended.
  */
 export function sweep({ master, workflows, ...timing }: SweepOptions): Promise<void> {
   const round = async (): Promise<void> => {

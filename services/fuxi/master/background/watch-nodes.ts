@@ -13,8 +13,8 @@ export interface WatchNodesOptions {
 }
 
 /**
- * Follows the Tubos that are registered in Nuwa. The registration is the node's incarnation, because each start of a Tubo creates a new one.
- * Resolves when all present nodes are in the pool, and continues until `signal` aborts.
+ * Keeps FuxiMaster's pool of nodes in step with the Tubos registered in Nuwa. Each start of a Tubo creates a new registration, whose id is the node's
+ * `incarnation`. Resolves when all present nodes are in the pool, and continues until `signal` aborts.
  */
 export function watchNodes({ master, nuwa, log, signal }: WatchNodesOptions): Promise<{ ended: Promise<void> }> {
   /** The nodes in the pool, by the instance that registered them. */

@@ -9,7 +9,7 @@ export interface WatchSettingsOptions {
   signal: AbortSignal;
 }
 
-/** Watches operator settings in Nuwa. Resolves once `take` has received the current settings, and continues until `signal` aborts. */
+/** Watches operator settings in Nuwa, such as quota groups, for FuxiMaster. Resolves once `onChange` has the current ones; runs until aborted. */
 export async function watchSettings<T>(
   stored: StoredSettings<T>,
   take: (settings: [string, T][]) => void,

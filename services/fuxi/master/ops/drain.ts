@@ -2,7 +2,7 @@ import { hasCode } from '../../../base/errors.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
 import { storedDrains } from '../../settings-contract.ts';
 
-/** Stores in Nuwa that a node is drained, or removes that if `reason` is null. `changed` is false if there was nothing to remove. */
+/** FuxiMaster's method `drain`: stores in Nuwa that a node gets no new work. A null `reason` undoes that; `changed` is false if not drained. */
 export function createDrain(nuwa: NuwaClient) {
   return async ({ node, reason }: { node: string; reason: string | null }): Promise<{ changed: boolean }> => {
     const path = storedDrains.nodeOf(node);

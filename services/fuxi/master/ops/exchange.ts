@@ -5,7 +5,10 @@ import { whyNever } from '../../core/pool/why.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** Receives everything that a TaskMaster wants and holds. An immediate grant is in the reply; later grants are signals. */
+/**
+ * FuxiMaster's method `exchange`: receives all containers that a TaskMaster wants and holds. An immediate grant is in the reply; later grants are
+ * signals. `never` explains why the present cluster can't meet the request at all.
+ */
 export function createExchange(master: FuxiMaster) {
   return async (exchange: FullExchange): Promise<{ epoch: string; held: number; waiting: number; grant?: GrantSignal; never?: string }> => {
     const key = requesterKey(exchange);

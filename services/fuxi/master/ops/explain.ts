@@ -4,7 +4,7 @@ import type { Explanation, Forecast } from '../../groups-contract.ts';
 import { exchangeSchema } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** Explains what the TaskMasters of a job hold, and why they wait. */
+/** FuxiMaster's method `explain`: which containers the TaskMasters of a job hold, and why they wait. */
 export function createExplain(master: FuxiMaster) {
   return async ({ workflowId }: { workflowId: string }): Promise<{ requests: Explanation[] }> => ({
     requests: explainJob(master.pool, workflowId),
@@ -18,7 +18,7 @@ interface ForecastRequest {
   tasks: { name: string; want: number; resources: Resources; labels: Record<string, string>; gang: boolean }[];
 }
 
-/** Predicts how many containers some tasks would get if they were submitted now. Changes nothing. */
+/** FuxiMaster's method `forecast`: predicts how many containers some tasks would get if they were submitted now. Changes nothing. */
 export function createForecast(master: FuxiMaster) {
   return async ({ tasks, ...job }: ForecastRequest): Promise<{ tasks: Forecast[] }> => {
     const exchanges = tasks.map(({ name, ...request }) =>

@@ -3,7 +3,7 @@ import { deficitOf } from '../../core/pool/lines.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** Lists the quota groups with their usage and demand. Each group comes before its subgroups. */
+/** FuxiMaster's method `groups`: lists the quota groups with their usage and demand. Each group comes before its subgroups. */
 export function createGroups(master: FuxiMaster) {
   return async (): Promise<{ groups: GroupState[] }> => ({ groups: groupStates(master) });
 }

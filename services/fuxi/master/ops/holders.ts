@@ -1,6 +1,6 @@
 import type { FuxiMaster } from '../master.ts';
 
-/** Lists the containers and resources that each workflow holds, sorted by CPU, highest first. */
+/** FuxiMaster's method `holders`: lists the containers and resources that each workflow holds, sorted by CPU, highest first. */
 export function createHolders({ pool }: FuxiMaster) {
   return async () => {
     const jobs = new Map<

@@ -2,7 +2,7 @@ import { sumOf } from '../../core/pool/resources.ts';
 import { waiting } from '../../core/pool/why.ts';
 import type { FuxiMaster } from '../master.ts';
 
-/** The nodes, their used resources, and the waiting requests with their reasons. */
+/** FuxiMaster's method `nodes`: lists the nodes with their used resources, and the TaskMasters that wait for containers, with the reasons. */
 export function createNodes({ pool }: FuxiMaster) {
   return async () => {
     const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, owners }) => {

@@ -7,7 +7,7 @@ interface PlacementRequest {
   failedStarts?: Record<string, number> | undefined;
 }
 
-/** Chooses nodes for the instances of a Dayu service (see core/pool/place-services.ts). */
+/** FuxiMaster's method `placeServices`: chooses nodes for the instances of a Dayu service. `present`: those that already run, by node. */
 export function createPlaceServices({ pool }: FuxiMaster) {
   return async ({ roles, present, failedStarts }: PlacementRequest) => placeServices(pool, roles, present, failedStarts);
 }

@@ -7,7 +7,7 @@ import { storedGroups } from '../../settings-contract.ts';
 
 const TRIES = 5;
 
-/** Stores the settings in Nuwa. Each FuxiMaster follows them there (background/watch-settings.ts). */
+/** FuxiMaster's method `setGroups`: validates changed quota groups and stores them in Nuwa, where each FuxiMaster watches them. */
 export function createSetGroups(nuwa: NuwaClient) {
   return async (change: { groups: Record<string, GroupSettings | null>; replace: boolean }): Promise<{ problems: Problem[] }> => {
     for (let tries = 1; ; tries++) {
