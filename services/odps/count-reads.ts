@@ -4,7 +4,7 @@ interface Readable {
   read(position: number, length: number): Promise<Buffer>;
 }
 
-/** Wraps the storage so that `onRead` gets the byte count of each file read. */
+/** Wraps the clients for Pangu and OSS so that `onRead` gets the byte count of each file read, for a metric. */
 export function countReads({ pangu, objects }: Storage, onRead: (bytes: number) => void): Storage {
   const counted = <File extends Readable>(file: File): File =>
     withOverrides(file, {

@@ -8,7 +8,7 @@ import { lentDirectory } from './core/lent-path.ts';
 
 type Lend = ServiceHandlers<typeof odpsService>['lend'];
 
-/** Handles `lend`: stores a client's local files in Pangu, and removes them when the call ends for any reason. */
+/** Handles the call `lend`: stores a client's local files in Pangu so that its queries can read them, and removes them when the call ends. */
 export function lendFiles(pangu: Pick<PanguClient, 'createWriteStream' | 'rm'>, cluster: string): Lend {
   return async (_, { incoming, send, signal }) => {
     const directory = lentDirectory(cluster, randomBytes(16).toString('hex'));

@@ -1,6 +1,6 @@
 /**
- * Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. It arrives as `Piece`s: consecutive slices of
- * the input files, of which the one with `first` starts a new file or split.
+ * Writes an instance's input to the local disk, where DuckDB can scan it in parallel and repeatedly. It arrives as `pieces`: consecutive slices of
+ * the input files, of which one with `first` starts a new file or split.
  */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, writeSync } from 'node:fs';

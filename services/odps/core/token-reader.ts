@@ -52,7 +52,6 @@ export class TokenReader {
     if (!this.accept(value)) this.fail(value);
   }
 
-  /** A name, quoted or not. */
   name(): string {
     const isName = (this.next?.kind === 'word' && !RESERVED.includes(this.next.value)) || this.next?.kind === 'quoted';
     return isName ? this.take().value : this.fail('a name');
@@ -63,11 +62,11 @@ export class TokenReader {
     return values.some((value) => is(this.next, value));
   }
 
-  /** Consumes tokens up to one of `ends` outside brackets, or to the end. @param what describes the part in error messages */
+  /** Consumes tokens up to one of `ends` outside brackets, or to the end, and returns their span. @param what names it in error messages */
   part(what: string, ...ends: string[]): Part {
     const first = this.next;
     let last: Token | undefined;
-    // The `from` of `is distinct from` does not end a part.
+    // The `from` of `is distinct from` does not end the span.
     let depth = 0;
     while (this.next && !(depth === 0 && this.sees(...ends) && !is(last, 'distinct'))) {
       if (this.sees('(', '[', '{')) depth++;

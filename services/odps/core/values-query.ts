@@ -1,6 +1,6 @@
 /**
- * Converts the values of `insert … values` and `update … set`. DuckDB would first unify the types in each column, which corrupts 9007199254740993
- * next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
+ * Generates SQL for the values of `insert … values` and `update … set`. DuckDB would first unify the types in each column, which corrupts
+ * 9007199254740993 next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
  */
 import { quoted } from '../../base/sql-quote.ts';
 import type { Part } from './change.ts';

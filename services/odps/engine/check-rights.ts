@@ -1,3 +1,4 @@
+/** Checks a SQL user's rights on files, tables, schemas, functions and quota groups. The `check` functions throw PermissionDenied. */
 import { messageOf } from '../../base/errors.ts';
 import { isShared, pathOnNode } from '../../datasets/client.ts';
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
@@ -16,7 +17,7 @@ import type { NamedFiles } from './name-tables.ts';
 const WILDCARD = /[*?[{\\]/;
 const OBJECTS = /^oss:\/\/([^/]*)\/?/;
 
-/** Throws PermissionDenied unless the user may read everything that the path pattern can match. */
+/** Throws PermissionDenied unless the user may read all that the path pattern can match. Files that a client uploaded (`isLent`) need no right. */
 export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles, 'path' | 'position'>, cluster: string): void {
   if (isLent(cluster, path)) return;
   const resource = resourceAt(path, position, cluster);
@@ -24,7 +25,6 @@ export function checkMayRead(user: SqlUser, { path, position }: Pick<NamedFiles,
     throw new SqlError('PermissionDenied', `${user.name} may not read ${path}`, { details: { position, resource } });
 }
 
-/** Throws PermissionDenied. */
 export function checkMayWrite(user: SqlUser, path: string, cluster: string): void {
   const resource = resourceOfPath(path, cluster);
   if (!may(user, 'write', resource))
@@ -47,7 +47,6 @@ export function checkSchema(user: SqlUser, name: string, cluster: string): void 
     throw new SqlError('PermissionDenied', `${user.name} may not write the schema ${name}`, { details: { resource } });
 }
 
-/** Throws PermissionDenied. */
 export function checkTable(user: SqlUser, operation: TableOperation, table: string, cluster: string): void {
   const resource = tableResource(table, cluster);
   if (!mayUse(user, operation, table, cluster))
@@ -58,7 +57,6 @@ const otsResource = (table: string, cluster: string): string => resourceOf(OTS_S
 
 export const mayReadOts = (user: SqlUser, table: string, cluster: string): boolean => may(user, 'read', otsResource(table, cluster));
 
-/** Throws PermissionDenied. */
 export function checkOtsTable(user: SqlUser, table: string, cluster: string): void {
   if (mayReadOts(user, table, cluster)) return;
   const resource = otsResource(table, cluster);

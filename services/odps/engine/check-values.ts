@@ -7,12 +7,11 @@ import type { TableColumn } from '../core/table-columns.ts';
 /** Pairs a table column (`to`) with the result column that supplies its values. */
 export interface AssignedColumn {
   to: TableColumn;
-  /** Name of the result column. */
   name: string;
   type: string;
 }
 
-/** Throws InvalidSql if a `not null` value is missing or a cast would be lossy, such as 7.5 in an integer column. */
+/** Checks rows before they are written to a table. Throws InvalidSql for a null in a `not null` column or a lossy cast, such as 7.5 to an integer. */
 export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);

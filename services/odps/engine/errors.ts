@@ -39,7 +39,7 @@ export async function binderError(connection: DuckDBConnection, sql: string, pro
   return convertDuckDbError(sql, found.error ? found : { error: true, error_message: withoutType(problem) });
 }
 
-/** Puts an unexpectedly textual column first in the message, since it explains more than DuckDB's list of overloads. */
+/** Adds why a column is text (`cause`) to a type error. It comes first in the message, since it explains more than DuckDB's list of overloads. */
 export function withCauses(mistake: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
   const { hint: own, ...details } = mistake.details;
   const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : own].filter(Boolean).join(' ');

@@ -1,4 +1,4 @@
-/** The result columns of `explain`. Its lines show what a query reads, where it will run, and DuckDB's plan. */
+/** Answers `explain`. Its lines show what a query reads, whether it runs in this service or as a job, and DuckDB's plan. */
 import type { DuckDBValue } from '@duckdb/node-api';
 import { formatBytes, quantity } from '../../base/units.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
@@ -20,7 +20,7 @@ export async function planColumns(): Promise<ResultColumn[]> {
   return [{ name: 'QUERY PLAN', type: VARCHAR }];
 }
 
-/** Stores the output of `explain` in the RESULT table, like `runQuery`. `explain analyze` also runs the query and shows measurements. */
+/** Stores the output of `explain` in RESULT_TABLE, like `runQuery`. `explain analyze` also runs the query and shows measurements. */
 export async function explainQuery(
   query: OpenQuery,
   { isAnalyzed }: Explanation,

@@ -6,9 +6,10 @@ import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
 import { bytesOf } from './open-source.ts';
 
-/** The parts of Parquet files that a query reads, by table name. */
+/** The parts of Parquet files that a query reads, by table name. Only Parquet tables have the method `choose`, which selects those parts. */
 export type NeededByTable = ReadonlyMap<string, NeededParts>;
 
+/** Prunes a query's input before anything is fetched: marks the files of unneeded partitions as skipped, and selects columns and row groups. */
 export async function chooseParts({
   connection,
   sql,
@@ -52,7 +53,7 @@ export async function fillTables(
   await makeViews(connection, views);
 }
 
-/** Creates the tables without rows, for planning. @param directory where stub files are written */
+/** Creates the tables without rows, for planning. @param directory where their stubs (empty files) are written */
 export async function planTables(
   { connection, tables, views }: Pick<OpenQuery, 'connection' | 'tables' | 'views'>,
   needed: NeededByTable,

@@ -20,7 +20,6 @@ export interface FoundFile {
 export interface FileServices {
   pangu: Pick<PanguClient, 'glob' | 'stat'>;
   objects: ServiceClient<typeof ossFilesService>;
-  /** Directories allowed for `file:///` paths. @default none */
   sharedDirectories?: readonly string[];
 }
 
@@ -41,7 +40,7 @@ async function find({ pangu, objects, sharedDirectories = [] }: FileServices, pa
     const found = await findIn(new SharedFiles(sharedDirectories), pattern);
     return found.map((file) => ({ path: file.path, size: file.size, version: versionOf(file) }));
   }
-  // Pangu files are append-only, except those of kind `random`.
+  // Pangu files are append-only, except random-access files.
   return (await findIn(pangu, pattern)).map(({ path, size, id, kind }) => ({
     path,
     size,

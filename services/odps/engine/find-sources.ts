@@ -1,4 +1,4 @@
-/** Resolves everything that a query reads: files, tables, past table versions, and, recursively, the sources of its views. */
+/** Resolves everything that a query reads: files, tables, past table versions (`states`), and, recursively, the sources of its views. */
 import { SqlError } from '../contract.ts';
 import { isOtsName, type OtsName } from '../core/ots-name.ts';
 import { catalogueName } from '../core/table-name.ts';
@@ -25,7 +25,6 @@ export interface FoundSources {
   statement: Statement;
   sources: Source[];
   otsSources: OtsSource[];
-  /** Notices for the user. */
   notes: string[];
   /** Views in dependency order, with their table references already rewritten. */
   views: View[];
@@ -37,7 +36,7 @@ export interface FoundSources {
 
 type Services = Pick<QueryServices, 'cluster' | 'database' | 'files' | 'store' | 'ots'>;
 
-/** @param target the table being changed, which the query reads as TARGET. Errors: all of SqlError. */
+/** @param target the table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. Errors: all of SqlError. */
 export async function findSources(services: Services, user: SqlUser, sql: string, target?: string): Promise<FoundSources> {
   const { database, files, store } = services;
   const statement = await readStatement(database.connection, sql, { target });
@@ -75,7 +74,7 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   };
 }
 
-/** Reads all definitions from one snapshot. A transaction can commit between two reads, so if views add tables, all are read again. */
+/** Reads all definitions from one Postgres snapshot. A transaction can commit between two reads, so if views add tables, all are read again. */
 async function findInOneSnapshot(services: Services, user: SqlUser, statement: Statement, known: readonly string[]): Promise<Finder> {
   const found = new Finder(services, user);
   await found.load([...known, ...statement.names.map(catalogueName)]);

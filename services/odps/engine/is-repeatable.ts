@@ -2,7 +2,6 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { nodesIn, parseSql } from '../../datasets/client.ts';
 
 interface Functions {
-  /** Deterministic functions. */
   deterministic: ReadonlySet<string>;
   /** Non-deterministic functions, such as `random` and `today`. Some can be called without parentheses. */
   volatile: ReadonlySet<string>;
@@ -25,7 +24,7 @@ async function readFunctions(connection: DuckDBConnection): Promise<Functions> {
   return { deterministic: names(true), volatile: names(false) };
 }
 
-/** Whether the queries are certainly deterministic: the same input rows always give the same result. */
+/** Whether the queries are certainly deterministic, so that their result may be cached: the same input rows always give the same result. */
 export async function isRepeatable(connection: DuckDBConnection, queries: readonly string[]): Promise<boolean> {
   const { deterministic, volatile } = await functions(connection);
   for (const sql of queries) {

@@ -11,7 +11,7 @@ type Services = Pick<QueryServices, 'store' | 'cluster'>;
 const parametersOf = ({ parameters }: StoredFunction, write = (name: string): string => name): string =>
   parameters.map(({ name, type }) => `${write(name)} ${type}`).join(', ');
 
-/** Lists the functions that the user may call. */
+/** The rows for `show functions`: the user-defined functions that the user may call. */
 export const listFunctions = async ({ store, cluster }: Services, user: SqlUser): Promise<Cell[][]> =>
   (await store.functions.list())
     .filter(({ name }) => mayCall(user, name, cluster))

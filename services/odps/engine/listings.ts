@@ -46,7 +46,7 @@ const LISTS: Readonly<Record<TableListing, List>> = {
   definition: (table) => listQuery(DEFINITION_COLUMNS, [[table.name, definitionOf(table)]]),
 };
 
-/** @returns undefined for other statements, or if the name is not in the catalogue */
+/** The query that answers a `show` or `describe`. @returns undefined for other statements, or if the name is not in the catalogue */
 export async function listingFor(
   services: Services,
   user: SqlUser,

@@ -1,4 +1,4 @@
-/** Finds the files, tables and past table versions that a statement references, and gives each a single name in DuckDB. */
+/** Finds the files, tables and past table versions (`states`) that a statement references, and the edits that give each a single name in DuckDB. */
 import { createHash } from 'node:crypto';
 import type { Node } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
@@ -32,7 +32,7 @@ export interface NamedTables {
 }
 
 export interface NamingOptions {
-  /** The table that the statement references as TARGET. */
+  /** The table that an `update` or `delete` changes, which the generated statement references as TARGET_TABLE. */
   target?: string | undefined;
   /** A prefix that keeps the generated names of past versions distinct from those in other statements. */
   scope?: string;
@@ -43,7 +43,7 @@ const FILES = /^(pangu|oss|file):\/\//;
 export const isReader = (part: Node): boolean =>
   part.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((part.function as Node).function_name).toLowerCase());
 
-/** @param parts the nodes of DuckDB's syntax tree, root first */
+/** @param nodes all nodes of DuckDB's syntax tree, root first */
 export function nameTables(sql: string, parts: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
   const found: NamedTables = { files: [], names: [], otsNames: [], states: [], edits: [] };
   const bytes = Buffer.from(sql);

@@ -1,4 +1,4 @@
-/** Time travel: `from t at (version => 3)`. DuckDB holds only one version of a table, so each referenced version becomes its own table. */
+/** Time travel: `from t at (version => 3)`. DuckDB holds only one version of a table, so each referenced version (*state*) becomes its own table. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';

@@ -4,7 +4,7 @@ import { SqlError } from '../contract.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { OpenQuery } from './open-query.ts';
 
-/** Maps the columns to types that Parquet can store. Errors: InvalidSql. */
+/** The types that new columns of a table get: what DuckDB reads back after writing them to Parquet. Errors: InvalidSql if one can't be stored. */
 export async function storableColumns<Column extends Pick<TableColumn, 'name' | 'type'>>(
   { connection, directory }: Pick<OpenQuery, 'connection' | 'directory'>,
   columns: readonly Column[],

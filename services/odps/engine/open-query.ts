@@ -42,7 +42,7 @@ import { inMiB, tooLarge } from './too-large.ts';
 export interface QueryServices extends OtsServices {
   database: Database;
   results: ResultCache;
-  /** Opened on first use. */
+  /** A second DuckDB, used only for planning. Opened on first use. */
   planner(): Promise<Planner>;
   /** Cache of parts of Parquet files. */
   local: LocalFiles;
@@ -61,7 +61,7 @@ export interface QueryServices extends OtsServices {
 
 export interface OpenQuery extends QueryDescription {
   connection: DuckDBConnection;
-  /** The query to run once the tables are filled. */
+  /** The query to run once the tables are filled. Before that, `needed` computes which parts of their Parquet files it reads. */
   sql: string;
   tables: QueryTable[];
   needed(): Promise<NeededByTable>;
@@ -82,10 +82,8 @@ export interface OpenQuery extends QueryDescription {
   quotaGroup: string;
   /** Returns an error if the query exceeds its quota group's read limit. */
   overLimit(): Promise<SqlError | undefined>;
-  /** Bytes that the query reads. */
   bytes(): Promise<number>;
   size(): Promise<QuerySize>;
-  /** The query's private scratch directory. */
   directory: string;
   /** Releases the connection and deletes the query's files. */
   close(): Promise<void>;
@@ -93,7 +91,7 @@ export interface OpenQuery extends QueryDescription {
 
 /** Options for a query that is part of a statement that changes tables. */
 export interface QueryOptions {
-  /** The table being changed, which the query reads as TARGET. */
+  /** The table that an `update` or `delete` changes, which the query reads as TARGET_TABLE. */
   target?: string;
   /** Overrides how the query's files are read. */
   files?: Pick<Source, 'format' | 'options' | 'named'>;

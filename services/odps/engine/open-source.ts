@@ -1,4 +1,4 @@
-/** A set of files that a query reads as one table. */
+/** Opens a set of files as one table of a query. `facts` is the query's static analysis, and `used` its hold on the local file cache. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
   FileInput,
@@ -33,7 +33,7 @@ export type QueryTable = (SourceTable | SparseTable) & {
   otsItems?: number;
 };
 
-/** Where the rows of a table come from. */
+/** Where the rows of a table come from. `reading` has the inferred schema and dialect. */
 export interface TableSource {
   format: QueryTablePlan['format'];
   files: readonly string[];

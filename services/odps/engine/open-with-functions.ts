@@ -3,7 +3,7 @@ import { openPlanner, type Planner } from '../../datasets/client.ts';
 import { declareFunctions } from '../../fuxi/client.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 
-/** Only for samples of the tables and for the result: the query itself runs in containers. */
+/** Enough for samples of the tables and for the result. The query itself runs in containers. */
 const MEMORY_MIB = 128;
 
 /**

@@ -7,7 +7,6 @@ import type { Source } from './open-source.ts';
 
 export interface PartitionedFiles {
   partitions: Partitions;
-  /** The partition index of each file. */
   partitionIndexes: number[];
 }
 

@@ -1,4 +1,4 @@
-/** Infers the schema and dialect of the files under a path. */
+/** Infers how to read the files under a query's path: the schema and dialect, plus the columns that directories such as `year=2026` give. */
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { endOf, pathColumns, planParquet, planTable, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
@@ -12,7 +12,7 @@ interface ReadingOptions {
   files: Parameters<typeof endOf>[1][];
   /** The columns that the query references, in lowercase. */
   named: ReadonlySet<string>;
-  /** Column types that an earlier run found to be needed. */
+  /** Column types that override inference, because an earlier run failed on a value that the samples lacked. */
   types: Readonly<Record<string, string>> | undefined;
   directory: string;
   used: UsedFiles;

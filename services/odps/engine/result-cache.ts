@@ -13,7 +13,6 @@ import { RESULT } from './run-query.ts';
 
 const RESULTS_MAX = 100;
 const ROWS_MAX = 10_000;
-/** Faster queries are not cached. */
 const MS_MIN = 100;
 
 type CacheableQuery = Pick<OpenQuery, 'connection' | 'sql' | 'tables' | 'views'>;
@@ -30,7 +29,7 @@ export class ResultCache {
     this.#max = max;
   }
 
-  /** Fills the RESULT table from the cache, or calls `run` on a miss. */
+  /** Fills RESULT_TABLE, which holds the query's result, from the cache, or calls `run` on a miss. */
   async find(query: CacheableQuery, values: readonly DuckDBValue[], run: () => Promise<void>): Promise<void> {
     const key = values.length === 0 ? keyOf(query) : undefined;
     if (key === undefined) return run();

@@ -48,7 +48,7 @@ export const notesOf = ({ tables, notes }: OpenQuery): string[] => [
 export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[], signal: AbortSignal): Promise<SqlAnswer> {
   const { connection } = query;
   const result = await connection.stream(`from ${RESULT}`);
-  // Keep the query's column names, because the RESULT table renames duplicates.
+  // Keep the query's column names, because RESULT_TABLE renames duplicates.
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
   return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), notes: notesOf(query) };
 }

@@ -9,9 +9,9 @@ import { RESULT } from './run-query.ts';
 import { writeFiles } from './write-files.ts';
 
 /**
- * Writes a query's result to files for a table. Errors: InvalidSql if a value does not fit.
+ * Writes a query's result to local Parquet files, which the caller adds to a table. Errors: InvalidSql if a value does not fit.
  * @param given the target column of each result column
- * @param fixed constant values for all rows, by column id
+ * @param fixed constant values for all rows, by column id, from a `partition (…)` clause
  */
 export async function saveResult(
   query: OpenQuery,
@@ -37,7 +37,7 @@ export async function saveResult(
   return writeFiles(connection, `select ${selected.join(', ')} from ${RESULT}`, table, directory);
 }
 
-/** The columns of the RESULT table. Their names are unique, even if the query has duplicates. */
+/** The columns of RESULT_TABLE. Their names are unique, even if the query has duplicates. */
 export async function resultColumns({ connection }: Pick<OpenQuery, 'connection'>): Promise<{ name: string; type: string }[]> {
   const answer = await connection.runAndReadAll(`select column_name, column_type from (describe from ${RESULT})`);
   return answer.getRows().map(([name, type]) => ({ name: String(name), type: String(type) }));

@@ -28,7 +28,7 @@ import { isOtsTable } from './open-source.ts';
 import { resultOf, runQuery } from './run-query.ts';
 import { TARGET } from './target.ts';
 
-/** Runs a query and leaves its result in the RESULT table. */
+/** Runs a query and leaves its result in RESULT_TABLE. */
 type RunQuery = (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal) => Promise<void>;
 
 interface Preparing {
@@ -36,7 +36,7 @@ interface Preparing {
   runsAtOnce: boolean;
 }
 
-/** A prepared query that can run several times. */
+/** A prepared query that can run several times. Each run needs its own `OpenQuery`; `first` was opened to describe the columns. */
 export interface Runs {
   first: OpenQuery;
   /** @returns the open query, which holds the result */
@@ -44,7 +44,10 @@ export interface Runs {
   close(): void;
 }
 
-/** A client's SQL session. Its statements run one at a time, but several of their results can be read concurrently. */
+/**
+ * A client's SQL session. Its statements run one at a time, but several of their results can be read concurrently. A *change* is a DDL or DML
+ * statement. `runsAtOnce` means that the client has already requested the run when it prepares a statement.
+ */
 export class Session implements SqlSession {
   readonly #services: () => Promise<QueryServices>;
   readonly #tables: SessionStore;
@@ -167,7 +170,7 @@ export class Session implements SqlSession {
     const epoch = this.#epoch;
     const first = await open(signal);
     let ready: OpenQuery | undefined = first;
-    // There is no way to tell whether OTS items or a listing have changed since.
+    // There is no way to tell whether OTS items or the answer to a `show` have changed since.
     const mayBeStale = !runsAtOnce && (first.tables.some(isOtsTable) || readListing(sql) !== undefined);
     const run = async (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery> => {
       try {
@@ -254,7 +257,6 @@ export class Session implements SqlSession {
     if (this.#open.delete(query)) await query.close();
   }
 
-  /** Wraps the preparation or a run of a statement. */
   #statement<T>(asked: AbortSignal | undefined, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#during(asked, async (signal) => {
       await this.#tables.transaction?.startStatement();

@@ -1,8 +1,8 @@
 import type { Source } from './open-source.ts';
 
-/** The name of the table being changed, in the query that selects its rows. Users can't write a name with a slash. */
+/** The name of the table that an `update` or `delete` changes, in the query that selects its rows. Users can't write a name with a slash. */
 export const TARGET = '/target';
-/** Virtual columns that identify a row of TARGET: the index of its file in the table, and its row number in that file. */
+/** Virtual columns that identify a row of that table: the index of its file in the table, and its row number in that file. */
 export const [FILE, ROW] = ['/file', '/row'] as const;
 export const ROW_ID_COLUMNS: NonNullable<Source['columns']> = [
   { id: 0, name: FILE, type: 'BIGINT', key: 'file_index', isVirtual: true },

@@ -9,7 +9,6 @@ const THREADS_RESERVED = 2;
 
 export type TakeTurn = <Result>(signal: AbortSignal, work: () => Promise<Result>) => Promise<Result>;
 
-/** @param max the concurrency limit */
 export function createTurns(max: number): TakeTurn {
   const slots = new Slots(max);
   return async (signal, work) => {

@@ -1,4 +1,7 @@
-/** The read-only part of Iceberg's REST catalogue protocol (https://iceberg.apache.org/rest-catalog-spec). Namespaces are schemas. */
+/**
+ * The read-only part of Iceberg's REST catalogue protocol (https://iceberg.apache.org/rest-catalog-spec), through which engines such as Spark read
+ * ODPS's tables. Namespaces are schemas, and a table's `states` are its versions.
+ */
 import type { FindKey } from '../../access-keys/client.ts';
 import type { Queryable } from '../../base/database.ts';
 import { catalogueName, DEFAULT_NAMESPACE, DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
@@ -31,7 +34,6 @@ export interface CatalogueRequest {
 
 export interface CatalogueAnswer {
   readonly status: number;
-  /** Sent as JSON. */
   readonly body?: object;
 }
 

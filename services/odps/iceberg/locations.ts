@@ -1,4 +1,4 @@
-/** The virtual bucket in which other engines find tables, one folder each. No S3 client can create it, since its name has a `_`. */
+/** The virtual S3 bucket in which Iceberg clients find ODPS's tables, one folder each. No S3 client can create it, since its name has a `_`. */
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 
 export const TABLES_BUCKET = 'iceberg_tables';
@@ -8,7 +8,7 @@ export interface TableVersion {
   version: number;
 }
 
-/** Suffixes of the metadata files of each version. Readers require them. */
+/** Suffixes of a version's table metadata, manifest list and manifest. Readers require them. */
 const SUFFIXES = { table: '.metadata.json', manifests: '-manifests.avro', files: '-files.avro' } as const;
 export type MetadataKind = keyof typeof SUFFIXES;
 

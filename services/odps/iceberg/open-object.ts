@@ -21,11 +21,13 @@ export interface ObjectsContext {
 export interface TableObject {
   readonly size: number;
   readonly modifiedAtMs: number;
-  /** Bytes `start` up to but not including `end`. */
   read(start: number, end: number): Buffer | Readable;
 }
 
-/** Opens an object of the tables bucket. @returns undefined if it does not exist, or the reader may not read the table */
+/**
+ * Opens an object of the virtual bucket from which Iceberg clients read ODPS's tables. Metadata files are generated on demand, for one table version
+ * (*state*). @returns undefined if the object does not exist, or the reader may not read the table
+ */
 export async function openObject(context: ObjectsContext, reader: KeyHolder, key: string): Promise<TableObject | undefined> {
   const located = locate(key);
   if (!located) return undefined;

@@ -6,7 +6,7 @@ export interface Schema extends StructType {
   'schema-id': number;
 }
 
-/** Errors: BadRequestException if Iceberg lacks the type of a column. */
+/** Converts a table's columns to an Iceberg schema. Errors: BadRequestException if Iceberg lacks the type of a column. */
 export const schemaOf = (columns: readonly TableColumn[], id: number): Schema => ({
   type: 'struct',
   'schema-id': id,

@@ -4,7 +4,8 @@ import { stateLocation, tableLocation } from './locations.ts';
 import { isDescribable, nameMapping, type Schema, schemaOf } from './schema.ts';
 
 /**
- * Builds Iceberg table metadata (format version 2). Each table version is a snapshot with all its files, and its number is the snapshot id.
+ * Builds Iceberg table metadata (format version 2). Each table version (in `states`) is a snapshot with all its files, and its number is the snapshot
+ * id. `columns` has each schema that the table has had, valid for the versions below `until`.
  *
  * - Snapshots have no parents. Otherwise clients could read incrementally between two, and would miss deleted rows.
  * - There is no partition spec. Each file has column bounds, so clients prune the same files.

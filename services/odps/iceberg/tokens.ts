@@ -1,5 +1,5 @@
 /**
- * Catalogue clients exchange an access key's id and secret for a token (OAuth 2.0 client credentials). The token contains a temporary key that also
+ * Iceberg clients exchange an access key's id and secret for a token (OAuth 2.0 client credentials). The token contains a temporary key that also
  * reads the files, so clients need no other settings, and the access key's secret is not passed on.
  */
 import { timingSafeEqual } from 'node:crypto';
@@ -36,7 +36,6 @@ export async function issueToken(form: string, authorization: string | undefined
 
 export interface SignedIn {
   holder: KeyHolder;
-  /** The temporary key for reading files. */
   key: KeyPair;
 }
 

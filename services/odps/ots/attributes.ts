@@ -1,6 +1,7 @@
 /**
- * A column's type is known only after the last OTS item. So each item is written immediately as a JSON line with one field per attribute and type,
- * such as `N3` for numbers of the fourth attribute, and columns.ts builds columns from these fields. The file contains no user-chosen field names.
+ * Prepares an OTS table's items for SQL. A column's type is known only after the last item, so each item is written at once as a JSON line with one
+ * field per attribute and DynamoDB type, such as `N3` for numbers of the fourth attribute. columns.ts builds columns from these fields. The file
+ * contains no user-chosen field names.
  */
 import type { Item, Value } from '../../ots/contract.ts';
 import type { OtsTableSummary } from '../../ots/rows-contract.ts';
@@ -36,7 +37,6 @@ export class Attributes {
     for (const key of keys) this.#add(key.name, true).types.add(key.type);
   }
 
-  /** The keys come first. */
   get all(): Attribute[] {
     return [...this.#byName.values()];
   }

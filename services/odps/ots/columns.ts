@@ -1,4 +1,7 @@
-/** Maps each OTS attribute to a column, with a type that holds all its values exactly. */
+/**
+ * Maps each OTS attribute to a SQL column, with a type that holds all its values exactly. The items are stored as JSON lines, with one field per
+ * attribute and DynamoDB type (attributes.ts).
+ */
 import { quotedName } from '../../datasets/client.ts';
 import { type Attribute, fieldOf, type StoredType } from './attributes.ts';
 
@@ -6,9 +9,8 @@ export interface OtsColumn {
   name: string;
   attribute: string;
   type: string;
-  /** SQL over the fields of the stored lines. */
+  /** SQL that computes the column from those fields. */
   value: string;
-  /** Notices for users whose query reads the column. */
   notes: string[];
 }
 

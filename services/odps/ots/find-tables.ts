@@ -16,7 +16,6 @@ export interface OtsServices {
 }
 
 export interface OtsSource {
-  /** The name in the query. */
   name: string;
   /** The name in OTS. */
   table: string;

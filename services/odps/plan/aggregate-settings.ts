@@ -3,7 +3,7 @@ import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import type { Called, Constant } from './plan-format.ts';
 
-/** Aggregates without bind data, whose result depends only on the rows. */
+/** Aggregates without bind data (constant arguments that DuckDB has moved into `function_data`). Their result depends only on the rows. */
 const PLAIN = new Set(
   `any_value approx_count_distinct approx_top_k arbitrary arg_max arg_max_null arg_min arg_min_null argmax argmin array_agg avg bit_and bit_or bit_xor bool_and bool_or corr
   count count_if count_star countif covar_pop covar_samp entropy favg first fsum histogram kahan_sum kurtosis kurtosis_pop last list mad max max_by mean min min_by mode
@@ -14,13 +14,13 @@ const BIND_DATA_FROM_TYPES = new Set(['median', 'sum', 'sum_no_overflow']);
 const TEXT_AGGREGATES = new Set(['group_concat', 'listagg', 'string_agg']);
 const QUANTILES = new Set(['quantile', 'quantile_cont', 'quantile_disc']);
 
-/** All aggregates that a stage may call. */
+/** All aggregates that a stage of a distributed query may call. */
 export const AGGREGATES: ReadonlySet<string> = new Set([...PLAIN, ...BIND_DATA_FROM_TYPES, ...TEXT_AGGREGATES, ...QUANTILES]);
 
 /** DuckDB's optimiser uses `sum_no_overflow` for small numbers, but SQL may not call it. */
 export const aggregateName = ({ name }: Called): string => (name === 'sum_no_overflow' ? 'sum' : name);
 
-/** @returns the aggregate's constant arguments, which the plan holds as bind data (`function_data`) */
+/** @returns SQL for the aggregate's constant arguments, such as a separator, recovered from its bind data */
 export function constantArguments({
   name,
   has_serialize: hasBindData,

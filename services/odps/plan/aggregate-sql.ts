@@ -9,13 +9,12 @@ export function aggregateSql(aggregate: Aggregate, column: ColumnSql): string {
 
 interface CallOptions {
   isDistinct: boolean;
-  /** Row order for order-sensitive aggregates such as `list`. */
   orders: readonly Order[];
   filter: Expression | null;
   ignoresNulls?: boolean;
 }
 
-/** Writes an aggregate call. Also used for window aggregates. */
+/** Writes an aggregate call of DuckDB's plan back as SQL. Also used for window aggregates. `orders` matters to aggregates such as `list`. */
 export function aggregateCallSql(called: Called, column: ColumnSql, { isDistinct, orders, filter, ignoresNulls }: CallOptions): string {
   const values = [...called.children.map((child) => expressionSql(child, column)), ...constantArguments(called)].join(', ');
   const sorted = orderBySql(orders, column);

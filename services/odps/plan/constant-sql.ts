@@ -3,6 +3,7 @@ import { CannotSplit } from './cannot-split.ts';
 import type { Constant, Scalar } from './plan-format.ts';
 import { fieldsOf, typeSql } from './type-sql.ts';
 
+/** Writes a constant of DuckDB's plan back as SQL, with exactly the same type and value. */
 export function constantSql({ type, is_null: isNull, value }: Constant): string {
   const name = typeSql(type);
   if (isNull || value === undefined) return `null::${name}`;

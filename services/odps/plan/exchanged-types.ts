@@ -1,7 +1,7 @@
 import { CannotSplit } from './cannot-split.ts';
 import type { Selected } from './rows.ts';
 
-/** Substitutes for types that don't round-trip through Parquet: DuckDB writes 128-bit integers as DOUBLE, and intervals in milliseconds. */
+/** Stages exchange rows as Parquet. These types don't round-trip through it: DuckDB writes 128-bit integers as DOUBLE, and intervals in ms. */
 const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
   '"NULL"': 'INTEGER',
   HUGEINT: 'VARCHAR',

@@ -6,9 +6,10 @@ import { listCallSql } from './list-calls.ts';
 import type { Expression, FunctionCall, Order, SqlType } from './plan-format.ts';
 import { fieldsOf, typeSql } from './type-sql.ts';
 
-/** Returns the SQL for a column, given its index in the input. */
+/** Returns the SQL for a column, given its index in the operator's input. */
 export type ColumnSql = (index: number) => string;
 
+/** Writes an expression of DuckDB's plan back as SQL for a stage. Throws CannotSplit for one that is not known to be safe there. */
 export function expressionSql(expression: Expression, column: ColumnSql): string {
   const sql = (part: Expression): string => expressionSql(part, column);
   switch (expression.expression_class) {
@@ -67,7 +68,7 @@ function operatorSql(type: string, values: string[]): string {
   }
 }
 
-/** On decimals these operators have bind data, but it follows from the argument types. */
+/** On decimals these operators have bind data (state that DuckDB derived while binding), but it follows from the argument types. */
 const ARITHMETIC = new Set(['+', '-', '*']);
 
 function functionSql(call: FunctionCall, values: string[]): string {

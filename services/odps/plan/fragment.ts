@@ -1,7 +1,7 @@
 import type { QueryStage, StageRead } from '../../fuxi/query-contract.ts';
 import type { Rows } from './rows.ts';
 
-/** A part of the query that runs within one stage. It grows by each operator that needs no rows from other instances. */
+/** A part of a distributed query that runs within one stage, as SQL. It grows by each operator that needs no rows from other instances. */
 export interface Fragment extends Rows {
   spread: Spread;
   /** Estimated row count, across all instances. */
@@ -18,7 +18,7 @@ export interface Fragment extends Rows {
 /** A stage that lacks only its final name and its output partitioning. */
 export interface StageDraft extends Pick<Fragment, 'reads' | 'ctes' | 'types' | 'spread' | 'size'> {
   name: string;
-  /** The stage's query, without its CTEs. */
+  /** The stage's query, without its CTEs. `sends` says how its output is partitioned. */
   select: string;
   sends?: QueryStage['sends'];
 }

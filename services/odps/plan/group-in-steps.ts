@@ -21,7 +21,6 @@ const SAME_IF_DISTINCT = new Set(['any_value', 'arbitrary', 'bit_and', 'bit_or',
 
 interface UsedAggregate {
   aggregate: Aggregate;
-  /** Column index in the result. */
   index: number;
   /** Undefined for a distinct aggregate, which only the last step computes. */
   step: PartialAggregate | undefined;

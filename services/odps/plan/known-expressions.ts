@@ -1,4 +1,4 @@
-/** Allowlist of the expressions, types and scan filters in a plan that may be split, with all their fields. See `known-plan.ts`. */
+/** Allowlist of the expressions, types and scan filters in DuckDB's plan, with all their fields. With any other, a query is not split into stages. */
 import { CannotSplit } from './cannot-split.ts';
 import { type Check, type Fields, ignored, listOf, object, oneOf, optional, scalar, union } from './plan-checks.ts';
 import type { Called, SqlType } from './plan-format.ts';

@@ -1,6 +1,6 @@
 /**
- * Allowlist of the functions that a stage may call. Each is deterministic across hosts, and keeps all its arguments in the plan. Others are refused,
- * such as `random`, `nextval`, `getvariable`, and `age`, which can read the clock.
+ * Allowlist of the functions that a stage of a distributed query may call. Each is deterministic across hosts, and keeps all its arguments in the
+ * plan. Others are refused, such as `random`, `nextval`, `getvariable`, and `age`, which can read the clock.
  */
 const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
@@ -35,7 +35,6 @@ export const FUNCTIONS = words(`
   constant_or_null create_sort_key error
 `);
 
-/** Infix and prefix operators. */
 export const OPERATORS = words('+ - * / // % ** ^ & | ~ << >> || ~~ !~~ ~~* !~~* ~~~ ^@ && @> <@ <-> ->> @');
 
 export const COMPARISONS: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-/** Writes calls of list functions whose bind data contains a lambda or an aggregate. */
+/** Writes calls such as `list_transform` back as SQL. DuckDB's plan holds their lambda or aggregate in `function_data`, not as an argument. */
 import { constantArguments } from './aggregate-settings.ts';
 import type { Called, Expression, FunctionCall } from './plan-format.ts';
 

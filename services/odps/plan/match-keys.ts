@@ -5,11 +5,11 @@ import type { Join, JoinCondition } from './plan-format.ts';
 import { keysOf } from './spread-keys.ts';
 import type { Stages } from './stages.ts';
 
-/** One side of a join, with a key column for each equality condition. */
+/** One side of a shuffle join, with a key column (`indexes`) for each equality condition. */
 interface Side {
   fragment: Fragment;
   indexes: number[];
-  /** For each of the side's partition keys, the index of the condition that compares it. Undefined if any key has none. */
+  /** For each key by which the side is already partitioned, the index of the condition that compares it. Undefined if any key has none. */
   conditions: number[] | undefined;
 }
 

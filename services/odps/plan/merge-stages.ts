@@ -1,8 +1,8 @@
 import type { StageDraft } from './fragment.ts';
 
 /**
- * Inlines a stage into its only reader if no rows move between instances. The planner can't do this earlier, because a fragment that is read twice
- * may have readers in several stages.
+ * Inlines a stage into its only reader if no rows move between instances: both run in one instance (`whole`), or each instance keeps its rows
+ * (`own`). The planner can't do this earlier, because a fragment that is read twice may have readers in several stages.
  */
 export function mergeStages(stages: readonly StageDraft[]): StageDraft[] {
   const remaining = [...stages];

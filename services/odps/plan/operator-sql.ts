@@ -27,7 +27,7 @@ export type UnaryOperator = Extract<
 const sqlOf = (expression: Expression): string => expressionSql(expression, column);
 const selected = (expression: Expression): Selected => ({ sql: sqlOf(expression), type: typeOf(expression) });
 
-/** Writes the SQL of a unary operator. @param needed the result columns that are used */
+/** Writes a unary operator of DuckDB's plan back as SQL over `input`. @param needed the result columns that are used */
 export function operatorRows(operator: UnaryOperator, input: Rows, needed: ReadonlySet<number>): Rows {
   const select = (columns: Iterable<[number, Selected]>, rest?: string, distinct?: string): Rows =>
     selectFrom(input, new Map(columns), rest, distinct);

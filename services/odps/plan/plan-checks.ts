@@ -1,4 +1,4 @@
-/** Validators for `known-plan.ts`. Each throws CannotSplit for a value that it doesn't know. */
+/** Validators for DuckDB's JSON plan (see `known-plan.ts`). Each throws CannotSplit for an unknown value, so that the query runs as one task. */
 import { CannotSplit } from './cannot-split.ts';
 
 /** @param field path of the value, such as `LOGICAL_GET.names` */

@@ -53,7 +53,7 @@ export interface Called {
   name: string;
   children: Expression[];
   return_type: SqlType;
-  /** The argument types as written, set if some arguments became bind data. */
+  /** The argument types as written. Set if DuckDB moved constant arguments into its bind data (`function_data`). */
   original_arguments: SqlType[];
   /** The call has bind data (`function_data`). */
   has_serialize: boolean;

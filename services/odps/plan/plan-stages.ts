@@ -1,6 +1,7 @@
 /**
- * Plans queries over *stubs*: empty Parquet files with the real tables' columns. Only Parquet scans can be serialised, and they accept an explicit
- * cardinality, which drives the join order. A file without row groups has no statistics, so DuckDB can't conclude that a condition is always false.
+ * Splits a query into stages, and checks that they bind. DuckDB plans it over *stubs*: empty Parquet files with the real tables' columns. Only
+ * Parquet scans can be serialised, and they accept an explicit cardinality, which drives the join order. A file without row groups has no statistics,
+ * so DuckDB can't conclude that a condition is always false.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,11 +14,9 @@ import type { ResultColumn } from '../session-contract.ts';
 import { type SplitQuery, splitPlan, wholeQuery } from './split-plan.ts';
 
 export interface TableToPlan {
-  /** The name used in the SQL. */
   name: string;
   /** The columns as the stages will read them. */
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
-  /** Estimated row count. */
   rows: number;
   /** Every instance reads the whole table. Otherwise it is split among them. */
   isSmall: boolean;

@@ -1,7 +1,10 @@
 import type { Fragment } from './fragment.ts';
 import type { Stages } from './stages.ts';
 
-/** Prepares rows for several readers: recomputed if that is cheap and deterministic, and stored as a stage otherwise. */
+/**
+ * Prepares a fragment (a part of a query within one stage) for several readers: recomputed if that is cheap and deterministic, as for a quick scan or
+ * replicated (`whole`) rows, and stored as a stage otherwise.
+ */
 export function makeReusable(rows: Fragment, stages: Stages): Fragment {
   const isQuick = rows.isQuickScan || (rows.spread.kind === 'whole' && !rows.spread.once);
   return isQuick ? asCte(rows, stages) : stages.materialize(rows);

@@ -1,4 +1,4 @@
-/** A relation in generated SQL. */
+/** A relation in the SQL that is generated for a query's stages. */
 export interface Rows {
   /** A table expression for `from`: a name, or a parenthesised query. */
   sql: string;

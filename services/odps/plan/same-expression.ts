@@ -1,6 +1,6 @@
 import type { Expression } from './plan-format.ts';
 
-/** Compares two expressions, ignoring source positions and aliases. */
+/** Compares two expressions of DuckDB's plan, ignoring source positions and aliases. */
 export function isSameExpression(one: Expression, other: Expression): boolean {
   const text = (expression: Expression): string =>
     JSON.stringify(expression, function (key, value) {

@@ -3,7 +3,7 @@ import { constantSql } from './constant-sql.ts';
 import { comparison, expressionSql } from './expression-sql.ts';
 import type { Scan, ScanFilter } from './plan-format.ts';
 
-/** SQL for the predicates pushed down into a scan. */
+/** SQL for the predicates that DuckDB's plan has pushed down into a scan. */
 export const scanConditions = ({ table_filters: { filters }, names }: Scan): string[] =>
   filters.map(({ key, value }) => filterSql(value, quotedName(names[key]!)));
 

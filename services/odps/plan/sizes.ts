@@ -1,4 +1,4 @@
-/** Cardinality estimates. A wrong one costs time, but never changes an answer. */
+/** Cardinality estimates for splitting a query into stages. A wrong one costs time, but never changes an answer. */
 
 /** One instance processes this many rows faster than another stage starts, which takes about a second. */
 export const FEW_ROWS = 1_000_000;

@@ -10,13 +10,12 @@ export interface ScannedTable {
   alias: string;
   /** DuckDB types by column name. */
   types: Readonly<Record<string, string>>;
-  /** Estimated row count. */
   rows: number;
   /** Every instance reads the whole table. */
   isSmall: boolean;
 }
 
-/** State shared by all operators while one plan is split. */
+/** State shared by all operators while one plan is split into stages. `needed`: each operator's used columns. `partitions`: instances per stage. */
 export interface SplitContext {
   needed: NeededColumns;
   partitions: number;

@@ -11,7 +11,7 @@ import { splitJoin } from './split-join.ts';
 import { isPartitionedBy, remapKeys } from './spread-keys.ts';
 import { typeSql } from './type-sql.ts';
 
-/** @param below splits a side of the join @param withValues splits a side that reads the distinct values */
+/** Plans a DELIM_JOIN. @param splitChild plans a side of the join @param splitWithValues plans a side that reads the distinct values */
 export function splitCorrelated(
   join: Join,
   splitting: SplitContext,

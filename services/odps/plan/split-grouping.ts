@@ -9,7 +9,10 @@ import { FEW_ROWS, grouped } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { type Keys, keysOf } from './spread-keys.ts';
 
-/** Plans an aggregation with as little shuffling as possible. @param needed the result columns that are used */
+/**
+ * Plans an aggregation with as little shuffling as possible. Its input is replicated (`whole`) or partitioned (`parts`) across the instances of a
+ * stage. @param needed the result columns that are used
+ */
 export function splitGrouping(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, { stages, notes }: SplitContext): Fragment {
   const { groups, grouping_sets: sets } = operator;
   if (sets.length === 1 && sets[0]!.length < groups.length) throw new CannotSplit('it has a key outside of its grouping set');

@@ -15,7 +15,7 @@ const LEFT_BROADCASTABLE = new Set(['INNER', 'RIGHT', 'RIGHT_SEMI', 'RIGHT_ANTI'
 const canBroadcastLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
   type !== 'LOGICAL_ASOF_JOIN' && LEFT_BROADCASTABLE.has(kind);
 
-/** Plans a join. @param needed the result columns that are used */
+/** Plans a join of two sides, each replicated (`whole`) or partitioned (`parts`) across instances. @param needed the result columns that are used */
 export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: SplitContext): Fragment {
   const [l, r] = distributeSides(join, left, right, splitting);
   const { kind } = l.spread;

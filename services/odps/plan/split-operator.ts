@@ -10,7 +10,10 @@ import { splitSet } from './split-set.ts';
 import { splitScan, splitValues } from './split-source.ts';
 import { splitDistinct, splitLimit, splitOrder, splitRowByRow, splitWindow } from './split-unary.ts';
 
-/** Recursively turns an operator into a fragment. @param outer the distinct correlated values, inside a correlated subquery */
+/**
+ * Recursively turns an operator of DuckDB's plan into a fragment: the SQL that one stage can run. Earlier stages collect in `context.stages`.
+ * @param outer the distinct correlated values, inside a correlated subquery
+ */
 export function splitOperator(operator: Operator, splitting: SplitContext, outer?: () => Fragment): Fragment {
   const needed = splitting.needed.get(operator)!;
   const below = (i: number): Fragment => splitOperator(operator.children[i]!, splitting, outer);

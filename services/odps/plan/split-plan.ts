@@ -28,7 +28,6 @@ export interface PlannedQuery {
   tables: readonly string[];
   tableOf(scan: Scan): Omit<ScannedTable, 'alias'> | undefined;
   partitions: number;
-  /** Names of user-defined functions. */
   functions?: readonly string[];
   /** A single instance must produce the whole result. */
   hasOneEnd?: boolean;

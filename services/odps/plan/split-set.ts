@@ -7,6 +7,7 @@ import { keepingOnly } from './spread-keys.ts';
 
 type SetOperator = Extract<Operator, { type: 'LOGICAL_UNION' | 'LOGICAL_EXCEPT' | 'LOGICAL_INTERSECT' }>;
 
+/** Plans `union all`, `except` or `intersect` over inputs that are replicated (`whole`) or partitioned (`parts`) across a stage's instances. */
 export function splitSet(
   operator: SetOperator,
   inputs: readonly Fragment[],

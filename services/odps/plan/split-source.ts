@@ -1,3 +1,4 @@
+/** Plans the leaves of DuckDB's plan: scans, series and constant rows. Their rows are replicated (`whole`) or partitioned (`parts`) across instances. */
 import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
@@ -10,7 +11,6 @@ import { FEW_ROWS, filtered, QUICKLY_SCANNED_ROWS } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { typeSql } from './type-sql.ts';
 
-/** Table functions that generate rows without reading any. */
 const SERIES = new Set(['generate_series', 'range']);
 
 export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: SplitContext): Fragment {

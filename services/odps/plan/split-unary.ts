@@ -1,3 +1,4 @@
+/** Plans operators with one input, whose rows are replicated (`whole`) or partitioned (`parts`) across the instances of a stage. */
 import { withColumns } from './computed-columns.ts';
 import { combineFragments, type Fragment, ONCE } from './fragment.ts';
 import { operatorRows, type UnaryOperator } from './operator-sql.ts';

@@ -1,5 +1,8 @@
 import type { Spread } from './fragment.ts';
 
+/**
+ * The keys by which rows are partitioned (`parts`) across instances. Each is a set of columns known to be equal. Replicated (`whole`) rows have none.
+ */
 export type Keys = readonly ReadonlySet<number>[];
 
 export const keysOf = (spread: Spread): Keys | undefined => (spread.kind === 'parts' ? spread.keys : undefined);

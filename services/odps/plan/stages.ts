@@ -4,7 +4,10 @@ import type { Fragment, Spread, StageDraft } from './fragment.ts';
 import { column, type Selected, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 
-/** Collects a plan's stages. Each exchange ends a fragment as a stage, and returns a fragment that reads its output. */
+/**
+ * Collects a query's stages. Each exchange ends a fragment (the SQL built so far) as a stage, and returns a fragment that reads its output. Rows are
+ * replicated (`whole`) or partitioned (`parts`). A stage `sends` its rows hashed by these columns, or with `own` to the same instance number.
+ */
 export class Stages {
   readonly drafts: StageDraft[] = [];
   #names = 0;
@@ -13,7 +16,6 @@ export class Stages {
     return `s${this.drafts.length + 1}`;
   }
 
-  /** @returns a unique name for a CTE */
   newCteName(): string {
     return `q${++this.#names}`;
   }

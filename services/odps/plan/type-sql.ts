@@ -29,7 +29,7 @@ const PLAIN = new Set([
   'INTERVAL',
 ]);
 
-/** @returns the type as DuckDB itself writes it */
+/** Writes a type of DuckDB's plan as SQL, exactly as DuckDB itself does. Throws CannotSplit for one that stages don't support. */
 export function typeSql({ id, type_info: info }: SqlType): string {
   if (id === 'VARCHAR' && info?.alias === 'JSON') return 'JSON';
   if (info?.alias || info?.collation) throw new CannotSplit(`it has the type ${info.alias || `${id} COLLATE ${info.collation}`}`);

@@ -26,6 +26,7 @@ const EXCLUSIONS: Readonly<Record<string, string>> = {
   TIES: ' exclude ties',
 };
 
+/** Writes a window function of DuckDB's plan back as SQL for a stage. Throws CannotSplit for one that is not supported there. */
 export function windowSql(window: Window, column: ColumnSql): string {
   const partitions = window.partitions.map((part) => expressionSql(part, column));
   const over = [

@@ -9,7 +9,7 @@ export interface RowSource {
   close(): Promise<void>;
 }
 
-/** The result of a statement, whether the engine or the protocol server ran it. */
+/** The result of a Postgres client's statement, whether the SQL engine or this protocol server ran it. */
 export interface Answer {
   /** Empty for statements that return no rows. */
   readonly columns: readonly OutputColumn[];
@@ -42,7 +42,6 @@ export function rowsOf(rows: DuckDBValue[][]): RowSource {
   };
 }
 
-/** An answer without rows. */
 export const done = (tag: string): Answer => ({ columns: [], rows: rowsOf([]), tag: () => tag });
 
 /** A statement that the protocol server runs without the engine. */

@@ -20,7 +20,7 @@ const [SASL, SASL_CONTINUE, SASL_FINAL, OK] = [10, 11, 12, 0];
 /** Key for deriving salts. Each name gets a stable salt whether or not the user exists, which prevents user enumeration. */
 const saltKey = randomBytes(32);
 
-/** Runs SCRAM authentication. @returns undefined if the client disconnected */
+/** Runs SCRAM authentication with a Postgres client, over the connection's incoming and outgoing messages. @returns undefined if it disconnected */
 export async function authenticate(name: string, findUser: FindUser, inbox: Inbox, outbox: Outbox): Promise<SqlUser | undefined> {
   const send = (code: number, write: () => void = () => {}): Promise<void> => {
     writeMessage(outbox, 'R', () => {

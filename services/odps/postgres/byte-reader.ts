@@ -1,6 +1,6 @@
 import { PostgresError } from './postgres-error.ts';
 
-/** Reads the protocol's big-endian numbers and strings. Rejects a message that is too short. */
+/** Reads the Postgres protocol's big-endian numbers and strings. Rejects a message that is too short. */
 export class ByteReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -50,7 +50,6 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** Reads a NUL-terminated string. */
   cString(): string {
     const end = this.#bytes.indexOf(0, this.#at);
     if (end < 0) throw new PostgresError('protocolViolation', 'a text in the message has no end');

@@ -1,6 +1,6 @@
 const INITIAL_BYTES = 1_024;
 
-/** Writes the protocol's big-endian numbers and strings into a growing buffer. */
+/** Writes the Postgres protocol's big-endian numbers and strings into a growing buffer. */
 export class ByteWriter {
   #bytes = Buffer.allocUnsafe(INITIAL_BYTES);
   #length = 0;
@@ -61,14 +61,13 @@ export class ByteWriter {
     this.int8(0);
   }
 
-  /** Prefixes the output of `write` with its four-byte length. `own` is 4 if the length includes the prefix itself. */
+  /** Prefixes the output of `write` with its four-byte length. `prefixBytes` is 4 if the length includes the prefix itself. */
   withLength(write: () => void, own: 0 | 4 = 0): void {
     const at = this.#grow(4);
     write();
     this.#bytes.writeInt32BE(this.#length - at - 4 + own, at);
   }
 
-  /** Discards everything after `length`. */
   truncate(length: number): void {
     this.#length = length;
   }

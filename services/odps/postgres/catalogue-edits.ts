@@ -54,8 +54,8 @@ export function withUser(tokens: readonly Token[], user: string): Edit[] {
 }
 
 /**
- * Rewrites Postgres syntax in catalogue queries that DuckDB doesn't understand: the `pg_catalog.` prefix, `operator(…)`, `collate`, and types such as
- * `regclass`. `isDefined` tells which `information_schema` views exist.
+ * Rewrites Postgres syntax that DuckDB lacks, in clients' queries on the emulated `pg_catalog`: that prefix, `operator(…)`, `collate`, and types such
+ * as `regclass`. `isDefined` tells which `information_schema` views exist.
  */
 export function catalogueEdits(tokens: readonly Token[], isDefined: (name: string) => boolean): Edit[] {
   const edits: Edit[] = [];
@@ -120,7 +120,6 @@ export function catalogueEdits(tokens: readonly Token[], isDefined: (name: strin
     return tokens[at]?.kind === 'string' || tokens[at]?.kind === 'parameter';
   }
 
-  /** Index of the matching closing parenthesis. */
   function closing(open: number): number {
     let at = open;
     for (let depth = 0; at < tokens.length - 1; at++) {

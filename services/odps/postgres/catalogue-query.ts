@@ -1,4 +1,4 @@
-/** Decides whether a query targets the Postgres catalogue, by what it reads. Column names and aliases are ignored. */
+/** Decides by what a client's query reads whether it targets the emulated Postgres catalogue (`pg_catalog`). Column names and aliases are ignored. */
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { REG_TYPE } from './catalogue-edits.ts';

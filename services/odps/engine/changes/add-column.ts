@@ -7,7 +7,7 @@ import { storableColumns } from '../new-columns.ts';
 import { resultColumns } from '../save-result.ts';
 import { type ChangeContext, findTable, type PreparedChange } from './context.ts';
 
-/** Existing rows get null in the new column. */
+/** Prepares `alter table … add column`. Existing rows get null. A query without rows has DuckDB parse the type. */
 export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<'add column'>): Promise<PreparedChange> {
   const { name, type, isRequired } = change.column;
   if (isRequired) throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`);

@@ -1,4 +1,7 @@
-/** `update` and `delete`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. */
+/**
+ * `update` and `delete`, by copy-on-write: files are immutable, so those with matching rows are rewritten and the others stay. A generated query
+ * first selects the matching rows, and then `rewriteFiles` applies its result.
+ */
 import { hasCode } from '../../../base/errors.ts';
 import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
@@ -20,7 +23,6 @@ import { rewriteFiles } from './rewrite-files.ts';
 
 type RowChange = ChangeOf<'update' | 'delete'>;
 
-/** How often the statement is tried if concurrent statements change the same files. */
 const TRIES_MAX = 5;
 
 export async function prepareRowChange(context: ChangeContext, change: RowChange): Promise<PreparedChange> {

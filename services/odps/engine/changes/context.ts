@@ -7,7 +7,7 @@ import { checkTable } from '../check-rights.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { Runs } from '../session.ts';
 
-/** Dependencies of a statement that changes tables. */
+/** What the code for a DDL or DML statement (a *change*) gets from its session. `prepareQuery` prepares a query that the statement embeds. */
 export interface ChangeContext {
   services: QueryServices;
   user: SqlUser;
@@ -25,12 +25,11 @@ export interface PreparedChange {
 export interface ChangeAnswer {
   /** The Postgres command tag. */
   command: string;
-  /** Number of affected rows. */
   changed?: number;
   notes?: readonly string[];
 }
 
-/** Errors: PermissionDenied, UnknownTable. */
+/** Reads the definition of a table that the user wants to change, and checks the right to write it. Errors: PermissionDenied, UnknownTable. */
 export async function findTable(
   { services, user }: Pick<ChangeContext, 'services' | 'user'>,
   name: string,

@@ -58,7 +58,10 @@ async function writeLocal(
   return { local, rows: Number(copied.getRows()[0]![0]) };
 }
 
-/** Columns are matched by name, or by position if the file has no header. */
+/**
+ * Columns are matched by name, or by position if the file has no header. The file is opened twice: to see its columns, then with types that keep the
+ * values exact. Of a file's column, `written` and `alsoWritten` mean locale-formatted numbers, and `also` is their numeric type.
+ */
 export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
   const { table, columns } = change;
   const { path, ...reading } = change.files;

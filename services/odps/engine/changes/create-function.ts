@@ -10,7 +10,7 @@ import type { ChangeAnswer, ChangeContext, PreparedChange } from './context.ts';
 
 const TYPES = 'text, boolean, smallint, integer, bigint, double, decimal, date and timestamp';
 
-/** Stores a function. Its code does not run until a query calls it. */
+/** Prepares `create function`, which only stores the function. Its code does not run until a query calls it. */
 export async function prepareFunction(context: ChangeContext, change: ChangeOf<'create function'>): Promise<PreparedChange> {
   const { services, user, sql } = context;
   const { name, parameters, returns, language, code, isStrict, replaces } = change;

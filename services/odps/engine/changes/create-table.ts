@@ -13,6 +13,7 @@ import { type ChangeContext, countRows, type PreparedChange } from './context.ts
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
+/** Prepares `create table`. A run writes the query's rows to local files, uploads them to Pangu (`store.store`), and then creates the table. */
 export async function prepareCreate(context: ChangeContext, change: Create): Promise<PreparedChange> {
   const { services, user } = context;
   const exists = async (): Promise<boolean> => {

@@ -5,7 +5,7 @@ import { lentDirectory } from '../../core/lent-path.ts';
 import { checkTable } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
-/** A view is stored as the text of its query. The query must bind when the view is created, but is not run. */
+/** Prepares `create view`. A view is stored as the text of its query, which must bind now, but is not run. */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
   const { table: name, replaces, isLenient } = change;

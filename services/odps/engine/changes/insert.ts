@@ -18,7 +18,7 @@ import { type ChangeContext, countRows, findTable, type PreparedChange } from '.
 
 type Insert = ChangeOf<'insert'>;
 
-/** `insert into` and `insert overwrite`. */
+/** Prepares `insert into` and `insert overwrite`. A run uploads new files (`store.store`), then publishes them as the table's next version. */
 export async function prepareInsert(context: ChangeContext, change: Insert): Promise<PreparedChange> {
   const { sql, services } = context;
   const { rows } = change;
@@ -33,7 +33,7 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
   return { ...prepared, parameters: await withColumnTypes(services.database.connection, prepared.parameters, wanted) };
 }
 
-/** @param runs produces the rows. It is closed if their columns don't match the table */
+/** @param source the prepared query that produces the rows. It is closed if their columns don't match the table */
 export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, runs: Runs): Promise<PreparedChange> {
   const { store } = context.services;
   // A later run may have different columns than the first.
@@ -68,7 +68,7 @@ export async function insertRows(context: ChangeContext, change: Omit<Insert, 'q
   };
 }
 
-/** Refuses to cast locale-formatted text to a number: `1.000` would become 1. */
+/** Refuses to cast a text column of locale-formatted numbers (`alsoWritten`, not yet `isNeeded` as numbers) to a number: `1.000` would become 1. */
 function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly TableColumn[]): void {
   const texts = tables.flatMap((table) => table.columns).filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
   for (const [i, { name }] of columns.entries()) {

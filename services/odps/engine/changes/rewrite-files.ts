@@ -16,16 +16,15 @@ const [file, row] = [quotedName(FILE), quotedName(ROW)];
 const UNPUBLISHED_MS_MAX = 12 * 3_600_000;
 
 interface Rewritten {
-  /** Stored, but not published. */
+  /** Uploaded to Pangu, but not yet part of a table version. */
   add: TableFile[];
   remove: string[];
   rows: number;
 }
 
 /**
- * Rewrites each file that contains rows of the result, deleting or updating those rows. It works file by file, so a change of any size needs little
- * disk space.
- * @param given the new values; empty to delete the rows
+ * The second step of `update` and `delete`. The query's result has each matching row's file index and row number; this rewrites those files one at a
+ * time, so a change of any size needs little disk space. @param given the result columns with the new values; empty to delete the rows
  */
 export async function rewriteFiles(
   { storage, store }: Pick<QueryServices, 'storage' | 'store'>,
