@@ -28,6 +28,7 @@ export interface LocationServices {
   readonly cluster: string;
   readonly nuwa: NuwaClient;
   readonly host: Pick<OtsHost, 'ownArchive' | 'migrate'>;
+  /** The cluster's own database. */
   readonly own: { readonly db: Database; readonly url: string };
   readonly log: Logger;
   pangu(): Promise<PanguClient>;

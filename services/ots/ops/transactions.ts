@@ -17,7 +17,7 @@ import { readItems } from '../store/read.ts';
 import { type Operation, tablesOfItems } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
-/** How long a `ClientRequestToken` makes retries idempotent, as in DynamoDB. Its receipt is stored as an item of the hidden table TOKENS. */
+/** How long a `ClientRequestToken` makes retries idempotent, as in DynamoDB. Its receipt is stored as an item of a hidden table. */
 const TOKEN_S = 600;
 
 function checkDistinct(addresses: readonly ItemAddress[]): void {

@@ -41,6 +41,7 @@ export async function findTables(db: Queryable, names: readonly string[]): Promi
   return names.map((name) => byName.get(name));
 }
 
+/** Sorted by name. */
 export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
   const name = sql`${tables.name} collate "C"`;
   return (await db.select().from(tables).where(gt(name, after)).orderBy(name)).map(toTable);

@@ -11,7 +11,7 @@ export const IDLE_MS_MAX = 10 * 60_000;
 
 /**
  * Holds a Postgres snapshot for a table export, until that has read all items, has ended or is idle. Errors: TableNotFoundException.
- * @param saveSnapshot saves the snapshot in the export's task
+ * @param store saves the snapshot in the export's task
  * @returns false if this server holds too many snapshots
  */
 export async function holdExportSnapshot(
