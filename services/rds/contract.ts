@@ -10,7 +10,7 @@ import { FeitianError } from '../base/errors.ts';
 import { resourceName } from '../keepers/contract.ts';
 
 export const RDS_CODES = [
-  'InvalidDatabase', // a document has errors; details.problems
+  'InvalidDatabase', // the workflow's input has errors; details.problems
   'UnknownDatabase',
   'DatabaseExists',
   'DatabaseBusy', // another workflow is changing the database; details.workflowId
@@ -106,7 +106,7 @@ export const databaseSchema = backupsSchema.extend({
   origin: backupsSchema.extend({ name: z.string(), moment: z.union([z.number(), z.literal('latest')]) }).optional(),
   /** The target of a switchover, which should become the synchronous standby first. */
   nextPrimary: z.string().optional(),
-  /** A counter. A keeper keeps its chosen Postgres build until this changes. */
+  /** Incremented to let the keepers choose another Postgres build (installation of its binaries). Until then each keeps its own. */
   build: z.int(),
   /** A major upgrade, during which only `node` runs. Once `begun`, it stops too, and creates the new data directory next to the old one. */
   upgrade: z.object({ to: majorVersion, node: z.string(), begun: z.boolean() }).optional(),

@@ -14,7 +14,7 @@ export const checkSchema = z.object({ atMs: z.number(), problem: z.string().opti
 
 const names = z.array(z.string());
 
-/** The features that an instance's databases use, as far as they matter for a change of build or primary. */
+/** What an instance's data uses that matters when its Postgres build (the installed binaries) or the primary changes. */
 const inventorySchema = z.object({
   extensions: names,
   /** Extensions in use that the Postgres build lacks. They are not listed in `extensions`. */
@@ -30,7 +30,7 @@ const inventorySchema = z.object({
 });
 export type Inventory = z.output<typeof inventorySchema>;
 
-/** The Postgres build that an instance runs. `bin`: the directory of its binaries. */
+/** The Postgres build that an instance runs. `bin`: the directory of its binaries. `version`: such as `18.6`. */
 export const buildRecordSchema = z.object({ bin: z.string(), version: z.string(), inventory: inventorySchema });
 export type BuildRecord = z.output<typeof buildRecordSchema>;
 
@@ -46,7 +46,6 @@ export const instanceSchema = z.object({
   state: z.enum(['resting', 'copying', 'starting', 'primary', 'standby', 'upgrading', 'upgraded', 'notUpgraded']),
   /** Why the instance is not running. */
   problem: z.string().optional(),
-  /** Such as `18.6`. */
   version: z.string().optional(),
   build: buildRecordSchema.optional(),
   /** Whether the routers send clients to this instance. */
@@ -60,7 +59,7 @@ export const instanceSchema = z.object({
   disk: z.object({ usedBytes: z.number(), freeBytes: z.number(), level: z.enum(DISK_LEVELS) }).optional(),
   /** Replication slots whose WAL was removed, so that their clients can't continue. */
   lostSlots: z.array(z.string()).optional(),
-  /** Subscriptions that ran before the indexes were rebuilt for another collation version. */
+  /** Subscriptions that may have missed changes, because they ran before the indexes were rebuilt for another collation version. */
   doubtfulSubscriptions: names.optional(),
   /** A note on each `alter system` setting that the keeper has reverted since it started. */
   revertedSettings: names.optional(),

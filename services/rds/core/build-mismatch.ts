@@ -1,4 +1,4 @@
-/** Detects and reports mismatches between a node's Postgres build and its data directory: collation versions and missing extensions. */
+/** Reports mismatches between a node's Postgres build (its binaries) and the inventory of its data: collation versions and extensions. */
 import { quantity } from '../../base/units.ts';
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';

@@ -1,4 +1,4 @@
-/** Computes the effect of an `rdsChange` document on a database's record. */
+/** Computes the effect of a user's change (the input of the workflow `rdsChange`) on a database's record, its desired state. */
 import { type Database, RdsError } from '../contract.ts';
 import type { Change, Needs } from '../work-contract.ts';
 import { settingsOf } from './postgres-settings.ts';
@@ -40,7 +40,6 @@ function usersOf({ name, users: before, revision }: Database, change: Partial<Ch
   return Object.fromEntries(users);
 }
 
-/** Names of the Postgres parameters whose values differ. */
 export function changedSettings(before: Settable, after: Settable): string[] {
   const [old, now] = [settingsOf(before), settingsOf(after)];
   return Object.keys({ ...old, ...now }).filter((name) => old[name] !== now[name]);

@@ -17,7 +17,7 @@ export interface NodeRequest {
   memoryMiB: number;
 }
 
-/** Chooses nodes for the missing instances: other racks first, then the emptiest nodes. `nodes`: the nodes that are up. Errors: NoRoom. */
+/** Chooses nodes for a database's missing instances: other racks first, then the emptiest. `nodes`: those that are up. Errors: NoRoom. */
 export function chooseNodes(nodes: readonly Candidate[], { staying, leaving, instances, cpu, memoryMiB }: NodeRequest): string[] {
   const size = `${cpu} cpu and ${memoryMiB} MiB of memory`;
   const taken = nodes.filter(({ id }) => staying.includes(id));

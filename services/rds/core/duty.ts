@@ -1,6 +1,9 @@
 import type { Database } from '../contract.ts';
 
-/** What a keeper should do: stay stopped (`rest`), run Postgres, or upgrade it. When the duty changes, the keeper stops Postgres first. */
+/**
+ * What the keeper of a database's instance on `node` should do: keep Postgres stopped (`rest`), run it, or upgrade it to a new major version. When
+ * the duty changes, the keeper stops Postgres first.
+ */
 export type Duty =
   | { kind: 'rest' }
   | { kind: 'run'; version: number; isReplicated: boolean }

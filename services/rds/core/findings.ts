@@ -1,4 +1,4 @@
-/** A database's health problems, each with advice for the user. */
+/** A database's health problems, each with advice for the user. Derived from its record and the statuses of the instances that answer. */
 import { formatBytes } from '../../base/units.ts';
 import { applicationOf, type Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';

@@ -1,4 +1,4 @@
-/** The conditions that workflows wait for, evaluated from the keepers' statuses. */
+/** The conditions of a database that workflows wait for, evaluated from its instances' statuses. `resting` means stopped on purpose. */
 import type { Database } from '../contract.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 
@@ -26,7 +26,7 @@ export function primaryOf(instances: readonly DatabaseInstance[]): DatabaseInsta
   return primaries.length === 1 ? primaries[0] : undefined;
 }
 
-/** @returns undefined if the goal is reached */
+/** Why the goal is not reached yet; undefined if it is. */
 export function waitingFor(goal: Goal, database: Database, instances: readonly DatabaseInstance[]): Waiting | undefined {
   const primary = primaryOf(instances);
   const on = (node: string): DatabaseInstance | undefined => instances.find((each) => each.node === node);

@@ -3,7 +3,7 @@
  * does not fail over. The keeper must then kill it while Patroni still names a synchronous standby: before `wal_sender_timeout`.
  */
 
-/** Standbys reply every 2 s. */
+/** Standbys reply every 2 s. `Replies.text` has their last reply times, and `sinceMs` is when that last changed. */
 const SILENT_MS = 7_000;
 
 export interface Replies {

@@ -1,4 +1,4 @@
-/** Filters Postgres's log output line by line: redacts passwords, and detects events that no query can report. */
+/** Filters Postgres's log line by line: redacts passwords, and detects events that no query reports, such as missing WAL (`logIsGone`). */
 
 export type LogEvent = 'slowStatement' | 'cancelledWait' | 'logIsGone';
 

@@ -1,4 +1,4 @@
-/** Builds the record of a new database, empty or restored. */
+/** Builds the record (the desired state) of a new RDS database, empty or restored from the backups of a source database. */
 import { type Database, RdsError, SIZE_DEFAULT, VERSION_DEFAULT } from '../contract.ts';
 import type { Create, Restore } from '../work-contract.ts';
 

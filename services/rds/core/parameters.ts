@@ -1,4 +1,4 @@
-/** Validates the Postgres parameters that users set. */
+/** Validates the Postgres parameters that users set for an RDS database. */
 
 /** Parameters that Feitian manages. With these, a user could break the manual's guarantees, or run programs on the nodes. */
 const MANAGED_PARAMETERS =

@@ -6,7 +6,7 @@ import { REPLICATOR, settingsOf } from './postgres-settings.ts';
 const SHARED =
   /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
 
-/** Each major version is a separate Patroni cluster, because its data directory has another system identifier. */
+/** Patroni's cluster name. Each major version is a separate cluster, because its data directory has another system identifier. */
 export const scopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
 
 export function sharedSettings(database: Database): object {

@@ -1,4 +1,4 @@
-/** A database's Postgres settings and `pg_hba` rules. */
+/** The Postgres settings and `pg_hba` rules of an RDS database. Users' `parameters` override the settings above them, not those below. */
 import { SHARED_MEMORY_SETTINGS } from '../../base/postgres-memory.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import type { DiskLevel } from '../keeper-contract.ts';

@@ -1,4 +1,4 @@
-/** Describes a database as a Dayu service, and its routes at the routers. */
+/** Describes a database's keepers as a Dayu service, with their timeouts, and the routes by which the routers reach them. */
 import { applicationOf, type Database } from '../contract.ts';
 
 export const KEEPER_ROLE = 'postgres';

@@ -15,7 +15,7 @@ export function parseSystemSettings(text: string): SystemSetting[] {
   }));
 }
 
-/** Whether a setting may be copied to another server. Those that Feitian manages, such as `port` or `archive_command`, are per server. */
+/** Whether a setting is carried over to another server. Those that Feitian manages, such as `port` or `archive_command`, are per server. */
 export const isCarried = ({ name }: SystemSetting): boolean => parameterProblem(name, '') === undefined;
 
 export const systemSettingsText = (settings: readonly SystemSetting[]): string => settings.map(({ line }) => `${line}\n`).join('');

@@ -1,10 +1,9 @@
 /** Extracts the cause of a pg_upgrade failure. Its raw output is mostly progress lines and paths of files that are about to be deleted. */
 
-/** Lines of pg_upgrade's output, of the object lists that it writes, and of the logs of the programs that it runs. */
+/** Lines of pg_upgrade's output, of the object lists that it writes, and of the logs (by file name) of the programs that it runs. */
 export interface UpgradeOutput {
   output: readonly string[];
   lists: readonly string[];
-  /** By file name. */
   logs: ReadonlyMap<string, readonly string[]>;
 }
 

@@ -24,7 +24,7 @@ import { restoreInto } from './make-data.ts';
 import { stateOf } from './postmaster-file.ts';
 import { verifyCopy } from './verify-copy.ts';
 
-/** Directory for archive requests. It is outside the data directory, which Patroni copies and empties. */
+/** Directory in which `archive_command` leaves its requests to us. It is outside the data directory, which Patroni copies and empties. */
 export const REQUESTS = '../log-requests';
 
 const CHECK_FILE = 'check.json';
@@ -54,11 +54,11 @@ export class InstanceBackups {
   #archiver: Archiver | undefined;
   #firstFlush: Promise<void> | undefined;
   #status: ArchiveStatus = {};
-  /** The last test restore. Null if there has been none; undefined if not read yet. */
+  /** The result of the last test restore, or *check*. Null if there has been none; undefined if not read yet. */
   #check: z.output<typeof checkSchema> | null | undefined;
   #checking: Promise<void> | undefined;
   #checkedBaseAtMs: number | undefined;
-  /** The build record that is stored, or being stored, with the backups. */
+  /** The build record (which Postgres binaries run, and what the data needs from them) that is stored, or being stored, with the backups. */
   #build: { text: string; storing: Promise<void> } | undefined;
   /** The last segment that the primary is known to have archived. */
   #primaryArchived = '';
@@ -107,7 +107,7 @@ export class InstanceBackups {
     return storing;
   }
 
-  /** Errors: BackupFailed. */
+  /** Resolves when every commit is in the archive. Errors: BackupFailed. */
   flush(): Promise<void> {
     return this.#unlessFailing(this.#ensureArchiver().flush());
   }

@@ -1,7 +1,7 @@
 /**
- * Keeps clients out of a running instance until its Postgres build is known to match its data directory (collations, extensions). The build can
- * change through an upgrade, a restore, a failover or an update of the node. On a mismatch, a primary rebuilds its indexes. A standby can't, so it
- * serves no reads.
+ * Keeps clients out of a running instance until its Postgres build (the installed binaries) is known to match the inventory of its data: the
+ * collations and extensions in use. The build can change through an upgrade, a restore, a failover or an update of the node. On a mismatch, a primary
+ * adopts the new collations by rebuilding its indexes. A standby can't, so it serves no reads.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { adoptCollations, hasOtherVersions } from '../../archive/client.ts';
@@ -71,7 +71,7 @@ export class BuildGuard {
     return this.#checked?.role === role && (!this.isClosed || (role === 'primary' && this.problem !== undefined));
   }
 
-  /** Call this in each round while Postgres is a primary or a standby. */
+  /** The keeper calls this after each poll, while Postgres is a primary or a standby. */
   async checkIfDue(role: Role): Promise<void> {
     const { context, database } = this.#options;
     // Patroni may have restarted Postgres, with libraries that were updated meanwhile.

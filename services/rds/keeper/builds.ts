@@ -1,4 +1,7 @@
-/** Pins the Postgres build of an instance. Another may lack extensions or sort differently, so it changes only on upgrade, or if it is missing. */
+/**
+ * Pins the build (installation) of Postgres that an instance runs. Another may lack extensions or sort differently, so the choice changes only on
+ * upgrade, or if the build is missing.
+ */
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
@@ -12,7 +15,7 @@ const INVENTORY_FILE = 'inventory.json';
 const EARLIER_MAX = 3;
 
 interface Choice {
-  /** The field `build` of the database's record. */
+  /** The counter `build` of the database's record, which an upgrade increments to allow a new choice. */
   build?: number;
   version?: number;
   bin?: string;
@@ -27,7 +30,7 @@ export class Builds {
     this.#build = build;
   }
 
-  /** The inventory from the instance's last run. */
+  /** The extensions and collations that the data used in the instance's last run. `record` stores them. */
   inventory(): Promise<Inventory | undefined> {
     return this.#read(INVENTORY_FILE);
   }

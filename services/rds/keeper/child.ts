@@ -1,4 +1,4 @@
-/** Child processes of a keeper. Their output passes through the keeper, which redacts it and watches it for events. */
+/** Child processes of an RDS keeper, such as Postgres. Their output passes through the keeper, which redacts it and watches it for events. */
 import { spawn } from 'node:child_process';
 import { basename } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -8,7 +8,7 @@ import type { Home } from './home.ts';
 
 export interface Child {
   readonly pid: number | undefined;
-  /** Resolves with the exit code, or with null after a signal. */
+  /** The exit code, or null after a signal. */
   readonly ended: Promise<number | null>;
   signal(signal: NodeJS.Signals): void;
   /** Builds an error from the last lines of output. `what` is a prefix such as `Postgres has ended`. */

@@ -3,7 +3,7 @@ import { ADMIN } from '../contract.ts';
 
 export type Sql = postgres.Sql;
 
-/** The directory and port of a local Postgres's unix socket. */
+/** How a keeper reaches its Postgres: the directory (`sockets`) and port of the unix socket. */
 export interface Socket {
   sockets: string;
   port: number;
@@ -63,7 +63,6 @@ export async function databaseNames(socket: Socket): Promise<string[]> {
   return rows.map(({ datname }) => datname);
 }
 
-/** Runs `use` in each database that accepts connections. */
 export async function inEachDatabase<T>(socket: Socket, use: (sql: Sql, name: string) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (const name of await databaseNames(socket)) results.push(await withSql(socket, (sql) => use(sql, name), name));

@@ -1,4 +1,4 @@
-/** Measures an instance's disk usage, and probes whether the disk still accepts writes. */
+/** Measures a Postgres instance's disk usage, and probes whether the disk still accepts writes. `Home` is the instance's directory. */
 import { constants, lstat, open, readdir, statfs } from 'node:fs/promises';
 import { formatBytes } from '../../base/units.ts';
 import { RdsError } from '../contract.ts';
@@ -22,7 +22,7 @@ async function freeBytesOf({ real }: Home): Promise<number> {
   return bavail * bsize;
 }
 
-/** Errors: NoRoom. */
+/** Checks that there is space to copy the data directory, for a test restore or an upgrade. Errors: NoRoom. */
 export async function assertSpaceForCopy(home: Home, version: number): Promise<void> {
   const [needed, free] = [(await bytesOf(home.at(version))) + COPY_HEADROOM_BYTES, await freeBytesOf(home)];
   if (free < needed)

@@ -1,4 +1,4 @@
-/** An engine runs Postgres: directly for a single instance (plain.ts), or through Patroni for several (patroni.ts). */
+/** An engine is how an RDS keeper runs Postgres: directly for a single instance (plain.ts), or through Patroni for several (patroni.ts). */
 import type { Logger } from '../../base/log.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Database } from '../contract.ts';
@@ -36,7 +36,7 @@ export interface Engine {
   readonly ended: Promise<Error>;
   /** Fails if the engine does not answer. */
   poll(): Promise<EngineStatus>;
-  /** Applies a new revision of the record. */
+  /** Applies a new revision of the database's record (its desired state). */
   apply(database: Database, isPrimary: boolean): Promise<void>;
   restart(): Promise<void>;
   switchover(to: string): Promise<void>;
@@ -44,7 +44,6 @@ export interface Engine {
   copyAgain(): Promise<void>;
   /** Resolves when Postgres has shut down cleanly. */
   stop(): Promise<void>;
-  /** Kills the engine's process at once. */
   kill(): void;
   /** Releases the leader lock, so that a standby can take over at once. Call it only after the engine and Postgres were killed. */
   resign(): Promise<void>;

@@ -23,7 +23,6 @@ import { makeRuntimeDirectory } from '../../base/runtime-directory.ts';
 const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -r pid <"$f" && kill -KILL "\${pid#-}"; done; rm -rf "$2"`;
 
 export interface Home {
-  /** The directory's real path, for the keeper's own use. */
   readonly real: string;
   /** A path in the directory that both Postgres and the keeper can use. */
   at(name: string | number): string;

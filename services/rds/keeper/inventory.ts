@@ -1,4 +1,4 @@
-/** Lists what a database needs from its Postgres build, and what a restore, an upgrade or a failover could lose. */
+/** Takes a Postgres server's inventory: what it needs from the installed binaries, and what a restore, an upgrade or a failover could lose. */
 import { collationsInUse } from '../../archive/client.ts';
 import type { Inventory } from '../keeper-contract.ts';
 import { databaseNames, type Socket, type Sql, withSql } from './connect.ts';

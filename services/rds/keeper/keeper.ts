@@ -1,4 +1,7 @@
-/** The keeper of one instance. It carries out the duty that the record implies (core/duty.ts), and starts over if that changes or fails. */
+/**
+ * The keeper of one Postgres instance. From the database's record (its desired state) it derives a duty: run Postgres, keep it stopped (`rest`), or
+ * upgrade it. It carries that out, and starts over if the duty changes or fails. A build is an installation of Postgres.
+ */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { reasonOf } from '../../base/errors.ts';
@@ -221,7 +224,7 @@ export class Keeper {
     return build;
   }
 
-  /** Errors are only logged, because a full disk fails the test, and must not keep Postgres down. */
+  /** Reverts `alter system` settings with which Postgres would not start. Errors are only logged: a full disk must not keep Postgres down. */
   async #trySettings(files: DataDirectory, isRunning = false): Promise<void> {
     try {
       this.#revertedSettings.push(...(await revertUnstartable(files, settingsOf(this.#database), isRunning)));

@@ -5,8 +5,8 @@ import type { Home } from './home.ts';
 const PROGRAMS = /^(postgres|postmaster|pg_\w+|initdb)\n$/;
 
 /**
- * Kills every Postgres process that works in the directory, including frozen ones and those of an earlier keeper. On Linux it only reads /proc,
- * synchronously, so that it works while the disk hangs. A process that is stuck in the kernel dies before it does anything else.
+ * Kills every Postgres process that works in an instance's directories, including frozen ones and those of an earlier keeper. On Linux it only reads
+ * /proc, synchronously, so that it works while the disk hangs. A process that is stuck in the kernel dies before it does anything else.
  */
 export function killPostgres(home: Pick<Home, 'real' | 'sockets'>): void {
   for (const pid of postgresProcesses(home)) sendSignal(pid, 'SIGKILL');

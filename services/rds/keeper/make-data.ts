@@ -1,4 +1,7 @@
-/** Creates a database's first data directory, empty or from a backup. It is renamed to its final name only when it is complete. */
+/**
+ * Creates a database's first data directory, empty or from a backup, using a private Postgres (one that only the keeper can reach). It is renamed to
+ * its final name only when it is complete.
+ */
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';
@@ -39,7 +42,7 @@ export interface Source {
   store: BackupStore;
   span: Span;
   moment: number | 'latest';
-  /** The build that the source last ran with this major version, if its backups record it. */
+  /** The Postgres binaries that the source last ran with this major version, if its backups record them. */
   build?: BuildRecord | undefined;
 }
 
@@ -73,7 +76,7 @@ export async function restoreInto<T>(
   });
 }
 
-/** `source` is set for a restore. Errors: PostgresFailed, ProgramMissing, and those of the archive. */
+/** `source`, for a restore, has the base backup and WAL (`span`) and the point in time. Errors: PostgresFailed, ProgramMissing, the archive's. */
 export async function makeData(
   files: Omit<DataDirectory, 'directory'>,
   database: Database,

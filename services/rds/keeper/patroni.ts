@@ -1,4 +1,7 @@
-/** Patroni runs Postgres, chooses the synchronous standby and fails over. The keeper starts it and calls its REST API. */
+/**
+ * Runs a replicated database's instance under Patroni, which starts Postgres, chooses the synchronous standby and fails over. The keeper calls its
+ * REST API. Patroni keeps its state in Nuwa, as a ZooKeeper client (a "guest" of Nuwa) below GUESTS_PATH.
+ */
 
 import { request } from 'node:http';
 import { text } from 'node:stream/consumers';

@@ -5,7 +5,7 @@ import { type Engine, type KeeperContext, SETTINGS_FILE } from './engine.ts';
 import { discard, writePrivateFile } from './home.ts';
 import { RULES_FILE } from './private-postgres.ts';
 
-/** The engine for a single instance: runs Postgres directly, without Patroni. */
+/** How a keeper runs a database with a single instance: it starts Postgres directly, without Patroni. */
 export async function startPlain(context: KeeperContext, { name, version }: Database, bin: string): Promise<Engine> {
   const { home, host, ports } = context;
   const endpoints = {

@@ -1,4 +1,4 @@
-/** A Postgres that only the keeper can reach, for a data directory that is being created or checked. */
+/** Runs a private Postgres: one that only the keeper can reach, on a data directory that is being created or checked. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Settings, settingsText } from '../core/postgres-settings.ts';
 import { type Child, type ChildContext, startChild } from './child.ts';
@@ -15,7 +15,7 @@ export interface DataDirectory extends ChildContext {
   signal: AbortSignal;
 }
 
-/** These ports only name the unix socket. No instance has such a low port. */
+/** These ports only name the unix socket; `trial` is the directory of a test restore. No instance has such a low port. */
 const PORTS = { trial: 5_431, other: 5_432 };
 export const privateSocket = ({ home, directory }: Pick<DataDirectory, 'home' | 'directory'>): Socket => ({
   sockets: home.sockets,

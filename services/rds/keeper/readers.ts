@@ -36,7 +36,7 @@ const MISSING = `with schemas as (select oid, nspacl from pg_namespace where nsp
 
 export const readersOf = ({ users }: Users): string[] => Object.keys(users).filter((name) => users[name]!.access === 'read');
 
-/** Writes nothing if nothing is missing. */
+/** Grants the read-only role what it lacks, in every database. Writes nothing if nothing is missing. */
 export async function grantToReaders(socket: Socket, { users }: Users): Promise<void> {
   const creators = [ADMIN, ...Object.keys(users).filter((name) => users[name]!.access !== 'read')];
   await inEachDatabase(socket, (sql) => grantMissing(sql, creators));

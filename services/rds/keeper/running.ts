@@ -1,6 +1,7 @@
 /**
- * One run of Postgres. Once a second it polls Postgres, and reconciles settings, users, routes and backups with the record and the role. If Postgres,
- * Patroni or the disk hangs, it kills the instance, so that a standby can take over.
+ * One run of Postgres under its keeper. Once a second it polls Postgres, and reconciles settings, users, routes and backups with the database's
+ * record (its desired state) and the role (primary or standby). If Postgres, Patroni or the disk hangs, it kills the instance, so that a standby can
+ * take over. The `guard` keeps clients out until the build (the installed binaries) matches the inventory (what the data needs from them).
  */
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -56,11 +57,9 @@ export interface RunningOptions
     Pick<GuardOptions, 'onInventory' | 'trySettings'> {
   build: PostgresBuild;
   routes: InstanceRoutes;
-  /** The record's `pool` setting when the keeper started. */
+  /** Whether to run PgBouncer: the record's `pool` when the keeper started. */
   pool: boolean;
-  /** How many of the database's keepers are registered in Nuwa. */
   keepersAlive(): Promise<number>;
-  /** The statuses of the keepers that answer. */
   instances(): Promise<DatabaseInstance[]>;
   /** Called with the reason when Postgres can't start, and without one when it runs. */
   onProblem(problem: string | undefined): void;
@@ -152,7 +151,6 @@ export class RunningInstance {
     return this.#isPrimary ? 'primary' : this.sample?.isStandby ? 'standby' : undefined;
   }
 
-  /** Undefined while Postgres does not run. */
   async takeInventory(): Promise<Inventory | undefined> {
     const role = this.#role;
     return role && (await this.guard.check(role));
@@ -164,7 +162,6 @@ export class RunningInstance {
     await this.#storeBuild();
   }
 
-  /** Primary only. See `InstanceBackups.backUp`. */
   async backUp(isNew: boolean): Promise<string | undefined> {
     const problem = await this.backups.backUp(isNew);
     await this.#storeBuild();

@@ -1,4 +1,4 @@
-/** Postgres's state, from the health query. Each sample opens a connection, so it also shows whether Postgres still accepts one. */
+/** Postgres's state, from the keeper's health query. Each sample opens a connection, so it also shows whether Postgres still accepts one. */
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
 import { type Socket, withSql } from './connect.ts';

@@ -1,4 +1,7 @@
-/** Tests new `alter system` settings on an empty data directory. A value such as a misspelled library stops Postgres, yet only SQL reverts it. */
+/**
+ * Tests new `alter system` settings on an empty data directory (the probe), and reverts those with which Postgres would not start. A value such as a
+ * misspelled library would keep it down, and users could only revert that by SQL.
+ */
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN } from '../contract.ts';
 import type { Settings } from '../core/postgres-settings.ts';

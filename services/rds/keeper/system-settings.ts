@@ -6,7 +6,7 @@ import { type Socket, type Sql, withSql } from './connect.ts';
 import { type Home, writePrivateFile } from './home.ts';
 import { readStoredValue, writeStoredValue } from './stored-values.ts';
 
-/** The stored settings as of this instance's last sync. Comparing with them shows which side has changed. */
+/** The settings in that table as of this instance's last sync. Comparing with them shows which side has changed. */
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
 export const readText = (home: Home, name: string): Promise<string | undefined> =>

@@ -1,9 +1,8 @@
-/** Collation and Unicode versions, compared across pg_upgrade. The new catalog records the new build's versions, which would hide a change. */
+/** Collation (by database) and Unicode versions, compared across pg_upgrade. The new catalog has the new versions, which would hide a change. */
 import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
 import { inDatabaseAt, inEachDatabase, type Socket, withSql } from './connect.ts';
 
 export interface TextRules {
-  /** By database. */
   collations: Map<string, Collation[]>;
   /** Unicode version of the provider `builtin`, which exists from Postgres 17 on. */
   unicode: string | undefined;
@@ -18,7 +17,7 @@ export async function readTextRules(socket: Socket): Promise<TextRules> {
   return { collations, unicode };
 }
 
-/** @returns how many indexes were rebuilt */
+/** Run after pg_upgrade: rebuilds the indexes whose collation or Unicode version differs from `before`. @returns how many */
 export async function adoptTextRules(socket: Socket, before: TextRules): Promise<number> {
   const now = await readTextRules(socket);
   const counts = await inEachDatabase(socket, async (sql, database) => {

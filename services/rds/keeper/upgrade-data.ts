@@ -35,7 +35,7 @@ const DURING_UPGRADE = { max_slot_wal_keep_size: '-1' };
 const oldFiles = ({ from, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: from.bin, directory: String(from.version) });
 const newFiles = ({ to, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
-/** `socket` leads to the old Postgres, which keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
+/** Dry run while the old Postgres, at `socket`, keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
 export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<void> {
   await assertSpaceForCopy(upgrade.home, upgrade.from.version);
   await assertKnownParameters(upgrade);
