@@ -5,6 +5,7 @@ import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { runtimeOf } from './existing-app.ts';
 
+/** Instance counts of one process type of an app. */
 export interface ProcessStatus {
   wanted: number;
   healthy: number;

@@ -16,7 +16,9 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { UsageError } from '../../terminal/action.ts';
 
 export interface Sources extends AppSource {
+  /** The entries to upload, each directory before its contents. */
   entries: FoundEntry[];
+  /** Files with settings and secrets, which are not uploaded. */
   secrets: string[];
 }
 

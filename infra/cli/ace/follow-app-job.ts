@@ -7,6 +7,7 @@ import { sanitizeText } from '../../terminal/sanitize.ts';
 import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 
 const POLL_MS = 1_000;
+/** Number of log lines to print when a job fails. */
 const LINES_MAX = 40;
 /** Log lines to show while the job runs: build steps, such as `$ npm ci`, and notes for the user. */
 const PROGRESS_LINE = /^(?:\$|feitian:) .*$/gm;

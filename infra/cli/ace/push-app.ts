@@ -31,6 +31,7 @@ export interface PushOptions {
   /** Health check: a URL path, `none` or `default`. @default that of the running version */
   health?: string | undefined;
   user: string;
+  /** Directory of the cluster. */
   dir: string;
   say(line: string): void;
 }

@@ -7,6 +7,7 @@ import { watchRollout } from '../dayu/watch-rollout.ts';
 
 /** Long enough to notice an app that exits soon after its start, for example because a variable is missing. */
 const BAKE_MS = 3_000;
+/** Large apps need longer than Dayu's default for their start. */
 const HEALTHY_WITHIN_MS = 60_000;
 
 /** Advice for a failed rollout, chosen by the first pattern that matches its message. */

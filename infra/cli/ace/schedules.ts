@@ -14,6 +14,7 @@ export interface AppSchedule {
   command: string[];
   next?: string;
   paused?: true;
+  /** Id of the job of the last run. */
   last?: string;
   /** Set for an older schedule whose expression Temporal parsed itself, if Temporal runs it at other times than cron would. */
   differs?: true;

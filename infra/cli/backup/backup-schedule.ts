@@ -29,6 +29,7 @@ export async function scheduleBackups(client: Client, document: BackupDocument, 
   return (await handle.describe()).info.nextActionTimes[0];
 }
 
+/** @returns false if there was no schedule */
 export async function unscheduleBackups(client: Client): Promise<boolean> {
   try {
     await client.schedule.getHandle(BACKUP_SCHEDULE_ID).delete();

@@ -21,6 +21,7 @@ export function describeBackup(progress: BackupProgress): string {
 
 const COLUMNS = ['backup', 'ended', right('took'), right('own bytes'), right('chunks'), 'state'] as const;
 
+/** @param backups sorted oldest first */
 export function backupsTable(backups: readonly (Manifest | { set: string; unfinished: true })[]): string {
   const rows = backups.map((manifest) => {
     const { set } = manifest;

@@ -20,6 +20,7 @@ export interface LogFilter {
   instance?: number;
 }
 
+/** Bytes of a log to read per request. */
 const PIECE_BYTES = 1_048_576;
 
 /** Standard error of all attempts of one run, collected from every registered Tubo. `silent` lists the nodes that did not answer. */

@@ -28,6 +28,7 @@ export interface ProgramTexts {
   sideInputs: string[];
 }
 
+/** @returns files below `directory`, sorted by path, and a warning for each mention whose files are not among them */
 export async function namedFiles(
   { commands, queries, sideInputs }: ProgramTexts,
   directory: string,
