@@ -10,7 +10,7 @@ import { OSS_METRICS } from './metrics.ts';
 /** Cache time, so that all bucket metrics of one scrape share a single query. */
 const FRESH_MS = 1_000;
 
-/** Reads the metrics of buckets from the database each time they are scraped. While Postgres is down, they are missing. @returns a function that stops reporting */
+/** Exports the metrics of buckets, read from the database at each scrape; missing while Postgres is down. @returns a function that stops it */
 export function reportBuckets({ db, log, registry = processRegistry }: { db: Database; log: Logger; registry?: Registry }): () => void {
   const metrics = createMetrics(OSS_METRICS, registry);
   let read: { atMs: number; buckets: Promise<BucketUsage[]> } | undefined;

@@ -115,7 +115,7 @@ export const parts = oss.table(
   (table) => [primaryKey({ name: 'parts_pkey', columns: [table.upload, table.number] })],
 );
 
-/** Records of Pangu files that are becoming objects, so that an interrupted publication resumes with the same file ids. */
+/** Publications: Pangu files, such as a job's output, that are becoming objects. An interrupted one resumes with the same file ids. */
 export const publications = oss.table('publications', {
   id: text('id').primaryKey(),
   /** The id in `files` of each published file. */

@@ -80,7 +80,7 @@ const WORKER_ACCESS = { operation: 'admin', on: wholeOf('pangu') };
 export const ossWorkService = defineService('oss-work', {
   errors: OssWorkError,
   methods: {
-    /** Errors: NoSuchBucket, WorkFailed. */
+    /** Runs one step. Errors: NoSuchBucket, WorkFailed. */
     step: idempotentMethod({
       request: z.object({
         kind: z.enum(OSS_WORK_KINDS),

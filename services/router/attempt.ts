@@ -5,13 +5,16 @@ import { responseHeaders, withoutRepeats } from './core/headers.ts';
 import type { Waiting } from './frozen.ts';
 import type { ReplayableBody } from './replayable-body.ts';
 
-/** Why an attempt to proxy a request got no usable response. */
+/** Why the router's attempt to proxy a request to an instance got no usable response. */
 export type Failure =
   /** The request cannot be sent to any instance. */
   | { kind: 'invalid' }
   /** The response is not valid HTTP. Another instance would do the same. */
   | { kind: 'badAnswer'; error: Error }
-  /** The connection failed before the response began. `sent`: the instance may have got the request. `frozen`: the router aborted it. */
+  /**
+   * The connection failed before the response began. `sent`: the instance may have got the request. `frozen`: the router aborted the attempt, because
+   * the instance has left the service registry and does not answer a liveness probe.
+   */
   | { kind: 'cut'; sent: boolean; frozen?: boolean; error: Error };
 
 /** Request methods that can be repeated (RFC 9110, section 9.2.2). */
@@ -27,7 +30,7 @@ export interface Sending {
   readonly headers: string[];
   readonly body: ReplayableBody | undefined;
   readonly response: ServerResponse;
-  /** Tracks the request until its response begins, for `FrozenDetector`. Absent if the request must not move to another instance. */
+  /** The requests that await this instance's response, to abort if it hangs. Absent if the request must not move to another instance. */
   readonly waiting?: Set<Waiting> | undefined;
 }
 

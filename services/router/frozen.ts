@@ -19,7 +19,6 @@ export class FrozenDetector {
   readonly #waiting = new Map<Instance, Set<Waiting>>();
   readonly #probing = new Set<Instance>();
 
-  /** The requests that wait for an instance. */
   waitingFor(instance: Instance): Set<Waiting> {
     let waiting = this.#waiting.get(instance);
     if (!waiting) this.#waiting.set(instance, (waiting = new Set()));

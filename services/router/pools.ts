@@ -9,7 +9,7 @@ const IDLE_MS_MAX = 1_500;
 /** Short, because instances are on the local network. A dead host does not refuse connections, so its requests wait this long. */
 export const CONNECT_MS_MAX = 2_000;
 
-/** One HTTP connection pool per instance. */
+/** The router's HTTP connection pools, one per service instance. */
 export class Pools {
   readonly #pools = new Map<Instance, Pool>();
   #loading: Promise<void> | undefined;

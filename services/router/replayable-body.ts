@@ -20,7 +20,6 @@ export class ReplayableBody implements AsyncIterable<Buffer> {
     request.once('close', () => this.#become('cut'));
   }
 
-  /** Whether the body can be replayed. */
   get isReplayable(): boolean {
     return this.#bytesRead <= KEPT_BYTES_MAX;
   }

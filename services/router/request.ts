@@ -1,9 +1,9 @@
+/** Hides the differences between Node's HTTP/1.1 and HTTP/2 requests from the router. */
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import type { Client } from './core/headers.ts';
 
-/** These helpers hide the differences between Node's HTTP/1.1 and HTTP/2 requests. */
 const streamOf = (request: IncomingMessage): Http2ServerRequest['stream'] | undefined =>
   request.httpVersionMajor === 2 ? (request as unknown as Http2ServerRequest).stream : undefined;
 

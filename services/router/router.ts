@@ -1,6 +1,6 @@
 /**
- * The reverse proxy. Sends each request to an instance of the service that its host names. If the instance is unreachable or dies before it responds,
- * a repeatable request is retried on another one. Without any instance, the request waits briefly for one.
+ * The reverse proxy. Sends each request to an instance of the service that its host names. If the instance is unreachable, dies or hangs ("is
+ * frozen") before it responds, a repeatable request is retried on another one. Without any instance, the request waits briefly for one.
  */
 import { EventEmitter, once } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';

@@ -3,7 +3,7 @@ import type { Logger } from '../base/log.ts';
 import type { TargetGroup } from './core/targets.ts';
 import type { AnomalyStore } from './store.ts';
 
-/** Dependencies of Shennong's operations. */
+/** Dependencies of Shennong's operations. `store` holds the history of alerts ("anomalies"), and `events` counts its changes. */
 export interface ShennongContext {
   readonly store: AnomalyStore;
   /** The current scrape targets for Prometheus. */

@@ -4,7 +4,7 @@ import { messageOf } from '../base/errors.ts';
 import type { Logger } from '../base/log.ts';
 import { reachableHost } from '../base/reachable-host.ts';
 
-/** A minimal HTTP server: one function per method and path, which returns text or JSON. */
+/** A minimal HTTP server for Shennong and the metrics endpoints: one function per method and path, which returns text or JSON. */
 export interface HttpRequest {
   query: URLSearchParams;
   /** Errors: HttpProblem 413. */

@@ -1,4 +1,4 @@
-/** The records of jobs in Postgres, and the notifications that they trigger. */
+/** The records of ended and late jobs in Postgres, and the notifications that they trigger for the team (recipients) of the job's quota group. */
 import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
@@ -104,7 +104,6 @@ export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: n
   return { jobs: troubles, unsent: failed.map(({ to, error }) => ({ to: shownTarget(to), error })) };
 }
 
-/** Deletes the records of jobs that ended longer ago than this. */
 export async function forgetJobs(db: Database, olderThanMs: number): Promise<void> {
   await db.execute(sql`delete from shennong.jobs where at < now() - make_interval(secs => ${olderThanMs / 1_000})`);
 }

@@ -27,7 +27,6 @@ export const jobRecordSchema = z.object({
   outcome: z.enum(JOB_OUTCOMES),
   /** When the job ended, or was due. */
   atMs: z.number(),
-  /** Why the job failed. */
   reason: z.string().default(''),
   /** The job is a step of other work, such as a query's stages. That work reports the failure, so no notification is sent. */
   isStep: z.boolean(),
@@ -35,7 +34,10 @@ export const jobRecordSchema = z.object({
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
 
-/** A run in the ledger. `queued`: the run is pending in a backfill or a schedule. `atMs` is its end, or else its own or its backfill's start. */
+/**
+ * One run in the list (ledger) that decides a dependency `after`. `queued`: the run is pending in a backfill or a schedule. `atMs` is its end, or
+ * else its own or its backfill's start.
+ */
 export interface LedgerRun
   extends Pick<JobRecord, 'workflowId' | 'runId' | 'quotaGroup' | 'date' | 'period' | 'schedule' | 'parameters' | 'isDated' | 'atMs'> {
   outcome: 'done' | 'failed' | 'cancelled' | 'running' | 'queued';

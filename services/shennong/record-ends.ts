@@ -1,4 +1,4 @@
-/** A job that is terminated, hits a Temporal timeout or has an invalid document can't write its record. So Shennong polls Temporal for those. */
+/** A job that is terminated, times out or has an invalid document can't report its end to Shennong. So Shennong polls Temporal for those. */
 import type { Database } from '../base/database.ts';
 import { hasEndRecord } from './job-records.ts';
 import type { JobRecord, JobRunsPort } from './jobs-contract.ts';

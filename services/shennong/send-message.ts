@@ -4,7 +4,7 @@ import { SMTPS_PORT, type Team } from './jobs-contract.ts';
 
 const SEND_MS_MAX = 20_000;
 
-/** Sends one message by mail, to Slack or to a webhook. @param id idempotency key, the same in each retry */
+/** Sends one notification about a job by mail, to Slack or to a webhook. @param id idempotency key, the same in each retry */
 export async function sendMessage(target: string, message: JobMessage, id: string, smtp: Team['smtp']): Promise<void> {
   if (target.startsWith('mailto:')) return sendMail(decodeURIComponent(target.slice('mailto:'.length)), message, id, smtp);
   const isSlack = target.startsWith('slack:');

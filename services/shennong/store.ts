@@ -3,9 +3,8 @@ import { type Database, rows } from '../base/database.ts';
 import type { Anomaly } from './contract.ts';
 
 export interface AnomalyStore {
-  /** @returns the records that were added or changed. Records that are already resolved do not change any more. */
+  /** Stores alerts ("anomalies"), one record per firing. @returns those that were added or changed. Resolved ones never change again. */
   record(anomalies: readonly Anomaly[]): Promise<Anomaly[]>;
-  /** Returns the newest records first. */
   newest(limit: number): Promise<Anomaly[]>;
   firing(): Promise<Anomaly[]>;
   /** Deletes records that were resolved longer ago than this. @returns their number. */

@@ -1,4 +1,4 @@
-/** Assembles a job's ledger (all its runs) from the records in Postgres and the unrecorded runs in Temporal, to evaluate `after`. */
+/** Answers whether the job that another names in `after` has succeeded for a date prefix (`span`), from its runs in Postgres and Temporal. */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
 import { judgeSpan, type SpanVerdict } from './core/ledger.ts';

@@ -6,7 +6,7 @@ import type { JobMessage } from './core/job-message.ts';
 import { JOB_OUTCOMES, type Team } from './jobs-contract.ts';
 
 /**
- * The database tables of Shennong. Invariants:
+ * The database tables of Shennong. Invariants of `anomalies`, the history of alerts:
  *
  * 1. There is one row for each firing of an alert, identified by the alert's fingerprint and start time.
  * 2. A row changes from firing to resolved and never back, so late or repeated notifications have no effect.

@@ -8,7 +8,7 @@ import type { Delivery, Team } from './jobs-contract.ts';
 import { sendMessage } from './send-message.ts';
 import { teams } from './tables.ts';
 
-/** Pending messages are retried at once, or dropped if their recipient has left the team. */
+/** Sets a team and sends it a test message. Pending messages are retried at once, or dropped if their recipient has left the team. */
 export async function setTeam(db: Database, { group, team }: { group: string; team: Team }): Promise<Delivery[]> {
   await inTransaction(db, async (tx) => {
     if (team.to.length === 0) await tx.delete(teams).where(eq(teams.quotaGroup, group));

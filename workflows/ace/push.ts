@@ -1,6 +1,6 @@
 /**
- * Puts a new version of an app online: builds it, runs its release command, and rolls it out. `feitian app push` uploads the sources and starts this
- * workflow, so the push continues if the terminal is closed.
+ * Puts a new version of an app online: builds it, runs its Procfile's `release` command (in a job, or beside an instance if it needs secrets), and
+ * rolls it out. `feitian app push` uploads the sources and starts this workflow, so the push continues if the terminal is closed.
  */
 import {
   ApplicationFailure,

@@ -1,6 +1,6 @@
 /**
- * Saves a running cluster to a store, part by part. The order matters: see services/backup/contract.ts. If a worker dies, its activity is retried and
- * skips the parts that are already saved.
+ * Saves a running cluster to a backup store, part by part (the order matters: see services/backup/contract.ts). `set` is the backup's id. `LongWork`
+ * handles pause, rate limit and progress. If a worker dies, its activity is retried and skips the parts that are already saved.
  */
 import {
   ActivityCancellationType,
@@ -23,7 +23,7 @@ import { retryUntilFixed } from './retry-until-fixed.ts';
 
 /** Temporal retries activities whose worker has died. The workflow handles other failures: see `retryUntilFixed`. */
 const TRIES = 20;
-/** During a pause, deletions are held for this long, and the hold is renewed every half hour. */
+/** During a pause, Pangu's deletion of chunks is held off for this long, and the hold is renewed every half hour. */
 const HOLD_MS = 3_600_000;
 
 const LIMITS = {

@@ -6,7 +6,7 @@ const [FIRST_MS, LONGEST_MS] = [1_000, 30_000];
 /** Shorter than the hold on chunk deletions (HOLD_MS). After this time the backup fails, and the next one reuses its chunks. */
 const WAIT_MS_MAX = 45 * 60_000;
 
-/** Retries a step whose failure an operator can fix, such as a full disk. `onWaiting` gets each reason, and '' once the step succeeds. */
+/** Retries a backup step whose failure an operator can fix, such as a full disk. `onWaiting` gets each reason, and '' once it succeeds. */
 export async function retryUntilFixed<T>(step: () => Promise<T>, onWaiting: (reason: string) => void): Promise<T> {
   let sinceMs: number | undefined;
   for (let waitMs = FIRST_MS; ; waitMs = Math.min(2 * waitMs, LONGEST_MS)) {

@@ -1,4 +1,4 @@
-/** Sends requests to the agent of one node, and describes their failures. */
+/** Lets workflows call activities on one node, where Dayu's agent (in Tubo's process) runs them, and describes their failures. */
 import { ActivityCancellationType, ActivityFailure, ApplicationFailure, proxyActivities, TimeoutFailure } from '@temporalio/workflow';
 import type { NodeActivities } from '../../activities/index.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';

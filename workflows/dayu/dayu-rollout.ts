@@ -1,7 +1,9 @@
 /**
  * A rollout moves the nodes of an application to one release, wave by wave, following a plan (services/dayu/core/planner.ts). Each wave must pass its
- * gate: every node becomes healthy in time, and all nodes stay healthy for the bake time. If a gate fails, the changed nodes are rolled back, or the rollout
- * waits for a person. At the end, the application is unlocked and the outcome is recorded.
+ * gate: every node becomes healthy in time, and all nodes stay healthy for the bake time. If a gate fails, the changed nodes are rolled back, or the
+ * rollout waits for a person. At the end, the application is unlocked and the outcome is recorded.
+ *
+ * `run.stop` and `state.stopped` are about interrupting the rollout; `rollout.stop` and `facts.stopped` are about stopping the application.
  */
 import {
   ApplicationFailure,
@@ -99,7 +101,7 @@ class RolloutRun {
   readonly #rollout: Rollout;
   readonly #self = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
   #facts: PlanFacts | undefined;
-  /** Every stop cancels `#interruptible`. Only a rollback cancels `#deploying`, because an abort must not leave a node half deployed. */
+  /** Every interruption cancels `#interruptible`. Only a rollback cancels `#deploying`: an abort must not leave a node half deployed. */
   #interruptible!: CancellationScope;
   #deploying!: CancellationScope;
   #cancellation: unknown;
@@ -177,7 +179,7 @@ class RolloutRun {
     }
   }
 
-  /** Repeats a wave until its gate passes, or until the rollout is stopped. */
+  /** Repeats a wave until its gate passes, or until the rollout is interrupted. */
   async #passWave(wave: number): Promise<void> {
     const { state } = this;
     while (!state.stopped) {
@@ -268,7 +270,7 @@ class RolloutRun {
     }
   }
 
-  /** The first node that becomes unhealthy fails the gate, and the other nodes are no longer watched. */
+  /** Watches a wave's health, and its HTTP error rate and latency ("answers"). The first bad node fails the gate and ends the watch. */
   async #watch(wave: number): Promise<void> {
     const { bakeMs } = this.#rollout.gate;
     const { application } = this.#rollout;
@@ -360,7 +362,7 @@ class RolloutRun {
     }
   }
 
-  /** The deployment that a node had when the rollout started; undefined if it had none. */
+  /** The deployment that a node had when the rollout started, from the list `earlier`; undefined if it had none. */
   #previousDeployment(node: string): Deployment | undefined {
     const { placements, earlier } = this.#facts!;
     const placement = placements.find((each) => each.node === node);

@@ -1,4 +1,4 @@
-/** Removes the services from a node that leaves the cluster: records that they no longer belong there, and stops them gracefully. */
+/** Removes the services from a node that leaves the cluster: deletes their assignments to it (`place`), and stops them gracefully. */
 import { ActivityFailure, ApplicationFailure, log, patched, sleep, workflowInfo } from '@temporalio/workflow';
 import { agentOf, describeAgentFailure } from './agent-requests.ts';
 import { long, quick } from './nodes-run.ts';

@@ -1,4 +1,4 @@
-/** Shared by expanding and shrinking: the phases, the abort, and the child workflow that moves replicas. */
+/** Shared by the workflows that add nodes (expand) and remove them (shrink): the phases, the abort, and the child that moves replicas. */
 import { CancellationScope, defineUpdate, isCancellation, proxyActivities, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { nodesDetails } from '../../services/dayu/core/nodes-details.ts';
@@ -17,7 +17,6 @@ const ABORT_DESCRIPTIONS = {
 
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
-/** For short activities. */
 export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: RETRY });
 /** For activities that move data, start processes or wait for people. Heartbeats show that they are alive. */
 export const long = proxyActivities<Activities>({ startToCloseTimeout: '30 days', heartbeatTimeout: '15 seconds', retry: RETRY });
@@ -50,7 +49,6 @@ export class NodesRun {
     this.work.record();
   }
 
-  /** Updates the displayed progress of a node. */
   show(id: string, changed: Parameters<NodesState['set']>[1]): void {
     this.state.set(id, changed);
     this.work.show();

@@ -1,4 +1,4 @@
-/** Stops a service on all nodes that run it. Its releases and configuration stay, so it can be deployed again. */
+/** Stops a service on all nodes and deletes its placements (node assignments). Its releases and configuration stay, for a later deployment. */
 import { ApplicationFailure, CancellationScope, proxyActivities, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import {

@@ -1,4 +1,4 @@
-/** Runs the automatic remedy for one alert. If it is risky, waits until an operator approves it or the alert ends. */
+/** Runs the remedy (automatic repair) for one alert, the `trouble`. If it is risky, waits until an operator approves it or the alert ends. */
 import {
   CancellationScope,
   condition,
@@ -74,7 +74,7 @@ async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise
   scope.cancel();
 }
 
-/** @returns a suffix for the plan's text */
+/** Carries out the action. @returns a suffix for the plan's text */
 async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
   const { workflowId } = workflowInfo();
   if (action.kind === 'restart') await quick.killProcess({ pid: action.pid });

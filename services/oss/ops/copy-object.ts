@@ -13,7 +13,7 @@ import { checksumXml, isoSeconds } from './response-xml.ts';
 
 const SIZE_MAX = 5 * 1024 ** 3;
 
-/** Copies no data: the new object refers to the same stored bytes. */
+/** S3's CopyObject. Copies no data: the new object refers to the same stored bytes. */
 export const copyObject: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const { headers } = request;

@@ -9,7 +9,7 @@ import { findSource } from './copy-source.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { isoSeconds } from './response-xml.ts';
 
-/** Reads and rewrites the bytes, because the part needs its own checksums. */
+/** S3's UploadPartCopy. Reads and rewrites the bytes, because the part needs its own checksums. */
 export const copyPart: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const number = parsePartNumber(request.query.get('partNumber') ?? '');

@@ -1,13 +1,12 @@
 import { S3Error } from '../error.ts';
 import type { Bucket, ObjectStore, ObjectVersion } from '../store-contract.ts';
 
-/** Throws if the text can't be the id of a version. */
 export function checkVersionId(id: string): void {
   if (/^[0-9A-Za-z]+$/.test(id)) return;
   throw new S3Error('InvalidArgument', 'Invalid version id specified', { ArgumentName: 'versionId', ArgumentValue: id });
 }
 
-/** The requested version, or else the latest. Throws for a delete marker, which has no content. */
+/** The requested version of an object, or else the latest. Throws for a delete marker, which has no content. */
 export async function findVersion(
   store: Pick<ObjectStore, 'find'>,
   bucket: Bucket,

@@ -6,7 +6,7 @@ import { lockOf } from './object-details.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readText } from './read-document.ts';
 
-/** Also enables Object Lock, which can't be undone. */
+/** S3's PutObjectLockConfiguration. Also enables Object Lock, which can't be undone. */
 export const putObjectLock: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const text = await readText(request.body);
   if (text === '') throw new S3Error('MissingRequestBodyError');

@@ -11,7 +11,6 @@ export interface ServiceCall {
   allow(action: string, bucket: Bucket, key?: string): void;
   /** Whether everyone may read an object. */
   isPublic(bucket: Bucket, key: string): boolean;
-  /** Whether there is such an access key. */
   hasKey(accessKeyId: string): Promise<boolean>;
 }
 

@@ -7,7 +7,6 @@ export async function readText(body: Body, bytesMax = DOCUMENT_BYTES_MAX): Promi
   return Buffer.concat(await readPieces(body, bytesMax)).toString('utf8');
 }
 
-/** Reads and parses an XML request body. */
 export async function readDocument(body: Body, bytesMax?: number): Promise<XmlElement> {
   return readXml(await readText(body, bytesMax));
 }

@@ -5,7 +5,7 @@ import { type Outcome, type Replacement, replaceLatest } from './replace.ts';
 const AT_ONCE = 2;
 const BATCH_MAX = 200;
 
-/** Group commit: concurrent object writes share a transaction. */
+/** Group commit: concurrent object writes (`Replacement`s) are batched into one transaction. `shard`: the usage counter row to update. */
 export class Changes {
   readonly #db: Database;
   readonly #shard: number;

@@ -17,8 +17,8 @@ interface CompactContext {
 }
 
 /**
- * Copies a batch of live objects out of the emptiest pack. A pack without references is later deleted like any unused file. @returns what was copied;
- * undefined if no pack needs compaction
+ * One step of compaction: copies a batch of live objects out of the emptiest pack. A pack without references is later deleted like any unused file.
+ * @returns what was copied; undefined if no pack needs compaction
  */
 export async function compact(context: CompactContext): Promise<{ objects: number; bytes: number } | undefined> {
   const { db, packs, reader } = context;

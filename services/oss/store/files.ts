@@ -5,7 +5,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { Content } from '../store-contract.ts';
 import { files } from '../tables.ts';
 
-/** Pangu path of a data file, with 4,096 files per directory. */
+/** Pangu path of a data file, with 4,096 files per directory. It holds the bytes of one object or part, or is a *pack* of small objects. */
 export const pathOfFile = (id: number): string => `/.oss/${Math.floor(id / 4_096)}/${id}`;
 
 /** An unreferenced file is deleted after this idle time. It exceeds the time between a request's last byte and its transaction. */

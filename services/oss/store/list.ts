@@ -4,7 +4,7 @@ import { afterKey, afterPrefix, commonPrefixOf } from '../core/key-order.ts';
 import type { ListOptions, ObjectPage, ObjectVersion, Upload, UploadPage, VersionPage } from '../store-contract.ts';
 import { parseVersionId, toVersion, VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
-/** The key range of a listing, as bytes. Without `end`, it is unbounded. */
+/** The key range of an S3 listing, as bytes. Without `end`, it is unbounded. */
 interface Range {
   readonly start: Uint8Array;
   readonly end?: Uint8Array | undefined;

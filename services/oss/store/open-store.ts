@@ -36,7 +36,10 @@ export interface OpenStore extends ObjectStore {
   close(): Promise<void>;
 }
 
-/** Objects are rows in Postgres that refer to ranges of files in Pangu. Any number of processes can have the same store open. */
+/**
+ * Opens the storage of OSS. Objects are rows in Postgres that refer to ranges of files in Pangu; small objects share files, called packs. Any number
+ * of processes can have the same store open.
+ */
 export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): OpenStore {
   const clock = systemClock;
   const shard = Math.floor(Math.random() * SHARDS);

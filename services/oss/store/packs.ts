@@ -14,7 +14,7 @@ interface Pack {
   bytes: number;
 }
 
-/** Appends small objects to packs, which are Pangu logs. Each process writes its own packs. */
+/** Appends the bytes of small objects to *packs*: shared append-only log files in Pangu. Each process writes its own packs. */
 export class Packs {
   readonly #db: Database;
   readonly #pangu: Pick<PanguClient, 'openLog'>;
@@ -67,7 +67,6 @@ export class Packs {
     return { id, writer: await this.#pangu.openLog(pathOfFile(id), { parents: true }), bytes: 0 };
   }
 
-  /** Closes the pack, so that the next record goes into a new one. */
   #rotate(pack: Pack): void {
     void this.#pack?.then((current) => {
       if (current !== pack) return;

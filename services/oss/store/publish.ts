@@ -31,7 +31,10 @@ export interface ObjectPublication {
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/** Moves Pangu files into objects atomically; idempotent by `id`. Errors: BucketNotEmpty, if objects exist that may not be replaced. */
+/**
+ * A *publication* moves Pangu files, such as a job's output, into objects atomically; idempotent by `id`. Errors: BucketNotEmpty, if objects exist
+ * that may not be replaced.
+ */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;

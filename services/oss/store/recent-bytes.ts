@@ -4,7 +4,7 @@ const BYTES_MAX = 32 * 1024 * 1024;
 /** Larger entries would evict too many small ones. */
 const PIECE_BYTES_MAX = 64 * 1024;
 
-/** LRU cache of small objects' bytes. Stored bytes never change, so entries need no invalidation. */
+/** LRU cache of small objects' bytes, by extent (range of a Pangu file). Stored bytes never change, so entries need no invalidation. */
 export class RecentBytes {
   /** The most recently used entry is last. */
   readonly #pieces = new Map<string, Buffer>();

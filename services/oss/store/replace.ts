@@ -6,7 +6,7 @@ import { References } from './files.ts';
 import { checkQuota, Usage } from './usage.ts';
 import { asBytea, toVersion, VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
-/** A write to one key: a new object, or a delete if `object` is absent. */
+/** A write to one key of a bucket: a new object, or a delete if `object` is absent. */
 export interface Replacement {
   readonly bucket: string;
   readonly key: string;
@@ -27,8 +27,9 @@ interface LockedKey {
 }
 
 /**
- * Replaces the latest versions of several distinct keys. With versioning, the old versions stay and a delete adds a delete marker. Rows are locked in
- * a fixed order. If another transaction creates the same new key concurrently, this one fails with a conflict.
+ * Replaces the latest versions of several distinct keys. With versioning, the old versions stay and a delete adds a delete marker. Also updates the
+ * data files' reference counts, and the buckets' usage counters in the row `shard`. Rows are locked in a fixed order. If another transaction creates
+ * the same new key concurrently, this one fails with a conflict.
  */
 export async function replaceLatest(
   tx: Queryable,
@@ -41,7 +42,7 @@ export async function replaceLatest(
   const accepted = await keepAllowed(tx, lockedKeys, replacements, outcomes);
 
   const old = accepted.filter(({ current }) => current !== undefined);
-  // A key without a latest version has no versions to remove.
+  // A key without a latest version has no versions to remove. A null version is one written without versioning.
   const removed = await removeNullVersions(
     tx,
     old.filter(({ versioning }) => versioning !== 'enabled'),

@@ -10,7 +10,7 @@ import { toVersion } from './version-row.ts';
 
 const FOREIGN_KEY_VIOLATION = '23503';
 
-/** Multipart uploads and their parts, as rows in Postgres. */
+/** Multipart uploads and their parts, as rows in Postgres. `References` counts their uses of data files; `shard` is a usage counter row. */
 export class Uploads {
   readonly #db: Database;
   readonly #shard: number;

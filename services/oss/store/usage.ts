@@ -5,7 +5,7 @@ import { S3Error } from '../error.ts';
 import { buckets, usage } from '../tables.ts';
 import type { VersionRow } from './version-row.ts';
 
-/** Number of counter shards per bucket. Processes that use the same shard contend for its row. */
+/** A bucket's count of objects and bytes is split over this many rows (shards). Processes that use the same shard contend for its row. */
 export const SHARDS = 16;
 
 /** How many objects and bytes a transaction adds to each bucket. */

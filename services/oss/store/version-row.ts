@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import type { Content, Extent, ObjectDetails, ObjectVersion } from '../store-contract.ts';
 
-/** A row of `oss.versions`, as selected with VERSION_COLUMNS. */
+/** A row of `oss.versions`: one version of an object. `isNull`: written without versioning, so its version id is `null`. */
 export interface VersionRow {
   key: Buffer;
   sequence: number;

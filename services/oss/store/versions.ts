@@ -12,7 +12,7 @@ interface ObjectId {
   readonly key: string;
 }
 
-/** Looks up latest versions. Concurrent lookups are batched into one statement. */
+/** Looks up the latest versions of objects. Concurrent lookups are batched into one statement. */
 export class LatestVersions {
   readonly #gather: Gather<ObjectId, ObjectVersion | undefined>;
 
@@ -96,7 +96,7 @@ export function removeVersion(
   });
 }
 
-/** Errors: NoSuchKey, NoSuchVersion. */
+/** Changes the metadata of a version. Errors: NoSuchKey, NoSuchVersion. */
 export function changeDetails(
   db: Database,
   id: ObjectId,

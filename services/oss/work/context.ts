@@ -14,7 +14,7 @@ export interface WorkContext {
   openCredentials(sealed: string): Promise<Credentials>;
 }
 
-/** Runs one step of a kind of work, until the step's time is up or all is done. */
+/** Runs one step (time slice) of long work on objects, such as emptying a bucket. `pace` limits time and rate; `cursor` says where to resume. */
 export type WorkStepRunner = (
   context: WorkContext,
   work: OssWork,

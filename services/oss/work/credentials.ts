@@ -14,7 +14,7 @@ async function open(clusterKey: Uint8Array, sealed: string): Promise<Credentials
   return credentialsSchema.parse(JSON.parse(text));
 }
 
-/** Encrypts access keys of other services with the cluster's key, so that they can be part of a workflow's input. */
+/** Encrypts the access keys of other S3 services with the cluster's key, so that they can be part of an import workflow's input. */
 export const credentialsFor = (clusterKey: Uint8Array): Pick<WorkContext, 'openCredentials' | 'sealCredentials'> => ({
   sealCredentials: (credentials) => seal(keyFor(clusterKey), PURPOSE, JSON.stringify(credentials)),
   openCredentials: (sealed) => open(clusterKey, sealed),

@@ -7,7 +7,7 @@ import { endUpload } from './end-upload.ts';
 
 const PAGE = 200;
 
-/** Removes all versions and uploads of a bucket, except versions under Object Lock. */
+/** One step of `ossEmpty`: removes a bucket's versions and uploads, except those under Object Lock. `pace` limits the step's time and rate. */
 export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
   let after = cursor === undefined ? undefined : (JSON.parse(cursor) as { key: string; versionId?: string; left: number });
   let left = after?.left ?? 0;

@@ -6,7 +6,6 @@ import { empty } from './empty.ts';
 import { failureOfService } from './import-failures.ts';
 import { lifecycle, rulesOf } from './lifecycle.ts';
 
-/** Frees the space of deleted small objects. */
 const compact: WorkStepRunner = async ({ store }, _, pace) => {
   while (pace.hasTime) {
     const moved = await store.compact();
@@ -24,6 +23,7 @@ const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>>
   import: async () => (await import('./import.ts')).importObjects,
 };
 
+/** RPC handlers for the workflows of long work on objects, which call `step` repeatedly. `obstacle` makes the workflow wait and retry. */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
     const pace = new Pace(limits);

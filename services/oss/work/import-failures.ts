@@ -1,6 +1,6 @@
 import { messageOf } from '../../base/errors.ts';
 
-/** An import error that concerns a single object. */
+/** An error of `ossImport`, which copies from another S3 service, that concerns a single object. */
 export class ObjectFailure extends Error {}
 
 const REASONS: Readonly<Record<string, string>> = {

@@ -14,7 +14,7 @@ interface Cursor {
   readonly key?: string;
 }
 
-/** Applies the lifecycle rules of buckets. Each key is evaluated with all its versions. */
+/** One step of `ossLifecycle`, limited in time and rate by `pace`: applies the buckets' lifecycle rules to each key with all its versions. */
 export const lifecycle: WorkStepRunner = async (context, { bucket: only }, pace, cursor) => {
   const { store } = context;
   const at = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);

@@ -18,8 +18,7 @@ export interface Following {
 }
 
 /**
- * Mirrors the service registry in Nuwa, until the signal aborts. While Nuwa is unreachable, the last known list is kept.
- *
+ * Mirrors Nuwa's service registry into the router's `services`, until the signal aborts. While Nuwa is unreachable, the last state is kept.
  * @returns after the first snapshot; `ended` resolves when the watch has ended
  */
 export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: Following): Promise<{ ended: Promise<void> }> {

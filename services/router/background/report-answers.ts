@@ -10,7 +10,10 @@ import { writeReport } from './write-report.ts';
 
 const KEPT_MS = 3_000;
 
-/** Publishes response statistics in Nuwa for the rollout gates that ask. Empty reports too, because a gate waits for every router. */
+/**
+ * Publishes each instance's errors and latency in Nuwa while a rollout's gate (its check of new instances) asks. Empty reports too, because a gate
+ * waits for every router.
+ */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },
@@ -36,7 +39,7 @@ export async function reportAnswers(
     },
   });
   const presence = await nuwa.present(`${ROUTERS_PATH}/${router}`, new Uint8Array());
-  const withdraw = (): Promise<void> => presence.unregister().catch(() => {}); // it also ends with the session
+  const withdraw = (): Promise<void> => presence.unregister().catch(() => {});
   void loop.ended.then(withdraw);
   return { ended: Promise.all([loop.ended, following.ended]) };
 }

@@ -4,7 +4,7 @@ import { REQUESTS_PATH, requestsPrefixOf } from '../../dayu/requests-contract.ts
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { Instance } from '../core/services.ts';
 
-/** Tells a deregistered instance's agent, through Nuwa, that requests are in flight there, until `answered` resolves. */
+/** Tells Dayu's agent, through Nuwa, not to stop a deregistered instance yet: this router has requests in flight there until `answered`. */
 export async function reportRequests(
   nuwa: Pick<NuwaClient, 'present'>,
   instance: Instance,

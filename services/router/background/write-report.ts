@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 
-/** Writes a Nuwa node with the TTL `keptMs`, so that a dead router leaves nothing behind. */
+/** Writes a router's report to a Nuwa node as JSON, with a TTL, so that a dead router leaves nothing behind. */
 export async function writeReport(nuwa: Pick<NuwaClient, 'set' | 'create'>, path: string, report: unknown, keptMs: number): Promise<void> {
   const value = Buffer.from(JSON.stringify(report));
   try {

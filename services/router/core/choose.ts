@@ -4,9 +4,8 @@ import type { Instance, Service } from './services.ts';
 const AVOID_MS = 1_000;
 
 /**
- * Load balancing: picks the instance with the fewest requests in flight, and among those the least recently used. `tried`: instances that have
- * already failed this request. `isMeant`: accepts the version that the traffic split chose. Without a healthy instance of that version, any other is
- * used.
+ * Load balancing: picks the instance with the fewest requests in flight (`underWay`), and among those the least recently used. `tried`: those that
+ * have failed this request. `isMeant`: accepts the version that the traffic split chose; without a healthy instance of it, any other is used.
  */
 export function choose(
   { instances }: Pick<Service, 'instances'>,

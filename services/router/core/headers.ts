@@ -80,7 +80,6 @@ export function requestHeaders(raw: readonly string[], { address, protocol, host
   return headers;
 }
 
-/** The headers for the client. */
 export function responseHeaders<Value>(headers: Readonly<Record<string, Value>>): Record<string, Value> {
   const { connection = 'keep-alive' } = headers;
   const dropped = connection === 'keep-alive' ? undefined : namedBy([connection].flat().map(String));

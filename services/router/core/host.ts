@@ -1,4 +1,4 @@
-/** The service that a request addresses. Without a role: the application's default role. */
+/** The service that a request's host name addresses: a role (process type) of an application. Without a role: the default one. */
 export interface Wanted {
   readonly application: string;
   readonly role?: string;

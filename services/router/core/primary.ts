@@ -1,6 +1,6 @@
 /**
- * Decides which instance gets TCP connections. Only a database's primary accepts writes, so its instances say in their registration whether they are
- * the primary. During a failover two may briefly claim it; the later claim wins.
+ * Decides which instance gets the router's TCP connections. Only a database's primary accepts writes, so its instances say in their registration
+ * whether they are the primary. During a failover two may briefly claim it; the later claim wins.
  */
 import { type Instance, isSame, type Service } from './services.ts';
 

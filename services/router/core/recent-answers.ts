@@ -1,4 +1,4 @@
-/** Recent response times and errors of each instance, including deregistered ones. A rollout compares its new instances with them. */
+/** The router's record of each instance's recent response times and errors, also after deregistration. A rollout compares old and new by it. */
 import type { Instance } from './services.ts';
 
 /** Enough samples to tell an error rate of 5 % from none. */

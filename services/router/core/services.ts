@@ -1,8 +1,7 @@
-/** The services of the cluster and their instances, as registered in Nuwa, and how busy each instance is. */
+/** The router's view of the services (an application's role each) and their instances, as registered in Nuwa, and how busy each instance is. */
 import { nameOf, type Wanted, wantedBy } from './host.ts';
 import { type Shares, Split } from './split.ts';
 
-/** An instance's registration. */
 export interface Registered {
   readonly application: string;
   readonly role: string;
@@ -62,7 +61,6 @@ export class Services {
   readonly #ports = new Map<string, Readonly<Record<string, number>>>();
   readonly #byPath = new Map<string, Instance>();
 
-  /** Adds a service that has no instance yet. */
   add(application: string, role: string): void {
     this.#serviceOf(application, role);
   }
@@ -91,7 +89,6 @@ export class Services {
     this.#ports.set(application, ports);
   }
 
-  /** The service behind each router TCP port. */
   byPort(): Map<number, Service> {
     return new Map(
       [...this.#ports].flatMap(([application, ports]) =>
@@ -104,7 +101,6 @@ export class Services {
     return [...this.#services.values()].flatMap((roles) => [...roles.values()].filter(({ isScaled }) => isScaled));
   }
 
-  /** Clears the routing settings of all applications. */
   clearRoutes(): void {
     for (const application of [...this.#shares.keys()]) this.setShares(application, undefined);
     for (const { application } of this.scaled()) this.setScaled(application, []);
@@ -138,7 +134,6 @@ export class Services {
     return before !== undefined || registered !== undefined;
   }
 
-  /** Paths at which instances are registered. */
   paths(): string[] {
     return [...this.#byPath.keys()];
   }
@@ -175,7 +170,6 @@ export class Services {
   }
 }
 
-/** Whether these are the same process. */
 export function isSame(a: Registered, b: Registered): boolean {
   return (
     a.application === b.application &&

@@ -1,4 +1,4 @@
-/** The OTS (table service) frontends form a nameless service. It gets DynamoDB-protocol requests whose host names no other service. */
+/** To the router, the OTS (key-value) servers, or frontends, are a nameless service. It gets DynamoDB requests whose host names no other. */
 import type { Wanted } from './host.ts';
 import type { Registered } from './services.ts';
 

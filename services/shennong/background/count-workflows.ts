@@ -12,7 +12,7 @@ const STATUSES = ['Running', 'Completed', 'Failed', 'Canceled', 'Terminated', 'T
 
 const COUNT_MS = 10_000;
 
-/** Regularly asks the workflow engine for the number of executions. @returns the last results; nothing while the engine is unreachable. */
+/** Regularly asks Temporal for the number of workflow executions, for a metric. @returns the last counts; none while it is unreachable. */
 export function countWorkflows(options: {
   workflows: WorkflowCounter;
   clock: Clock;

@@ -21,7 +21,10 @@ export interface EndOptions {
 
 const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
 
-/** Resolves the records of alerts that Prometheus no longer has. A restarted Alertmanager forgets alerts and never reports their end. */
+/**
+ * A loop that marks Shennong's stored alerts ("anomalies") as resolved if Prometheus no longer has them. A restarted Alertmanager forgets alerts and
+ * never reports their end.
+ */
 export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
   let absentSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {

@@ -14,7 +14,7 @@ export interface ForgetOptions {
   signal: AbortSignal;
 }
 
-/** Deletes records that were resolved long ago, so that the table does not grow forever. Runs until the signal aborts. */
+/** Deletes stored alerts ("anomalies") that were resolved long ago, so that the table does not grow forever. Runs until the signal aborts. */
 export function forgetOld({ store, log, ...options }: ForgetOptions): Promise<void> {
   const round = async (): Promise<void> => {
     const forgotten = await store.forget(KEEP_MS);

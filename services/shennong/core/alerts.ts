@@ -1,4 +1,4 @@
-/** Parses Alertmanager's webhooks (version 4) into anomaly records. */
+/** Parses Alertmanager's webhooks (version 4) into *anomalies*: Shennong's records of one firing of an alert each. */
 import { z } from 'zod';
 import type { Anomaly } from '../contract.ts';
 

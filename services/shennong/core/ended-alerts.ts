@@ -1,4 +1,4 @@
-/** Finds the firing anomaly records whose alert Prometheus no longer has. */
+/** Finds Shennong's records of firing alerts ("anomalies") whose alert Prometheus no longer has. */
 import { z } from 'zod';
 import type { Anomaly } from '../contract.ts';
 
@@ -10,7 +10,6 @@ const ruleSchema = z.object({
   alerts: z.array(z.object({ labels: z.record(z.string(), z.string()) })).nullish(),
 });
 
-/** The answer of `GET /api/v1/rules?type=alert`. */
 export const rulesSchema = z.object({ data: z.object({ groups: z.array(z.object({ rules: z.array(ruleSchema) })) }) });
 
 /** A record without a rule of its name comes from another sender, and is kept. A record may have extra labels: Prometheus's external ones. */

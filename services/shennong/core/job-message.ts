@@ -1,4 +1,4 @@
-/** The notification that a team gets about a job that has failed or is late. */
+/** The notification about a failed or late job, for its team: the recipients that are configured for the job's quota group. */
 import type { JobRecord, Team } from '../jobs-contract.ts';
 
 /** A webhook gets the whole object as JSON. */

@@ -1,5 +1,6 @@
 /**
- * Decides whether a job has succeeded for a span: a month, a day, an hour or a minute. The ledger has its runs by group, parameters and period.
+ * Evaluates a dependency (`after`) on a recurring job: has it succeeded for a *span*, which is a month, day, hour or minute? The input is the job's
+ * *ledger*, the list of its runs. A *period* is the time that one scheduled run covers, such as a day.
  *
  * 1. Each period of the job's schedule within the span needs a run.
  * 2. Among the runs of a period, the one that ended last counts, however it was started.

@@ -1,6 +1,6 @@
 /**
- * Plans the automatic remedy for an alert, and decides whether it is safe without approval: it must lose no data and leave the cluster enough
- * capacity. A cluster-wide fault must not make the cluster drain itself, one node after the other.
+ * Plans the remedy (automatic repair) for an alert, and decides whether it is safe without approval: it must lose no data and leave enough capacity.
+ * A cluster-wide fault must not make the cluster drain itself, node by node. A `Trouble` is the alert with its node, disk or process.
  */
 import type { RemedyPlan, Trouble } from '../remedy-contract.ts';
 
@@ -11,7 +11,7 @@ export interface RemedyFacts {
   disks: readonly { path: string; state: string; freeBytes: number; totalBytes: number }[];
   /** Whether a launcher supervises the affected process, and would restart it. */
   isSupervised: boolean;
-  /** The troubles whose alerts fire now. */
+  /** The alerts that fire now. */
   firing: readonly Trouble[];
 }
 

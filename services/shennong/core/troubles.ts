@@ -1,7 +1,7 @@
 import type { Anomaly } from '../contract.ts';
 import { type Trouble, troubleSchema } from '../remedy-contract.ts';
 
-/** Undefined for an alert that has no remedy. */
+/** Extracts from a stored alert what its remedy (automatic repair) needs: its name, and the node, disk or process. Undefined if it has none. */
 export const troubleOf = ({ alert, labels }: Pick<Anomaly, 'alert' | 'labels'>): Trouble | undefined =>
   troubleSchema.safeParse({ ...labels, alert }).data;
 
