@@ -1,3 +1,4 @@
+/** The table of `feitian app ls`: each web app with its version, instance counts and address. */
 import { currentVersion } from '../../../services/ace/core/current-version.ts';
 import type { Application, Instance } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
@@ -5,7 +6,6 @@ import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { runtimeOf } from './existing-app.ts';
 
-/** Instance counts of one process type of an app. */
 export interface ProcessStatus {
   wanted: number;
   healthy: number;

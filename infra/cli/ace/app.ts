@@ -118,7 +118,7 @@ export function register(program: Command): void {
   registerCron(app);
 }
 
-/** Whether the app was removed, or its first version never became healthy. */
+/** Whether the app was removed, or its first version never became healthy: it has no desired version, no nodes and no running rollout. */
 const isInactive = ({ placements, desired, rollout }: Application): boolean =>
   !desired && placements.length === 0 && rollout?.state !== 'running';
 

@@ -1,3 +1,4 @@
+/** `feitian app bind`: puts the address of a database or service into a variable of an app. It is the router's, so it survives instance moves. */
 import { hasCode, messageOf, unless } from '../../../services/base/errors.ts';
 import { Records } from '../../../services/rds/client.ts';
 import { inCluster, type Membership } from '../../connect/cluster.ts';
@@ -10,7 +11,6 @@ import { addressOf, existingApp } from './existing-app.ts';
 
 type Options = VerbOptions & { user: string; variable?: string; database?: boolean };
 
-/** Gives an app the address of a database or another service. The address is the router's, so it stays valid when instances move. */
 export async function bindApp(app: string, other: string, options: Options): Promise<void> {
   const address = await inCluster(options.dir, (member) => serviceAddress(member, app, other, options));
   if (address === undefined) return await bindDatabase(app, other, options);

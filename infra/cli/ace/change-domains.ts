@@ -6,7 +6,7 @@ import { print, printJson, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { existingApp } from './existing-app.ts';
 
-/** Adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */
+/** `feitian app domains`: adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */
 export async function changeDomains(app: string, changes: readonly string[], { dir, json }: VerbOptions): Promise<void> {
   const changed = changes.map(parseChange);
   const domains = await inCluster(dir, async (member) => {

@@ -38,12 +38,12 @@ function assertNoSecret({ application, configuration }: Application, changes: re
   throw new Error(`${name} is a secret of ${application}, so nothing was changed. ${advice}`);
 }
 
-/** Restarts an app with its latest variables, unless it was removed. */
+/** Restarts an app so that it gets its latest variables. Does nothing if the app was removed. */
 export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
   if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
-/** Having no placements is not enough: an app whose first start failed has none either, nor has one that is scaled to zero. */
+/** It is not enough that no node is assigned (`placements`): the same holds after a failed first start, and for an app that is scaled to zero. */
 function isRemoved({ placements, desired, rollout }: Application): boolean {
   return !desired && placements.length === 0 && rollout?.state !== 'rolledBack' && rollout?.state !== 'failed';
 }

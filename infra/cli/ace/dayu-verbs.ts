@@ -1,9 +1,9 @@
+/** Reuses `feitian dayu` subcommands under `feitian app`, since an app is a Dayu service. `dayuVerb` returns a fresh copy of one. */
 import type { EventEmitter } from 'node:events';
 import { Command } from 'commander';
 import { APP_ROLE } from '../../../services/ace/contract.ts';
 import { register } from '../dayu/dayu.ts';
 
-/** Returns a fresh copy of a `feitian dayu` command, to run or to add to another group. Apps are Dayu services, so they reuse these. */
 export function dayuVerb(name: string): Command {
   const program = new Command();
   register(program);
@@ -26,7 +26,7 @@ export function forceWatch(command: Command): void {
   command.hook('preAction', () => void command.setOptionValue('watch', true));
 }
 
-/** Applies a count or rule without a role to the web role only. Other processes, such as a clock, may have to stay single. */
+/** For `app scale`: a count or autoscaling rule without a role applies to `web` only. Other processes, such as a clock, may have to stay single. */
 export function defaultToWebRole(command: Command): void {
   command.hook('preAction', () => {
     const [application, counts] = command.processedArgs as [string, string[]];
@@ -35,7 +35,6 @@ export function defaultToWebRole(command: Command): void {
   });
 }
 
-/** Makes `--times` the default. */
 export function withTimes(command: Command): void {
   command.options.find(({ long }) => long === '--times')!.hideHelp();
   command.option('--no-times', 'print the lines as they were written').setOptionValue('times', true);

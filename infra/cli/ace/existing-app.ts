@@ -1,3 +1,4 @@
+/** Looks up web apps for the `feitian app` commands. An app is a Dayu service whose descriptor names a runtime, such as Node or Python. */
 import { APP_ROLE, RUNTIME_VARIABLE } from '../../../services/ace/contract.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
@@ -11,7 +12,7 @@ export function addressOf({ router }: ClusterInfo, app: string): string {
   return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
 }
 
-/** The runtime of an app; undefined for other services. */
+/** Undefined for a service that is not an app. */
 export function runtimeOf({ releases }: Application): string | undefined {
   return releases[0]?.descriptor.roles[APP_ROLE]?.environment[RUNTIME_VARIABLE];
 }

@@ -22,7 +22,7 @@ export interface Sources extends AppSource {
   secrets: string[];
 }
 
-/** Lists the files of an app, and reads those from which its runtime is detected. */
+/** For `feitian app push`: lists the files to upload, honouring .gitignore, and reads those that reveal the app's runtime, such as package.json. */
 export async function findSources(directory: string): Promise<Sources> {
   const found = await stat(directory).catch((error) => refuse(directory, messageOf(error)));
   if (!found.isDirectory()) refuse(directory, 'is not a directory');

@@ -1,4 +1,4 @@
-/** Shows the progress of an app's job, such as its build. */
+/** Shows the progress of a Fuxi job that `feitian app push` runs: the build, or the Procfile's release command. */
 import type { WorkflowHandle } from '@temporalio/client';
 import type { Membership } from '../../connect/cluster.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -7,7 +7,6 @@ import { sanitizeText } from '../../terminal/sanitize.ts';
 import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 
 const POLL_MS = 1_000;
-/** Number of log lines to print when a job fails. */
 const LINES_MAX = 40;
 /** Log lines to show while the job runs: build steps, such as `$ npm ci`, and notes for the user. */
 const PROGRESS_LINE = /^(?:\$|feitian:) .*$/gm;

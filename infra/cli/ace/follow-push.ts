@@ -1,3 +1,4 @@
+/** Shows the steps of the workflow behind `feitian app push`: build, release command (from the Procfile), rollout. Ctrl-C stops only the display. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { type BuiltPackage, type Push, type PushProgress, type PushStep, releaseLogPath } from '../../../services/ace/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -13,10 +14,10 @@ interface Services extends Omit<Following, 'signal'> {
   pangu: PanguClient;
 }
 
-/** Shows the progress of a push. Ctrl-C stops the display, but not the push. @returns undefined if interrupted */
+/** @returns undefined if interrupted */
 export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
   let last: PushStep | undefined;
-  /** A release command that runs in an instance is not a job and has no live log, so its output is shown when it ends. */
+  /** `releaseBeside`: the release command runs next to a live instance, not as a job. It has no live log, so its output is shown when it ends. */
   const printReleaseOutput = async (): Promise<void> => {
     if (last?.kind !== 'releaseBeside') return;
     const path = releaseLogPath(push.app);

@@ -20,13 +20,10 @@ const RUNTIME_FILES = [
   'add-missing.sh',
   'bin/python',
 ];
-/**
- * Files to re-encode as plain UTF-8. Windows editors write UTF-16 or a byte-order mark, which their tools reject or misread. pip reads
- * requirements.txt in any encoding.
- */
+/** Re-encoded as plain UTF-8, since their tools misread the UTF-16 or byte-order mark of Windows editors. pip reads requirements.txt in any encoding. */
 const PLAIN_TEXTS = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
 
-/** Packs an app's sources into an archive, together with its descriptor, build script and runtime files. */
+/** For `feitian app push`: packs an app's sources with its descriptor (Dayu's service definition), its build script and the runtime's helpers. */
 export async function packSources(directory: string, sources: Sources, plan: AppPlan, descriptor: object): Promise<Archive> {
   const added: Record<string, Buffer> = {
     [DESCRIPTOR_FILE]: Buffer.from(`${JSON.stringify(descriptor, null, 2)}\n`),

@@ -42,10 +42,7 @@ export interface Pushed extends BuiltPackage {
   address: string;
 }
 
-/**
- * Sends the sources of an app, and starts the workflow that builds it and runs it as a new version.
- * @returns undefined if the command was interrupted. The workflow then goes on.
- */
+/** `feitian app push`: uploads an app's sources, and starts the workflow that builds and deploys them. @returns undefined after Ctrl-C; it goes on */
 export async function pushApp({ directory, name, health, user, dir, say }: PushOptions): Promise<Pushed | undefined> {
   if (health !== undefined && health !== 'default' && !healthPath.safeParse(health).success)
     throw new UsageError(`--health must be a path such as /healthz, "none" or "default", not ${health}`);
@@ -127,13 +124,12 @@ function planOf(directory: string, sources: Sources): AppPlan {
   return detected.plan;
 }
 
-/** Descriptor of the version that runs or ran last. A first version that was rolled back does not count. */
+/** The descriptor (Dayu's service definition) of the version that runs or ran last. A first version that was rolled back does not count. */
 function descriptorOf(app: Application): Descriptor | undefined {
   if (!app.desired && app.placements.length === 0 && app.rollout?.state === 'rolledBack') return undefined;
   return app.releases.find(({ version }) => version === currentVersion(app))?.descriptor;
 }
 
-/** v1, v2 and so on. */
 function nextVersion(before: Application | undefined): string {
   const numbers = (before?.releases ?? []).map(({ version }) => Number(/^v(\d+)$/.exec(version)?.[1] ?? 0));
   return `v${Math.max(0, ...numbers) + 1}`;

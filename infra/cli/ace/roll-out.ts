@@ -1,3 +1,4 @@
+/** Starts and follows the Dayu rollout of a web app, with timings and failure advice that suit apps. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import type { RolloutDocument, RolloutResult } from '../../../services/dayu/contract.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
@@ -5,7 +6,7 @@ import { startRollout } from '../../temporal/start-rollout.ts';
 import { newRolloutId, type RolloutFlags, rolloutDocument } from '../dayu/rollout-document.ts';
 import { watchRollout } from '../dayu/watch-rollout.ts';
 
-/** Long enough to notice an app that exits soon after its start, for example because a variable is missing. */
+/** How long a new version must stay healthy. Long enough to notice an app that exits soon after its start, for example for a missing variable. */
 const BAKE_MS = 3_000;
 /** Large apps need longer than Dayu's default for their start. */
 const HEALTHY_WITHIN_MS = 60_000;

@@ -1,4 +1,4 @@
-/** An app's cron command, stored as a Temporal Schedule. */
+/** Creates, lists and removes the Temporal Schedules behind `feitian app cron`. Each runs one command of an app. */
 import type { Client, ScheduleSpec, ScheduleSummary } from '@temporalio/client';
 import { CRON_WORKFLOW_TYPE, type CronDocument } from '../../../services/ace/contract.ts';
 import { CronError, parseCron } from '../../../services/base/cron.ts';
@@ -20,7 +20,7 @@ export interface AppSchedule {
   differs?: true;
 }
 
-/** Kept in the memo, because a schedule listing lacks the workflow's arguments. `isRead`: Temporal got calendars, not the cron text. */
+/** Kept in the memo, because a schedule listing lacks the workflow's arguments. `isRead`: Feitian parsed the cron text and gave Temporal calendars. */
 type Memo = Pick<AppSchedule, 'app' | 'cron' | 'command'> & { isRead?: true };
 
 /** A missed run (for example during downtime) starts at most this late. A later run would surprise users. */

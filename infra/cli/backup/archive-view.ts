@@ -1,3 +1,4 @@
+/** Reads and formats the state of the database's WAL archive, for `feitian status` and `archive start`. Without an archive, there is no state. */
 import type { ArchiveStatus } from '../../../services/archive/contract.ts';
 import { describeRanges } from '../../../services/archive/spans.ts';
 import { readArchiveSettings } from '../../backup/archive/settings.ts';
@@ -9,13 +10,12 @@ export interface ArchiveView extends Partial<ArchiveStatus> {
   directory: string;
 }
 
-/** Returns `undefined` when the database is not archived. */
 export async function readArchive(clusterDir: string): Promise<ArchiveView | undefined> {
   const settings = readArchiveSettings(clusterDir);
   return settings && { directory: settings.directory, ...(await readArchiveStatus(clusterDir)) };
 }
 
-/** One line with the time ranges that can be restored, and the archiver's problem if it has one. */
+/** One line with the restorable time ranges (`moments`), and the archiver's problem if it has one. */
 export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
   const has = moments.length > 0 ? `can restore ${describeRanges(moments)}` : 'can restore nothing yet';
   if (!problem) return `${directory} ${has}`;

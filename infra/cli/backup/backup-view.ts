@@ -1,3 +1,4 @@
+/** Formats the progress of a backup, and the list of backups. `set` is a backup's id; its `parts` are the database, the files and so on. */
 import type { BackupProgress } from '../../../services/backup/contract.ts';
 import { partTable } from '../../../services/backup/core/backup-details.ts';
 import { filesOf, isLeftOut, type Manifest } from '../../../services/backup/core/manifest.ts';

@@ -28,7 +28,7 @@ interface BackupOptions extends VerbOptions {
   wait: boolean;
 }
 
-/** `feitian backup`: starts a workflow through a plain Temporal client. Any other Temporal client can start the same workflow. */
+/** `feitian backup`: starts a workflow, as any Temporal client can. `location` is the backup store's address; `set` is a backup's id. */
 export function register(program: Command): void {
   verb(
     program,

@@ -1,4 +1,4 @@
-/** Lists what a restore has paused, with commands to resume it. These have `--dir`, or they might find the original cluster. */
+/** Lists the work that a restore has paused in case the original cluster still runs. The suggested commands have `--dir`, to miss the original. */
 import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
@@ -9,7 +9,7 @@ import { temporalConfig } from '../../connect/temporal.ts';
 import { scheduledJob } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 
-/** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs). */
+/** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs), which a restore pauses too. */
 export const EXPIRY = 'expiry';
 
 export const LEFT_OUT_SINCE_BACKUP =

@@ -29,7 +29,7 @@ interface RestoreFlags extends VerbOptions {
 const NOT_PAUSED =
   "Temporal is not in this backup. If you restore its database too, pause its schedules and workflows before this cluster's workers start.";
 
-/** `feitian restore`: needs only the backup, nothing of the old cluster. */
+/** `feitian restore`: needs only the backup, nothing of the old cluster. `set` is a backup's id; `moment` is the point in time to recover to. */
 export function register(program: Command): void {
   clusterCreatingVerb(
     program,

@@ -8,7 +8,7 @@ import { describeExpiry, describePaused, EXPIRY, LEFT_OUT_SINCE_BACKUP } from '.
 
 const NOTHING = 'nothing is paused by a restore';
 
-/** `feitian restored …`: the work that a restore has paused. */
+/** `feitian restored …`: a restore pauses schedules, workflows and data expiry, as the original cluster may still run. This lists or resumes them. */
 export function register(program: Command): void {
   const restored = verb(program, 'restored', 'list the schedules, workflows and expiry that a restore has paused', 'feitian restored')
     .enablePositionalOptions()

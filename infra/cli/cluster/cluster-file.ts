@@ -92,7 +92,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
 
 const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
 
-/** With several OTS frontends, finds a router that reaches all: it needs plain HTTP, and cannot reach another host's loopback. */
+/** With several OTS frontends, finds a router that can reach them all. A router needs plain HTTP, and cannot reach another host's loopback. */
 export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
   const frontends = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
   if (frontends.length < 2) return undefined;
@@ -101,7 +101,7 @@ export function routerForTables(processes: readonly RegisteredProcess[]): Regist
   return addressesOf(processes.filter(reachesAll), 'router')[0];
 }
 
-/** Picks one address per role for cluster.json. Reports on stderr which address it chose, and which roles have none. */
+/** Picks one address per user-facing role (`endpoint.shown`) for cluster.json. Reports on stderr which it chose, and which roles have none. */
 function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, object> {
   const entries: Record<string, object> = {};
   for (const { name, endpoint } of ROLES.values()) {

@@ -17,6 +17,7 @@ const LIST_JOBS_MS_MAX = 2_000;
 const JOBS_MAX = 1_000;
 const JOBS_SHOWN_MAX = 10;
 
+/** `feitian down`: stops the local cluster. `isWrittenByHand` detects the cluster.json of a multi-host cluster, which it cannot stop. */
 export function register(program: Command): void {
   verb(
     program,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { type LaunchRequest, runLauncher } from '../../cluster/launcher.ts';
 
-/** Internal command: the background process that `feitian up` starts. */
+/** Internal command: runs the launcher, the background process with which `feitian up` starts and supervises a local cluster. */
 export function register(program: Command): void {
   program
     .command('launch', { hidden: true })

@@ -20,6 +20,7 @@ type Options = VerbOptions & { since?: string; job?: string; follow?: boolean };
 const POLL_EVERY_MS = 500;
 const LEVELS: Readonly<Record<number, string>> = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
+/** `feitian logs`: merges the log files of a local cluster's processes by time, and filters them by role, node or job. */
 export function register(program: Command): void {
   verb(
     program,
@@ -65,7 +66,7 @@ async function printLogs(given: readonly string[], { dir, json, job, since, foll
     say(`no line${job === undefined ? '' : ` names ${job}`}${sinceMs > 0 ? ` since ${formatTime(sinceMs)}` : ''}`);
 }
 
-/** The logs that may hold a role's lines. With `--together`, a role writes to the log of the process that it shares. */
+/** The logs that may hold a role's lines. With `feitian up --together`, roles share a process and its log, named `masters` or `node`. */
 const withSharedLog = (name: string): string[] =>
   isRoleName(name) && name !== 'nuwa' && name !== 'zhongkui' ? [name, roleOf(name).needs.node ? 'node' : 'masters'] : [name];
 

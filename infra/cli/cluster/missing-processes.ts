@@ -1,4 +1,4 @@
-/** Finds processes that a cluster needs but that are not registered in Nuwa. */
+/** For `feitian status`: finds processes that a cluster needs but that are not registered in Nuwa. */
 import { childrenOf } from '../../../services/dayu/client.ts';
 import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import type { ProcessStatus } from '../../cluster/events.ts';
@@ -15,7 +15,7 @@ const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
   shennong: 'alerts and jobs leave no record',
 };
 
-/** Checks a cluster without a launcher. @returns one line per missing process, with advice */
+/** Checks a multi-host cluster, which has no launcher (the supervisor of a local one) to ask. @returns one line per missing process, with advice */
 export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));

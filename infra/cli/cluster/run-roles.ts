@@ -40,7 +40,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
 
   const running: RunningRole[] = [];
   let metrics: MetricsEndpoint | undefined;
-  /** `why`: the reason when a role ended without a signal. It is printed last. */
+  /** `why` is the reason if no signal caused the stop: a role failed to start, or ended by itself (`over`). It is printed last. */
   const stop = async (signal: string, why?: string): Promise<void> => {
     log.info({ signal }, 'role.stopping');
     setTimeout(() => {
@@ -49,7 +49,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
     }, stopMsMax);
     await metrics?.stop();
     if (names.includes('nuwa')) await security?.leave();
-    // Stop in reverse order of starting.
+    // Stop in reverse order of starting. After Ctrl-C, a role with `end` stops more: Tubo also stops its service instances.
     for (const role of running.toReversed()) await (signal === 'SIGINT' && role.end ? role.end() : role.stop());
     await security?.close();
     await hostTls?.close();
@@ -100,12 +100,12 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   });
 }
 
-/** Sends an IPC message to the launcher. Does nothing if there is no launcher, or if it has exited. */
+/** Sends an IPC message to the launcher, which supervises a local cluster. Does nothing if there is no launcher, or if it has exited. */
 function notifyLauncher(message: ProcessMessage): void {
   if (process.connected) process.send?.(message, () => {});
 }
 
-/** A process that runs a Nuwa server uses that server and the other members of its group. */
+/** The Nuwa addresses to use. A process that runs a Nuwa server itself, and was given none, uses that server and the other members of its group. */
 function nuwaOf(roles: readonly string[], configs: RoleConfig[], running: RunningRole[]): string[] {
   const at = roles.indexOf('nuwa');
   const own = running[at]?.address;

@@ -13,6 +13,7 @@ import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemd
 /** After this time a role is considered stuck. Exit before a supervisor would kill the process. */
 const STOP_MS_MAX = 10_000;
 
+/** `feitian run`: runs roles in the foreground, or prints a systemd unit for them. Each role's settings become options of this command. */
 export function register(program: Command): void {
   const command = program
     .command('run')

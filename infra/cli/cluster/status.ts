@@ -22,6 +22,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { describeMissingProcesses, describeUnregistered, unregisteredProcesses } from './missing-processes.ts';
 import { shownAddresses } from './shown-addresses.ts';
 
+/** `feitian status`: asks the launcher, which supervises a local cluster, for its processes. A multi-host cluster has none, so Nuwa is asked. */
 export function register(program: Command): void {
   verb(
     program,

@@ -11,7 +11,7 @@ import { positiveSize } from '../shared/arguments.ts';
 import { LONG_WORK, type LongWorkKind } from '../shared/long-work.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
-/** `feitian work …`: controls the long-running maintenance workflows of all services. */
+/** `feitian work …`: controls long-running maintenance workflows, such as a repair or backup. `LONG_WORK` says how to display each type. */
 export function register(program: Command): void {
   const work = program
     .command('work')
@@ -122,7 +122,7 @@ async function findRunning(client: Client, id: string): Promise<FoundWork> {
   throw new Error(`${id} has already ended (${ended}); ${next}`);
 }
 
-/** Whether a node has started to leave the cluster. From then on, the shrink cannot be cancelled. */
+/** Whether a node has started to leave the cluster. From then on, the shrink (the workflow that removes nodes) cannot be cancelled. */
 async function isLeaving(handle: WorkflowHandle): Promise<boolean> {
   const { nodes } = await handle.query<NodesProgress>('progress');
   return Object.values(nodes).some(({ state }) => state === 'leaving' || state === 'removing' || state === 'done');

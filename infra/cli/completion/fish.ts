@@ -2,6 +2,7 @@ import type { CompletionContext } from './contexts.ts';
 
 const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').replaceAll("'", "\\'")}'`;
 
+/** Builds the fish completion script. Each context is a command, such as `fs ls`, with the subcommands and options that may follow it. */
 export function fishScript(contexts: readonly CompletionContext[]): string {
   const lines = contexts.flatMap(({ path, verbs, options }) => {
     const at = `complete -c feitian -n ${quoted(`__feitian_at ${quoted(path)}`)}`;

@@ -2,6 +2,7 @@ import type { CompletionContext, Word } from './contexts.ts';
 
 const quoted = ({ name, description }: Word): string => `'${`${name}:${description}`.replaceAll("'", `'\\''`)}'`;
 
+/** Builds the zsh completion script. Each context is a command, such as `fs ls`, with the subcommands and options that may follow it. */
 export function zshScript(contexts: readonly CompletionContext[]): string {
   const cases = contexts.map(
     ({ path, verbs, options }) => `    '${path}')

@@ -15,7 +15,7 @@ import { chosenInstances, type InstanceFilter, instanceName, printLogs } from '.
 
 const LOG_LINES_DEFAULT = 50;
 
-/** The commands for the running instances of services. */
+/** `feitian dayu ps`, `logs` and `exec`: the commands for the running instances of services. `silent` lists the nodes that did not answer. */
 export function registerInstanceVerbs(dayu: Command): void {
   verb(dayu, 'ps [application]', 'list the running instances of all services, or of one', 'feitian dayu ps').run(
     onCluster,
@@ -98,7 +98,7 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
   );
 }
 
-/** Runs a command in the first chosen instance's environment, connected to this process's stdio. @returns its exit code */
+/** Runs a command in the environment of the first instance that matches, connected to this process's stdio. @returns its exit code */
 async function execInInstance(member: Membership, choice: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
   const [instance] = await chosenInstances(member, choice);

@@ -11,7 +11,7 @@ import { registerUpgrade } from './dayu-upgrade.ts';
 
 type NodesOptions = StartOptions & { user: string };
 
-/** `feitian dayu expand`, `shrink` and `upgrade`. */
+/** `feitian dayu expand`, `shrink` and `upgrade`: add nodes, remove nodes, and upgrade Feitian itself. */
 export function registerNodeVerbs(dayu: Command): void {
   registerUpgrade(dayu);
   const expand = verb(

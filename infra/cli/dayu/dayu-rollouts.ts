@@ -43,7 +43,7 @@ const REMOVAL_WORKFLOW_TYPE = 'dayuRemove';
 type UserOptions = StartOptions & { user?: string };
 type DeployOptions = StartOptions & RolloutFlags & { set?: Record<string, string> };
 
-/** The commands that start, show and control rollouts, and those that split traffic between versions. */
+/** The `feitian dayu` commands that start, show and control rollouts. `placements` are a service's assigned nodes; `desired` is its target version. */
 export function registerRolloutVerbs(dayu: Command): void {
   registerTrafficVerbs(dayu);
   startVerb(
@@ -235,7 +235,7 @@ const ROLLOUT: Following = {
       return [...table, `${outcome}: ${quantity(Object.keys(nodes).length, 'node')}${reason ? ` (${reason})` : ''}`].join('\n');
     },
   }),
-  // A faulty document fails during planning. Once planning has succeeded, the rollout continues without this command.
+  // An invalid document fails during planning. Once planning has succeeded, the rollout continues without this command.
   hasEndedEarly: (handle) => followProgress<RolloutProgress>(handle, ({ phase }) => phase !== 'planning' && phase !== 'failed'),
 };
 

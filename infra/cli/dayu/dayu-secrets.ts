@@ -14,7 +14,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 
 type ChangeOptions = VerbOptions & { user: string };
 
-/** `feitian dayu secret …`. No command prints a value. */
+/** `feitian dayu secret …`: manages a service's encrypted environment variables. No command prints a value. */
 export function registerSecretVerbs(dayu: Command): void {
   const secret = dayu.command('secret').description('environment variables of services that are stored encrypted');
 

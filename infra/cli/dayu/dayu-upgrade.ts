@@ -23,6 +23,7 @@ interface UpgradeOptions extends VerbOptions {
   check?: true;
 }
 
+/** `feitian dayu upgrade`: checks that this version can replay the running workflows, then restarts a local cluster's processes with it. */
 export function registerUpgrade(dayu: Command): void {
   verb(
     dayu,

@@ -11,7 +11,7 @@ import { formatBytes, formatTime } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { instanceName } from './instance-logs.ts';
 
-/** `feitian dayu volumes …`: persistent directories of service instances. */
+/** `feitian dayu volumes …`: persistent directories of service instances. A volume lives on one node; its `copies` are backups in Pangu. */
 export function registerVolumeVerbs(dayu: Command): void {
   const volumes = dayu.command('volumes').description('directories that the instances of services keep');
 
@@ -65,7 +65,7 @@ function find(known: readonly StoredVolumeSet[], id: string, application: string
   throw new UsageError(`${application} has no volume ${id}; ${there}`);
 }
 
-/** A set of volumes that one instance uses, such as `web/1`. */
+/** The volumes that one instance uses together. The `id` is the role and a number, such as `web/1`. */
 interface StoredVolumeSet extends VolumeSet {
   id: string;
   /** Path of the set's record in Nuwa. */

@@ -137,10 +137,7 @@ function status(name: string | undefined, { dir, json }: VerbOptions): Promise<L
   });
 }
 
-/**
- * Progress of the running rollout, if its workflow answers. A terminated workflow reports nothing to the master, whose record still says that the
- * rollout runs; `endedUnsaid` tells how the workflow ended.
- */
+/** Progress of the running rollout, if its workflow answers. `endedUnsaid`: how the workflow ended without telling the master, as when terminated. */
 async function rolloutProgressOf(dir: string, { rollout }: Application): Promise<Pick<ApplicationStatus, 'progress' | 'endedUnsaid'>> {
   if (rollout?.state !== 'running') return {};
   return withTemporal(dir, async (client) => {

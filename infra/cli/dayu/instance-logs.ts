@@ -1,3 +1,4 @@
+/** Reads and follows the logs of a service's instances through the nodes' agents, for `feitian dayu logs` and similar commands. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
 import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
@@ -17,7 +18,7 @@ export interface InstanceFilter {
 
 export { instanceName };
 
-/** The instance that writes a log, by node and instance name. */
+/** Identifies the log of one instance. */
 interface Writer {
   node: string;
   instance: string;
@@ -115,7 +116,7 @@ async function newLines(followed: FollowedLog, isLast: boolean): Promise<string[
   }
 }
 
-/** With `marks`, prefixes each line with its time and version, or `?`. Two versions share a log while the old one drains. */
+/** With `marks` (the time and version up to each log offset), prefixes each line with these, or `?`. Two versions share a log while one drains. */
 function linesOf(bytes: Buffer, offset: number, marks: readonly LogMark[] | undefined): string[] {
   const lines: string[] = [];
   for (let from = 0, next = 0; from < bytes.length; ) {

@@ -1,4 +1,4 @@
-/** A difference between a service's desired state and what its nodes actually run. */
+/** For `feitian status` and `health`: compares each service's desired state (`placements`, its assigned nodes) with what the nodes really run. */
 
 import { resolve } from 'node:path';
 import { shellWords } from '../../../services/base/shell-words.ts';
@@ -56,7 +56,7 @@ async function beingChanged(applications: readonly Application[], dir: string): 
   return locked.filter((_, i) => running?.[i] ?? true);
 }
 
-/** During a rollout (`isChanging`), instances come and go, so only a role without any healthy instance counts. */
+/** The first problem of a service, if any. During a rollout (`isChanging`), only a role without any healthy instance counts as one. */
 export function differenceOf(
   service: Application,
   reports: readonly AgentReport[],
@@ -102,6 +102,7 @@ export function differenceOf(
   return found('runs nowhere, because its nodes have left the cluster', `remove it, or choose a node: ${deploy}`);
 }
 
+/** Why instances are missing. `held`: the service has not been started since a restore. An automatic rollout is one that Dayu started itself. */
 function causeOf({ placements, rollout, held }: Application, reports: readonly AgentReport[], instances: readonly Instance[]): string {
   if (held) return 'the cluster was restored from a backup';
   const silent = placements.map(({ node }) => node).filter((node) => !reports.some((report) => report.node === node));
@@ -124,7 +125,7 @@ function howToStart(service: Application, command: (words: string) => string): s
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);
   const bindings = service.held ? bindingsIn(service.configuration).join(', ') : '';
-  // With bindings, suggest `deploy`: `start` would reuse the old configuration instead of a corrected one.
+  // Bindings are variables with addresses of other services. With any, suggest `deploy`: `start` would reuse the old configuration.
   const version = (!isMixed && service.desired?.version) || 'VERSION';
   const caution =
     bindings &&

@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatMs, rateLines } from '../../terminal/units.ts';
 
-/** Progress of adding or removing nodes: a table, and what each node waits for. */
+/** Formats the progress of `feitian dayu expand` or `shrink`, which add or remove nodes: a table, and what each node waits for. */
 export function describeNodes(progress: NodesProgress, nowMs = Date.now()): string {
   const { phase, reason, nodes, bytesPerSecond, startedAtMs, finishedAtMs } = progress;
   const rows = Object.entries(nodes).map(([id, node]) => [

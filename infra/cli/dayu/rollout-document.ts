@@ -1,3 +1,4 @@
+/** Builds and validates a rollout document, the input of the rollout workflow, from command-line options or from a file. */
 import { randomBytes } from 'node:crypto';
 import { describeProblem } from '../../../services/base/problems.ts';
 import { type RolloutDocument, rolloutWorkflowId } from '../../../services/dayu/contract.ts';
@@ -25,7 +26,7 @@ export function rolloutDocument(application: string, version: string, { user, ..
   return checked({ application, version, ...(user === undefined ? {} : { user }), ...fieldsOf(flags) }, 'this rollout');
 }
 
-/** The fields of the document that these options set. */
+/** The fields of the document that these options set. `gate` is the health check that each wave must pass. */
 function fieldsOf(flags: RolloutFlags): object {
   const { nodes, racks, bake, healthyWithin, health, canary, waveSize, maxUnavailable, traffic, approval, onFailure } = flags;
   const given = <T extends object>(fields: T): Partial<T> =>
@@ -39,10 +40,7 @@ function fieldsOf(flags: RolloutFlags): object {
   };
 }
 
-/**
- * Reads a rollout document from a file, or from standard input for `-`. Reports mistakes with their paths before the rollout starts. A document without `user`
- * gets that of the options.
- */
+/** Reads a rollout document from a file, or from standard input for `-`, and validates it. A document without `user` gets that of the options. */
 export async function readRolloutDocument(file: string, { user, ...flags }: RolloutFlags): Promise<RolloutDocument> {
   const fields = Object.keys(fieldsOf(flags));
   if (fields.length > 0) throw new UsageError(`${file} is a document, so these options have no effect; set there: ${fields.join(', ')}`);

@@ -1,3 +1,4 @@
+/** Formats services, rollouts and history for `feitian dayu`. A placement is the version and configuration that is assigned to one node. */
 import type { Application, HistoryEntry, Instance, Placement, RolloutProgress, RolloutRecord } from '../../../services/dayu/contract.ts';
 import { byUser, describeChange, oneLine } from '../../../services/dayu/core/details.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';

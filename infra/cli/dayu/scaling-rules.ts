@@ -1,3 +1,4 @@
+/** Autoscaling rules for `feitian dayu scale`: builds them from options or reads them from a file, and sends them to the Dayu master. */
 import { describeProblem, schemaProblems } from '../../../services/base/problems.ts';
 import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.ts';
 import { inCluster } from '../../connect/cluster.ts';
@@ -7,7 +8,7 @@ import { readDocument } from '../shared/read-document.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { describeRules } from './traffic-view.ts';
 
-/** Options of `feitian dayu scale` for a rule. Missing options get the defaults of the document. */
+/** Missing options get the document's defaults. `calm`: how long fewer instances must have been enough before some are stopped. */
 export interface RuleFlags {
   rule?: string;
   target?: number;
@@ -17,7 +18,6 @@ export interface RuleFlags {
   calm?: number;
 }
 
-/** Builds a scaling document that gives all these roles the same rule. */
 export function rulesDocument(application: string, roles: readonly string[], { rule, calm, ...flags }: RuleFlags): unknown {
   const { target, min, max, pattern } = flags;
   const fields = Object.entries({ by: rule, target, min, max, pattern, calmMs: calm }).filter(([, value]) => value !== undefined);

@@ -2,7 +2,7 @@ import type { Application, Shares } from '../../../services/dayu/contract.ts';
 import type { Scaling, ScalingRule } from '../../../services/dayu/scaling-contract.ts';
 import { formatMs, quantity } from '../../terminal/units.ts';
 
-/** The lines of `feitian dayu status` about traffic shares, scaling rules and router ports. Empty for most services. */
+/** The lines of `feitian dayu status` about traffic shares (percent per version), autoscaling rules and router ports. Empty for most services. */
 export function describeTraffic({ application, stopped, shares, scaling, routerPorts = {}, closedPorts = [] }: Application): string {
   return [
     ...(stopped ? [`It is stopped. To start it: feitian dayu start ${application}`] : []),

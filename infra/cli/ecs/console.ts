@@ -1,3 +1,4 @@
+/** `feitian ecs console`: connects to a guest's text console or VNC screen through its keeper. In requests, `machine` is the guest's name. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { Duplex } from 'node:stream';
@@ -20,7 +21,7 @@ async function keeperOf(member: Membership, name: string, { hasScreen = false } 
   return keeper;
 }
 
-/** Connects this terminal to the text console, until Ctrl-] or the end of the input. */
+/** Runs until Ctrl-] or the end of the input. */
 export async function attachConsole(member: Membership, name: string, signal: AbortSignal): Promise<void> {
   const keeper = await keeperOf(member, name);
   const { stdin, stdout } = process;

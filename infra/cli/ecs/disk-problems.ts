@@ -8,7 +8,7 @@ import type { Membership } from '../../connect/cluster.ts';
 const PAGE = 2_000;
 const PAGE_TIMEOUT_MS = 5_000;
 
-/** Checks the replicas of a guest's disk. The guest itself notices a lost chunk only when it reads it, which can be weeks later. */
+/** Checks the Pangu replicas of a guest's disk, for `ecs status`. The guest notices a lost chunk only when it reads it, maybe weeks later. */
 export async function diskProblems({ cluster, kuafu }: Membership, guest: Guest): Promise<string[]> {
   const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(guest)];
   const found: FsckProblem[] = [];
@@ -20,7 +20,7 @@ export async function diskProblems({ cluster, kuafu }: Membership, guest: Guest)
       after = page.next;
     } while (after !== undefined);
   } catch (error) {
-    // A guest that is being created has no disk yet.
+    // A guest with a `phase` is being created or removed, so its disk may not exist.
     if (hasCode(error, 'PermissionDenied') || guest.phase) return [];
     return [`its disk could not be checked: ${messageOf(error)}`];
   }

@@ -9,7 +9,7 @@ import { forEachGuest, runWork, summariesOf } from './work.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };
 
-/** `feitian ecs allow` and `deny`: firewall rules for guests (VMs and containers). */
+/** `feitian ecs allow` and `deny`: firewall rules for guests. `NODES` and `OUTSIDE` are reserved source names: the cluster's nodes, and the router. */
 export function registerRules(ecs: Command): void {
   verb(
     ecs,
@@ -33,7 +33,7 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   const [, to, digits] = /^(.+):(\d+)$/.exec(target) ?? [];
   if (to === undefined) throw new UsageError(`"${target}" has no port; write it as NAME:PORT, such as db:5432`);
   const rule = { allow, port: Number(digits), routerPort };
-  // Guest names begin with a letter, so a leading digit means an IP address.
+  // A rule is stored with its target guest, or with its source if the target is an IP address. Guest names begin with a letter, not a digit.
   const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
   if (own === OUTSIDE || own === NODES)
     throw new UsageError(`"${own}" can only reach guests. Guests reach public addresses without a rule`);

@@ -1,4 +1,4 @@
-/** The `feitian ecs` commands that change a guest (VM or container): each starts a workflow and waits for it. */
+/** The `feitian ecs` commands that change a guest (VM or container; `machine` in documents). Each starts a workflow and waits for it. */
 import { type Command, Option } from 'commander';
 import { MIB } from '../../../services/ecs/contract.ts';
 import {

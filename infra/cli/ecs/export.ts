@@ -7,7 +7,7 @@ import { type ExportedDisk, exportDisk, refuseExisting } from '../../images/expo
 import { say } from '../../terminal/action.ts';
 import { parseDisk, runWork, summaryOf } from './work.ts';
 
-/** Writes the disk `NAME` or `NAME@SNAPSHOT` to a local file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
+/** `feitian ecs export`: writes the disk `NAME[@SNAPSHOT]` to a file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
 export async function exportGuest(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
   const { machine: name, snapshot } = parseDisk(disk);
   const guest = await new Guests(member.nuwa).get(name);

@@ -5,10 +5,7 @@ import { say } from '../../terminal/action.ts';
 
 const SHUTDOWN_MS_MAX = 30_000;
 
-/**
- * Shuts down the guests (VMs and containers) before the cluster stops, because a guest cannot write once chunk servers have exited. Never throws,
- * because a broken cluster must be stoppable too.
- */
+/** For `feitian down`: shuts the guests down (`rest`) while chunk servers still take writes. Never throws: a broken cluster must be stoppable too. */
 export async function shutDownGuests(dir: string): Promise<void> {
   const remaining = new Set(runningGuests(dir));
   if (remaining.size === 0) return;

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { publicKey } from '../../../services/ecs/work-contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
-/** Reads `.pub` files, each with any number of keys. Content that is not a public key is never printed or sent. */
+/** Reads the SSH `.pub` files given to `feitian ecs create --key`. Content that is not a public key is never printed or sent. */
 export async function readPublicKeys(files: readonly string[]): Promise<string[]> {
   const keys: string[] = [];
   for (const file of files) {

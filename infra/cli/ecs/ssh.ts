@@ -1,3 +1,4 @@
+/** `feitian ecs ssh`: finds a guest's SSH port on the router and its login key in Nuwa, and runs `ssh` with them. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -29,7 +30,7 @@ export async function loginOf({ nuwa, cluster }: Membership, name: string): Prom
   return { host: address.replace(/^\[?(.*?)\]?:\d+$/, '$1'), port, keys };
 }
 
-/** Runs `ssh` with the guest's keys in a temporary directory. `words` are ssh options, then a command. @returns ssh's exit code */
+/** Runs `ssh` with the guest's keys in a temporary directory. `args` are ssh options, then a command. @returns ssh's exit code */
 export async function runSsh({ host, port, keys }: SshLogin, words: readonly string[]): Promise<number> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-ssh-'));
   try {

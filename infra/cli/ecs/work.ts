@@ -1,3 +1,4 @@
+/** Runs the workflows with which `feitian ecs` changes a guest (`machine` in their documents), or each guest of a group. */
 import type { z } from 'zod';
 import { Guests } from '../../../services/ecs/client.ts';
 import type { Guest } from '../../../services/ecs/contract.ts';
