@@ -3,9 +3,8 @@ import type { UserIds } from '../base/run-program.ts';
 import type { Needs } from './work-contract.ts';
 
 export interface PostgresBuild {
-  /** The directory of the build's binaries. */
+  /** The directory of the binaries of this build (installation) of Postgres. `version` is such as `18.6`. */
   bin: string;
-  /** Such as `18.6`. */
   version: string;
 }
 

@@ -5,7 +5,7 @@ import { storeOf } from './backup-store.ts';
 import { type Database, keyPath } from './contract.ts';
 import { deleteTree, Records } from './records.ts';
 
-/** Deletes the backups and remaining state of a removed database. The record is deleted last, so that this can be retried. */
+/** Deletes a removed database's backups, Patroni's state (below GUESTS_PATH) and its key. The record goes last, so this can be retried. */
 export async function purgeDatabase({ nuwa, pangu }: { nuwa: NuwaClient; pangu: PanguClient }, database: Database): Promise<void> {
   const store = storeOf(database, pangu);
   const names: string[] = [];

@@ -1,4 +1,4 @@
-/** The records of databases in Nuwa. */
+/** Stores the record (the desired state) of each RDS database in Nuwa. */
 import { unless } from '../base/errors.ts';
 import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
 import type { RecordChange } from '../keepers/contract.ts';
@@ -47,7 +47,7 @@ export class Records extends RecordStore<Database> {
   }
 }
 
-/** Does nothing if there is no such node. */
+/** Deletes a path in Nuwa with everything below it, if it exists. */
 export async function deleteTree(nuwa: NuwaClient, path: string): Promise<void> {
   await nuwa.delete(path, { recursive: true }).catch(unless('NoNode'));
 }

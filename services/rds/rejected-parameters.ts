@@ -3,7 +3,7 @@ import { runProgram, type UserIds } from '../base/run-program.ts';
 
 const REFUSAL = /FATAL: /;
 
-/** The names of the parameters that a Postgres build does not know, or whose values it rejects. */
+/** The names of the parameters that the Postgres in the directory `bin` does not know, or whose values it rejects. */
 export async function rejectedParameters(
   bin: string,
   parameters: Readonly<Record<string, string>>,

@@ -52,7 +52,6 @@ export const changeSchema = z.strictObject({
   parameters: parametersOf(z.string().nullable()).optional(),
   /** Null removes a user. */
   users: z.record(userName, z.enum(ACCESSES).nullable()).optional(),
-  /** These users get a new password. */
   newPasswords: z.array(userName).optional(),
   /** Moves the instances on these nodes to other nodes. */
   leave: z.array(z.string().min(1)).optional(),
@@ -73,7 +72,6 @@ export const removeSchema = z.strictObject({ ...common, force: z.boolean().defau
 /** The result of each workflow. It never contains a password. */
 export interface DatabaseResult {
   database: string;
-  /** Human-readable outcome. */
   summary: string;
 }
 

@@ -4,7 +4,7 @@ import { RdsError } from './contract.ts';
 
 const ASK_MS = 2_000;
 
-/** Asks the Nuwa servers for their ZooKeeper addresses. `known`: earlier answers by server, used for those that are down. Errors: ProgramMissing. */
+/** The ZooKeeper addresses of the Nuwa servers, for Patroni. `known`: earlier answers, for servers that are down. Errors: ProgramMissing. */
 export async function zookeeperAddresses(
   kuafu: KuafuClient,
   servers: readonly string[],

@@ -1,4 +1,4 @@
-/** Creates a guest, or a group of guests, from an image or from another guest. A failure rolls everything back. */
+/** Creates a guest (`machine`), or a group of guests, from an image or from another guest. A failure rolls everything back. */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { formatBytes } from '../../services/base/units.ts';
@@ -63,7 +63,7 @@ function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): s
   return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} capacity`] : [];
 }
 
-/** The keeper starts while the disk is being cloned, and waits for it. @returns notes for the user */
+/** Clones the disk and boots the guest. Its keeper starts during the clone, and waits for it. @returns notes for the user */
 async function make(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
   const { guest } = steps;
   const options = steps.step(`clone the disk of ${guest.name} from ${name}`);

@@ -1,4 +1,4 @@
-/** Steps on one guest that several ECS workflows share. */
+/** Steps on one guest that several ECS workflows share. They change its record (its desired state in Nuwa), which its keeper follows. */
 import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { applicationOf, EcsError, type Engine, type Guest } from '../../services/ecs/contract.ts';
@@ -20,7 +20,6 @@ export interface Placement {
 }
 
 export interface PlacementOptions {
-  /** Filters the eligible nodes. @default all */
   isEligible?(node: string): boolean;
   /** Prefers the guest's current node, if it has capacity. */
   prefersCurrent?: boolean;

@@ -1,4 +1,4 @@
-/** Automatic maintenance of a guest: failover, evacuation or cleanup. It checks the need again under the lock, since it may have passed. */
+/** Automatic maintenance of a guest: failover, evacuation of a drained node, or cleanup. The need is checked again under the guest's lock. */
 import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';
 import { FAILOVER_FAILED, maintenanceFor } from '../../services/ecs/core/maintenance.ts';
@@ -7,7 +7,7 @@ import { rootCauseOf } from '../root-cause.ts';
 import { type GuestSteps, withGuest } from './guest-steps.ts';
 import { migrateLive, settle } from './migrate.ts';
 
-/** Before this patch, a failover whose keeper did not start was not repeated. */
+/** Temporal patch id. Before this patch, a failover whose keeper did not start was not repeated. */
 const RETRIES_BOOT = 'care-retries-boot';
 
 export function ecsCare(document: unknown): Promise<GuestResult> {

@@ -1,4 +1,4 @@
-/** Migrates a guest to another node. It is restarted only if the document asks for that. */
+/** Migrates a guest to another node: live, or with a restart if the workflow's input (`document`) asks for that. */
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { type GuestResult, migrateSchema } from '../../services/ecs/work-contract.ts';
@@ -56,7 +56,7 @@ export async function migrateLive(steps: GuestSteps, { status }: Facts, isEligib
   return `${name} has moved to ${node} while it ran${after.problem ? `, but ${after.problem}` : ''}`;
 }
 
-/** Finalizes a migration. Once `moveTo` is cleared, the record's `node` can't change any more. */
+/** Finalizes a migration, and stops the guest's other keepers. Once `moveTo` is cleared, the record's `node` can't change any more. */
 export function settle(steps: GuestSteps): Promise<void> {
   return CancellationScope.nonCancellable(async () => {
     await steps.change({ moveTo: null, stuck: null });

@@ -1,4 +1,4 @@
-/** Starts and stops a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
+/** The workflows that start, stop and restart a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
 import { type GuestResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
 

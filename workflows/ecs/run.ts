@@ -1,4 +1,4 @@
-/** What all ECS workflows share: activity proxies, and the guests' locks. */
+/** What all ECS workflows share: activity proxies, and the guests' locks. A document is a workflow's input; its `machine` names the guest. */
 import { applicationOf, EcsError, type Guest } from '../../services/ecs/contract.ts';
 import { type GuestResult, namesOf } from '../../services/ecs/work-contract.ts';
 import type { DocumentSchema } from '../../services/keepers/contract.ts';

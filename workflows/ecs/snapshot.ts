@@ -41,5 +41,4 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
   });
 }
 
-/** Such as `20260131-103000`, in UTC. */
 const timeName = (): string => new Date().toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);

@@ -16,7 +16,7 @@ import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 import { rootFailureOf } from '../root-cause.ts';
 
-/** How the workflows of databases differ from those of guests. */
+/** How the workflows of databases (RDS) differ from those of guests (ECS). Both are *resources*. */
 export interface ResourceKind {
   /** Heading in the Web UI. */
   title: string;
@@ -25,7 +25,7 @@ export interface ResourceKind {
   applicationOf(name: string): string;
   /** Errors of this class fail the workflow, with their code as the failure's type. */
   error: ErrorClass;
-  /** Whether the last phase is recorded before or after the lock is released. Histories replay only in their own order. */
+  /** Whether the final phase is recorded before or after the lock is released. Stored workflow histories replay only in their own order. */
   endsBeforeUnlock: boolean;
 }
 

@@ -18,7 +18,7 @@ export const longActivities = (startToCloseTimeout: ActivityOptions['startToClos
     cancellationType: 'WAIT_CANCELLATION_COMPLETED',
   });
 
-/** Runs an activity that updates a record. Not cancellable, so that the workflow always knows what the record says. */
+/** Runs an activity that updates the record (desired state) of a database or guest. Not cancellable, so the workflow always knows it. */
 export function changeRecord<Input extends { change: object }, Output>(
   activity: { executeWithOptions(options: ActivityOptions, args: [Input]): Promise<Output> },
   input: NoInfer<Input>,
@@ -35,7 +35,7 @@ export function rollOut<Rollout extends { application: string }>(staticSummary: 
 
 export const isRolledOut = ({ outcome }: RolloutResult): boolean => outcome === 'done' || outcome === 'unchanged';
 
-/** Has a node's agent stop a keeper. A failure is only reported as a step. */
+/** Has a node's Tubo stop a keeper. A failure is only reported in the workflow's progress. */
 export function stopKeeper({ step }: KeeperRun, application: string, node: string, options: ActivityOptions): Promise<unknown> {
   const stopped = agentOf(node).removeApplication.executeWithOptions(options, [{ application }]);
   return stopped.catch((error) => step(describeAgentFailure(node, error)));

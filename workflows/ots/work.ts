@@ -35,12 +35,10 @@ export async function otsExpire(document: unknown): Promise<OtsWorkProgress> {
   return run('expire', document);
 }
 
-/** Writes a table to object storage. */
 export async function otsExport(document: unknown): Promise<OtsWorkProgress> {
   return run('export', document);
 }
 
-/** Fills a new table from object storage. */
 export async function otsImport(document: unknown): Promise<OtsWorkProgress> {
   return run('import', document);
 }
@@ -64,6 +62,7 @@ class OtsState extends SteppedState {
   }
 }
 
+/** Drives the work: asks an OTS server for one step after another, at a rate that users can change or pause. */
 async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgress> {
   const parsed = parseOtsWork(kind, document);
   if (!parsed.ok) throw invalidDocument('InvalidWork', parsed.problems);

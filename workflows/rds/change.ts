@@ -1,4 +1,4 @@
-/** Changes a database's size, settings, users or nodes. All possible checks run before anything changes. */
+/** Workflows that change a database's size, settings, users or nodes (checking all they can first), or switch its primary. */
 import { patched } from '@temporalio/workflow';
 import {
   changedSettings,

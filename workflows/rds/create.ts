@@ -1,4 +1,4 @@
-/** Creates a database, empty or from a backup. A failure rolls everything back. */
+/** The workflows that create a database, empty or from a backup. A draft is its record before nodes are chosen. A failure rolls all back. */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
 import { needsOf } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
@@ -38,7 +38,7 @@ async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: s
   return { ...draft, parameters: Object.fromEntries(Object.entries(parameters).filter(([name]) => !rejected.includes(name))) };
 }
 
-/** @returns a suffix for the summary */
+/** Chooses nodes, starts the instances, makes the first backup and opens the database. @returns a suffix for the summary */
 async function make(run: DatabaseRun, planned: Draft): Promise<string> {
   const { instances, cpu, memoryMiB } = planned;
   const wanted = { staying: [], leaving: [], instances, cpu, memoryMiB, before: { cpu: 0, memoryMiB: 0 } };

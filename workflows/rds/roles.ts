@@ -1,9 +1,9 @@
-/** Workflow steps for switchovers and rolling restarts. */
+/** RDS workflow steps for switchovers and rolling restarts. An inspection lists what an instance's data uses, such as extensions and slots. */
 import { changedCollations, notesOnRebuild } from '../../services/rds/core/build-mismatch.ts';
 import { orUndo } from '../keepers/steps.ts';
 import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long } from './run.ts';
 
-/** Reverts what an interrupted workflow has left in the record, and starts missing keepers. */
+/** Run before other changes: reverts what an interrupted workflow has left in the database's record, and starts missing keepers. */
 export async function reopen(run: DatabaseRun): Promise<Facts> {
   const { name, state, upgrade, nextPrimary } = run.database;
   if (state === 'creating') throw failure('NotPossible', `the creation of ${name} was interrupted; remove it: feitian rds remove ${name}`);
@@ -96,8 +96,8 @@ export function noteRebuild(run: DatabaseRun, inspections: Inspections): void {
 }
 
 /**
- * Call this before the data is opened by another Postgres build. Keepers of an earlier Feitian release would not check it, so they are restarted.
- * @returns the extensions that the build must have
+ * Call this before a *move*, after which other Postgres binaries open the data. Keepers of an earlier Feitian release would not check those, so they
+ * are restarted. @returns the extensions that the binaries must have
  */
 export async function prepareMove(run: DatabaseRun, move: 'minor' | 'major' | 'newStandby' | 'newPrimary'): Promise<string[]> {
   let inspections = await run.inspect();

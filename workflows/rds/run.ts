@@ -1,4 +1,4 @@
-/** What all RDS workflows share: activity proxies, the database's lock, and common steps. */
+/** What all RDS workflows share: activity proxies, the database's lock, and common steps. A document is a workflow's input. */
 import { ApplicationFailure, CancellationScope, patched } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import type { DocumentSchema, RecordChange } from '../../services/keepers/contract.ts';
@@ -18,7 +18,7 @@ const DATABASE: ResourceKind = { title: 'Database', field: 'database', applicati
 export type Facts = Awaited<ReturnType<Activities['lookAtDatabase']>>;
 export type Inspections = Awaited<ReturnType<Activities['inspectDatabase']>>;
 
-/** Whether this run checks builds and warns of losses before the data moves. False when replaying runs from before this patch. */
+/** Whether this run checks the Postgres binaries and warns of losses before the data moves. False when replaying runs from before the patch. */
 export const guardsMoves = (): boolean => patched('rds-guards-moves');
 
 export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>
@@ -72,7 +72,6 @@ export class DatabaseRun extends KeeperRun {
     for (const note of Object.values(await this.inspect()).flatMap((each) => each?.notes ?? [])) this.notes.add(note);
   }
 
-  /** The nodes of the database that are up. */
   upOf({ up }: Facts): string[] {
     return this.database.nodes.filter((node) => up.includes(node));
   }

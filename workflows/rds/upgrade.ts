@@ -54,7 +54,7 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   return `${name} runs ${describe(await run.readFacts())}`;
 }
 
-/** An instance whose build does not match its data chooses a build again, even if the version stays the same. */
+/** Whether an instance's build (its Postgres binaries) does not match its data. It then chooses a build again, even of the same version. */
 const hasBuildMismatch = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
 const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;

@@ -1,4 +1,4 @@
-/** Reconciles Postgres's roles with the record's users. Roles that were created by SQL are left alone. */
+/** Reconciles Postgres's roles with the users in the database's record (its desired state). Roles created by SQL are left alone. */
 
 import { quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database } from '../contract.ts';
@@ -74,7 +74,7 @@ function rightsOf(access: string, user: string, owner: string): string[] {
 const endSessions = (sql: Sql, name: string): Promise<unknown> =>
   sql`select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = ${name} and pid <> pg_backend_pid()`;
 
-/** The user's objects are reassigned to the owner. */
+/** Drops a user, whose objects are reassigned to the owner. */
 async function removeUser(socket: Socket, name: string, owner: string): Promise<void> {
   const user = quotedName(name);
   await withSql(socket, async (sql) => {

@@ -1,4 +1,4 @@
-/** Verifies the data of a test restore. */
+/** Verifies the data of a test restore, with which a keeper proves that a database's backups work. */
 import { collationsInUse, disableTimeouts, hasChanged } from '../../archive/client.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';

@@ -14,7 +14,7 @@ export const TICK_MS = 500;
 /** Shorter failures, such as those of a restart, are not reported. */
 const REPORT_AFTER_MS = 5_000;
 
-/** A timeout, and a socket whose backlog is full. */
+/** Error codes that mean no answer: a timeout, or a socket whose backlog is full. */
 const NO_ANSWER = /^(CONNECT_TIMEOUT|EAGAIN)$/;
 /** Postgres is starting, stopping or recovering. */
 const IN_TRANSITION = /^(57P0[123]|ENOENT|ECONNREFUSED|ECONNRESET|EPIPE|CONNECTION_(CLOSED|ENDED|DESTROYED))$/;
@@ -45,7 +45,6 @@ export class Watchdog {
     this.#options = options;
   }
 
-  /** The current problem, for the status. */
   get problem(): string | undefined {
     const silent = this.#silent[0];
     if (silent) return `${silent.part} has not answered for ${Math.floor(silent.ms / 1_000)} s`;
