@@ -41,9 +41,9 @@ export interface MasterContext {
   replicaDropped?(): void;
   /** Absent if the operations only need the tables. */
   readonly nuwa?: NuwaClient;
-  /** Absent if callers are not authenticated. */
+  /** Signs clients' permissions for chunks. Absent if callers are not authenticated. */
   readonly tickets?: Tickets;
-  /** Absent if there are no leases: then every writer counts as running. */
+  /** Tells whether a file's writer is alive. Absent if there are no leases: then every writer counts as running. */
   readonly writers?: Writers;
   readonly random: Random;
   readonly log: Logger;

@@ -4,7 +4,7 @@ import type { TicketOperation } from '../../core/ticket.ts';
 import type { LocatedChunk } from '../../master-contract.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Adds a ticket for the caller to the locations of chunks. The caller's permission was checked before. */
+/** Adds a ticket (signed permission, which chunk servers demand) to the location of a chunk. The caller's permission was checked before. */
 function ticketFor({ tickets }: MasterContext, { caller }: CallContext, operation: TicketOperation) {
   return <T extends { chunk: string }>(location: T): T & { ticket?: string } =>
     tickets

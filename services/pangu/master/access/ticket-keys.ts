@@ -8,7 +8,7 @@ import { TICKET_KEY_MS, TICKET_MS, ticketKeyId } from '../../core/ticket.ts';
 import { ticketKeys } from '../../tables.ts';
 import type { TicketKey, Tickets } from '../../tickets.ts';
 
-/** How often a master checks for a new daily key. Until then it signs tickets with the previous one. */
+/** How often a master checks for a new daily key. Until then it signs tickets (clients' permissions for chunks) with the previous one. */
 const CHECK_MS = 60_000;
 
 /** Returns the keys in the table, including today's, which is created if no other master has done so. Deletes keys whose tickets have all expired. */
@@ -23,7 +23,7 @@ export async function loadTicketKeys(db: Database, nowMs: number): Promise<{ key
   return { keys: found.map(({ id, secret }) => ({ id, secret })), current };
 }
 
-/** Keeps a master's keys up to date. */
+/** Keeps a master's keys for signing tickets up to date. */
 export async function followTicketKeys(options: { db: Database; tickets: Tickets; clock: Clock; log: Logger }): Promise<Loop> {
   const { db, tickets, clock, log } = options;
   const round = async (): Promise<void> => {

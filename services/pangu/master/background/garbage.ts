@@ -13,15 +13,13 @@ import { checkSpares, type Undecided } from './spares.ts';
 
 /**
  * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
- *
- * 0. Removed logs are sealed (removed-logs.ts).
+ * 0. Open chunks of removed logs are sealed (removed-logs.ts).
  * 1. For inodes removed longer ago than the grace time: the children of a directory become removed inodes themselves; the replicas of a file become
  *    rows of `garbage`, and the file's rows are deleted.
- * 2. For rows of `garbage` whose chunk server is up and that are not needed as spares (spares.ts): the server deletes the chunks, then the rows are
- *    deleted. This is suspended while a backup holds deletions (hold-deletions.ts).
- * 3. Copies that did not complete in time become rows of `garbage`.
+ * 2. For rows of `garbage` whose chunk server is up, except spares (dropped replicas that may still be needed, spares.ts): the server deletes the
+ *    chunks, then the rows are deleted. This is suspended during a backup (hold-deletions.ts).
+ * 3. Replica copies that did not complete in time become rows of `garbage`.
  * 4. Expired request ids are deleted.
- *
  * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server that
  * is down stay until it is back.
  */

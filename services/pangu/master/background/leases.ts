@@ -13,13 +13,10 @@ import { limitLogs } from '../logs/limit-logs.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
 /**
- * Closes the files of failed writers: at once when Nuwa reports that a writer is gone, and at intervals for missed ones, such as writers that
- * failed while no master was running, and files that a master started to close but did not finish.
- *
- * Also seals open chunks of logs if a server was lost or is draining, or if they started with too few replicas. An active log moves on by itself,
- * but an idle one would wait forever.
- * Also seals chunks of logs that were moved below a quota (limit-logs.ts).
- *
+ * Closes the files of failed writers: at once when Nuwa reports that a writer is gone, and at intervals for missed ones, such as writers that failed
+ * while no master was running, and files that a master started to close but did not finish.
+ * Also seals open chunks of log files if a server was lost or is draining, or if they started with too few replicas. An active log moves on by
+ * itself, but an idle one would wait forever. Also seals chunks of logs that were moved below a quota (limit-logs.ts).
  * Every master runs this loop. A claim in the file's row ensures that only one of them closes a file (recover-file.ts).
  */
 export interface LeaseOptions {
@@ -32,7 +29,7 @@ const PARALLEL_MAX = 8;
 const BATCH = 1_000;
 /** A server that is down for a shorter time is probably restarting. */
 const ABSENT_MS = 30_000;
-/** How long marks of logs are kept: much longer than a writer tries to find out whether its records are in the log. */
+/** How long each log writer's last call stays in `log_marks`: much longer than a writer tries to find out whether its records are in the log. */
 const MARK_KEEP_HOURS = 24;
 
 export function startLeaseLoop(context: MasterContext, writers: WatchedWriters, { intervalMs = 10_000 }: LeaseOptions = {}): Loop {

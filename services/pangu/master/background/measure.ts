@@ -6,7 +6,7 @@ import { CHUNK_STATES } from '../../core/states.ts';
 import { SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
-/** A snapshot of cluster-wide statistics from the tables. */
+/** Cluster-wide statistics from Pangu's tables, for a master's metrics. */
 export interface ClusterStats {
   files: number;
   fileBytes: number;

@@ -33,7 +33,7 @@ export type Undecided = Map<string, number>;
 /** Checks a batch of spares, and releases or reinstates each. @returns whether there may be more to do at once */
 export async function checkSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
   const { db, chunkServers, log } = context;
-  // Spares of removed files are not needed. A replica of a random file is only dropped for a write, so it is stale.
+  // Spares of removed files are not needed. A replica of a random-access file is only dropped when it misses a write, so it is stale.
   await db.execute(sql`
     update pangu.garbage g set spare = false where spare and not exists (
       select from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = g.chunk and i.deleted_at is null and i.kind <> 'random'

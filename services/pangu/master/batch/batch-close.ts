@@ -24,9 +24,9 @@ export function toCloseRequest({ file, chunks, close, epoch }: Request): CloseRe
 
 /**
  * Closes a batch of small files. Most have one chunk, are at their path, and are written by their creator. For these, one statement instead of five
- * does all checks and changes. The result is undefined where a condition is not met; the normal transaction then reports which one. Chunks that are
- * added while this statement waits for a row belong to another writer with another epoch; this writer created all of its chunks before closing. The
- * row is locked, so it can be found again by its `ctid`.
+ * does all checks and changes; "hidden" files, which appear only now, take a second path. The result is undefined where a condition is not met; the
+ * normal transaction then reports which one. Chunks that are added while this statement waits for a row belong to another writer with another epoch;
+ * this writer created all of its chunks before closing. The row is locked, so it can be found again by its `ctid`.
  */
 export async function closeInBatch(db: Database, requests: CloseRequest[]): Promise<(Inode | undefined)[]> {
   const closed = await closeAtPaths(db, requests);

@@ -54,8 +54,8 @@ export function batchOperations(context: MasterContext, db: Database): BatchedOp
 }
 
 /**
- * Connections for statements that only look up rows by key. They are planned once per connection, whatever the current size of the tables. They
- * wait only briefly for locks of other transactions.
+ * Connections for the batched statements, which only look up rows by key. They are planned once per connection, whatever the current size of the
+ * tables. They wait only briefly for locks of other transactions.
  */
 export async function openQuickDatabase(url: string): Promise<OpenDatabase> {
   return openDatabase(url, { connectionsMax: 4 * AT_ONCE, settings: await acceptedSettings(url, QUICK_SETTINGS) });

@@ -5,8 +5,8 @@ import { pathOf } from '../access/file-access.ts';
 import type { MasterContext } from '../context.ts';
 
 /**
- * The origin that a new replica of a chunk stores. The tables do not have the creation time of a chunk, so the first chunk gets that of the file,
- * and later ones the time of its last change. Undefined for a file that is not in the tree.
+ * The origin (owning file, path, offset) that a new replica stores in its header, for recovery without the database. The tables lack a chunk's
+ * creation time, so the first chunk gets the file's, and later ones its modification time. Undefined for a file that is not in the tree.
  */
 export async function originOf(context: MasterContext, chunk: string): Promise<ChunkOrigin | undefined> {
   const path = await pathOf(context, { chunk });

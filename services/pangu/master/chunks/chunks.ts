@@ -1,3 +1,4 @@
+/** A master's shared operations on the tables `chunks` and `replicas`: placing, locating and discarding, and SQL fragments about them. */
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
@@ -102,7 +103,7 @@ function distanceFrom({ chunkServers }: MasterContext, near: string | undefined,
   return to ? { distance: distanceOf(from, to) } : {};
 }
 
-/** Passes replicas to the garbage loop. `why`: the entry for the ledger, if this is a loss of redundancy or the end of one. */
+/** Queues replicas for deletion from their disks. `why`: the entry for the ledger (the log of replica losses and repairs), if one is due. */
 export async function discardReplicas(
   tx: Queryable,
   replicas: readonly { chunk: string; node: string }[],
@@ -123,18 +124,18 @@ export async function discardReplicas(
   if (why) await noteReplicas(tx, why.kind, discarded, why.cause);
 }
 
-/** SQL condition: no writer is writing chunk `c` of file `i`, so masters manage its replicas. An open random file's writer manages its own. */
+/** SQL condition: no writer is writing chunk `c` of file `i`, so masters manage its replicas. An open random-access file's writer manages its own. */
 export const SETTLED = sql`(c.state = 'sealed' or (i.kind = 'random' and i.state = 'closed' and c.length > 0))`;
 
 /**
- * The number of bytes of chunk `c` of file `i` on one replica, as far as masters know. The `length` of a random file's chunk is its maximum size.
- * A log's open chunk counts when it is sealed, as it does for the size of the file.
+ * The number of bytes of chunk `c` of file `i` on one replica, as far as masters know. The `length` of a random-access file's chunk is its maximum
+ * size. A log's open chunk counts when it is sealed, as it does for the size of the file.
  */
 export const HELD_BYTES = sql`(case
   when i.kind = 'random' then least(c.length, greatest(i.size - c."offset", 0))
   when i.kind = 'log' and c.state = 'open' then 0 else c.length end)`;
 
-/** Passes whole chunks to the garbage loop. */
+/** Deletes the rows of whole chunks, and queues their replicas for deletion from their disks. */
 export async function discardChunks(tx: Queryable, chunks: readonly string[]): Promise<void> {
   if (chunks.length === 0) return;
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;

@@ -3,7 +3,7 @@ import { type Database, inTransaction } from '../../../base/database.ts';
 
 /**
  * SQL condition: the chunk cannot be read, because all of its replicas were found damaged. Its rows are kept: a disk may be repaired, or part of the
- * data may still be readable. The last entry in the ledger tells whether a chunk is in this state.
+ * data may still be readable. The chunk's last entry in the ledger (the log of replica losses and repairs) decides.
  */
 export function isDamaged(chunk: SQL): SQL {
   return sql`coalesce((

@@ -22,8 +22,8 @@ export interface FrozenChunk {
 }
 
 /**
- * Seals an open chunk at its current length on every replica that answers, so that it cannot grow there. A replica that does not know the chunk,
- * or cannot read it, counts as empty.
+ * Stops an open chunk from growing, before a master decides its final length: seals it at its current length on every replica that answers. A replica
+ * that does not know the chunk, or cannot read it, counts as empty. `marks`: for a log, each writer's last call.
  */
 export async function freezeChunk(
   { chunkServers, chunkServerAt, log }: MasterContext,

@@ -4,7 +4,7 @@ import type { LedgerKind, LedgerNote } from '../../core/ledger.ts';
 
 const CAUSE_LENGTH_MAX = 500;
 
-/** Adds entries to the ledger of losses and repairs. Call it in the transaction of the change that they describe. */
+/** Adds entries to the ledger, the log of replica losses and repairs. Call it in the transaction of the change that they describe. */
 export async function noteInLedger(tx: Queryable, notes: readonly LedgerNote[]): Promise<void> {
   if (notes.length === 0) return;
   const written = notes.map(({ cause, ...note }) => ({ ...note, cause: cause?.slice(0, CAUSE_LENGTH_MAX) }));

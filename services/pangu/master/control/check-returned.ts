@@ -10,8 +10,8 @@ import type { ControlContext } from './context.ts';
 import type { Mismatches } from './mark-storage.ts';
 
 /**
- * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of `random` files
- * may have a new version by now. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
+ * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of random-access
+ * files may have changed meanwhile. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
  */
 const PAGE = 2_000;
 /** A page costs its server up to 0.6 s of processor time. */
@@ -27,7 +27,7 @@ interface Check {
   servers?: string;
 }
 
-/** There can be millions of sealed chunks, so they are checked apart from those of `random` files. */
+/** There can be millions of sealed chunks, so they are checked apart from those of random-access files. */
 type Chunks = 'random' | 'sealed';
 
 export class ReturnedServers {

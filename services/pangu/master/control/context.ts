@@ -1,7 +1,7 @@
 import type { Healing } from '../../core/healing.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Shared by all tasks of the master that runs the control loop. */
+/** Shared by the tasks of the control loop (repair, cleanup), which one elected master runs. `healing` reads their settings. */
 export interface ControlContext extends MasterContext {
   /** This master's name in the fencing row (fence.ts). */
   readonly holder: string;

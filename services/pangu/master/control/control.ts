@@ -33,7 +33,7 @@ export interface ControlOptions {
   watchMs?: number;
   /** Interval between checks for missing replicas: on average, a repair starts after half of it. @default 5_000 */
   repairMs?: number;
-  /** Interval between generations of the storage. A database that was restored from a copy older than this is detected. @default 60_000 */
+  /** Interval at which the database's generation grows. A database that was restored from a copy older than this is detected. @default 60_000 */
   markMs?: number;
 }
 

@@ -4,7 +4,7 @@ import type { CopyOutcome } from '../../master-contract.ts';
 import { type CopyRequest, copyReplica } from '../replicas/copy-replica.ts';
 import type { ControlContext } from './context.ts';
 
-/** Starts a copy when the rate limit permits it, and copies at its share of the rate. `atOnce`: number of parallel copies. */
+/** Starts copying a replica when the rate limit permits it, at its share of the rate. `atOnce`: number of parallel copies. */
 export async function copyAtPace(
   control: ControlContext,
   { pace, atOnce, length }: { pace: Pace; atOnce: number; length: number },

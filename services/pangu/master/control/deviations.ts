@@ -21,7 +21,7 @@ export interface Deviations {
 
 /** Maximum number of crowded chunks per query. They are chosen at random, so that chunks that fit in no other rack do not block the others. */
 const CROWDED_MAX = 200;
-/** A server with less free space accepts no chunks of random files. */
+/** A server with less free space accepts no chunks of random-access files. */
 const RANDOM_FREE_BYTES_MIN = SPARE_SEGMENTS * SEGMENT_BYTES_DEFAULT;
 
 export async function findDeviations({ db, chunkServers }: MasterContext, limit: number): Promise<Deviations> {

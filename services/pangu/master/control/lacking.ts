@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 
-/** The `settings` row with the under-replication found by the control loop's last check. Read to start workflows, and for status displays. */
+/** The `settings` row with the totals of under-replicated ("lacking") chunks at the last check. Read to start workflows, and for status displays. */
 const LACKING = 'lacking';
 
 export interface LackingSummary {

@@ -9,8 +9,8 @@ import { assertControl } from './fence.ts';
 import { healingMetrics } from './healing-metrics.ts';
 
 /**
- * Increases the storage's generation and sends it to all other parts (core/storage-mark.ts). If a part does not belong to this storage, a log
- * entry and an alert tell the operator. Until this is resolved, no chunks are deleted there, and no chunk file is treated as a leftover.
+ * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If one
+ * belongs to another cluster or point in time, an alert fires. Until this is resolved, no chunks are deleted there, not even as leftovers.
  */
 export const NUWA_MARK_PATH = '/pangu/storage';
 const MARK_TIMEOUT_MS = 10_000;

@@ -52,7 +52,7 @@ export async function watchNodes(control: ControlContext): Promise<{ changed: bo
   return { changed: dead.length > 0 || back.length > 0 };
 }
 
-/** The nodes with replicas. The query jumps from one node to the next in the index, so its cost depends on the number of nodes, not of replicas. */
+/** A CTE of the nodes with replicas. It jumps from one node to the next in the index, so its cost depends on the number of nodes, not of replicas. */
 const HOLDERS = sql`
   holder (node) as (
     (select node from pangu.replicas order by node limit 1)
@@ -75,7 +75,7 @@ async function noteNodes(tx: Queryable, kind: 'nodeDead' | 'nodeBack', nodes: re
   );
 }
 
-/** Adds ledger entries for chunks that became unavailable, or available again, because they have no live replica except on these nodes. */
+/** Logs in the ledger the chunks that became unavailable, or available again, because they have no live replica except on these nodes. */
 async function noteAvailability(tx: Queryable, kind: 'chunkUnavailable' | 'chunkAvailable', nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(nodes)}::jsonb))`;

@@ -65,8 +65,8 @@ export async function repairChunks(
 }
 
 /**
- * Adds ledger entries for under-replicated chunks for which no server has space. Their writers were told that the data is safe, but not how few
- * replicas there are. One entry per chunk until a replica is created.
+ * Logs in the ledger (the history of replica losses and repairs) the under-replicated chunks for which no server has space. Their writers were told
+ * that the data is safe, but not how few replicas there are. One entry per chunk until a replica is created.
  */
 async function noteShort(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
   if (chunks.length === 0) return;

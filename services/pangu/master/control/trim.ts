@@ -48,7 +48,7 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
   return removed ? surplus.length : 0;
 }
 
-/** Only replicas with the current version count when the surplus is determined. */
+/** Trims a chunk of a random-access file. Only replicas with the chunk's current version count when the surplus is determined. */
 async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
   const { row, current } = await repairReplicas(control, chunk);
   const { version, nodes, epoch, open, wanted } = row;

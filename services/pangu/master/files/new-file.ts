@@ -11,7 +11,7 @@ export type Created = z.output<(typeof masterService.methods.create)['response']
 /** The row of a new file, and its first chunk. */
 export type NewFile = ReturnType<typeof newFile>;
 
-/** Mode `wx`: the file is at its path at once. Mode `w`: it is hidden, and its row has its future path. */
+/** Mode `wx`: the file is at its path at once. Mode `w`: it stays hidden until it is closed, and `target` has its future path. */
 export function newFile(request: Request, at: { parent: string; name: string; chunkBytes: number; owner: string }, placed: PlacedChunk) {
   const { file, path, mode, replicas, minReplicas = 1, writer = null } = request;
   const location = mode === 'wx' ? { parent: at.parent, target: null } : { parent: null, target: path };

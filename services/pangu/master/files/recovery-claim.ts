@@ -7,8 +7,9 @@ import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { NO_WRITER } from './lease.ts';
 
 /**
- * Coordinates masters that recover a file after its writer has failed, for all kinds of files. One master claims the file with a new epoch, does
- * the work, and records the result if the file still has this epoch.
+ * Coordinates masters that recover a file after its writer has failed. One master claims the file by raising its epoch (the lease's fencing number),
+ * does the work, and records the result if the epoch is unchanged. Outcomes: `moved`: the file has changed meanwhile; `underway`: another master has
+ * the claim; `missing`: too few chunk servers answered.
  */
 export type RecoveryOutcome = 'closed' | 'removed' | 'moved' | 'underway' | 'missing';
 
@@ -31,10 +32,7 @@ export interface ClaimedFile {
   minReplicas: number;
 }
 
-/**
- * Claims the file. `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is removed at once,
- * because only its writer knew it.
- */
+/** Claims the file. The new epoch shuts out the old writer and earlier recoveries. A file not yet at its path is removed: only its writer knew it. */
 export function claimFile(
   { db }: MasterContext,
   { file, kind, was, force, claimMs }: { file: string; kind: FileKind; was: ExpectedLease; force: boolean; claimMs: number },

@@ -13,7 +13,7 @@ const ATTEMPTS_MAX = 20;
 const PAUSE_MS = 100;
 const TAKE_OVER_AT_ATTEMPT = 15;
 
-/** The steps of `reopen` that depend on the kind of file. */
+/** The steps of `reopenForWrite` that depend on the kind of file. */
 interface Reopening<T> {
   /** Throws if the file is of another kind. */
   check(inode: Inode): void;
@@ -25,8 +25,8 @@ interface Reopening<T> {
 }
 
 /**
- * Takes the lease of an existing file. Waits until the file is closed, and recovers it if necessary. Errors: EISDIR, EBUSY, EIO, those of `find`
- * and `check`.
+ * Opens an existing file for a new writer: takes its lease, after closing the file if the last writer has failed. Errors: EISDIR, EBUSY, EIO, those
+ * of `findInode` and `check`.
  */
 export async function reopen<T>(
   context: MasterContext,

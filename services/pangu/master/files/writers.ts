@@ -13,7 +13,10 @@ export interface WatchedWriters extends Writers {
   stop(): void;
 }
 
-/** Watches the writers in Nuwa. The local list only tells which writers to check. Whether one has ended is always confirmed by Nuwa itself. */
+/**
+ * Watches the clients that are writing files; each has an ephemeral entry in Nuwa. The local list only tells which writers to check: whether one has
+ * ended is always confirmed by Nuwa itself.
+ */
 export async function watchWriters(nuwa: NuwaClient, log: Logger): Promise<WatchedWriters> {
   const present = new Set<string>();
   const stopping = new AbortController();

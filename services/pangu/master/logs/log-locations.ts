@@ -17,16 +17,14 @@ import { reserve } from '../tree/reserve.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * A log is a file of kind `log`. It has sealed chunks, and at most one open chunk to which its writers append records. One of that chunk's nodes, the
- * primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is ended with the
- * same steps as a file of a failed writer (recover-file.ts):
- *
+ * A log is a file with many concurrent writers. It has sealed chunks, and at most one open chunk to which they append records. One of that chunk's
+ * nodes, the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is
+ * ended with the same steps as a file of a failed writer (recover-file.ts):
  * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
  * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
  * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
  *    records are down, the chunk cannot be ended, and nothing can be appended.
- * 4. Record, in one transaction: the chunk, its valid replicas, the position of each writer's last call (`log_marks`), and the next chunk.
- *
+ * 4. Record, in one transaction: the chunk, its valid replicas, each writer's mark (the number and offset of its last call), and the next chunk.
  * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
  * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
  */
@@ -109,7 +107,7 @@ interface EndRequest {
   readonly force?: boolean;
 }
 
-/** Ends the chunk if it is still the open one. */
+/** Ends the chunk. Other outcomes: `moved` (it is no longer the open one), `underway` (another master is ending it), `missing` (servers are down). */
 export async function endLogChunk(context: MasterContext, request: EndRequest): Promise<LogEnd> {
   const { db, log } = context;
   const claimed = await claim(db, request.file, request.chunk, request.force ?? false);

@@ -7,10 +7,10 @@ import type { Inode } from '../tree/inodes.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * Ends the open chunks of removed logs. Writers call a master only when their chunk ends, so they would keep writing records that cannot be read.
- * When the chunk is sealed, they ask for the next one and learn that the log was removed. `removed`: this log, or a directory with all logs below it.
- * Without it: all logs that were removed themselves. The garbage loop uses this for logs that were replaced by another file, and after a failure of a
- * master.
+ * Seals the open chunks of removed log files. Writers call a master only when their chunk ends, so they would keep writing records that cannot be
+ * read. When the chunk is sealed, they ask for the next one and learn that the log was removed. `removed`: this log, or a directory with all logs
+ * below it. Without it: all logs that were removed themselves; garbage collection uses this for logs that were replaced by another file, and after a
+ * failure of a master.
  */
 export async function endRemovedLogs(context: MasterContext, removed?: Inode): Promise<void> {
   if (removed?.type === 'file' && removed.kind !== 'log') return;

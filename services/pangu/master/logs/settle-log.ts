@@ -4,8 +4,8 @@ import { endLogChunk, openChunkOf } from './log-locations.ts';
 const ASK_TIMEOUT_MS = 2_000;
 
 /**
- * Determines how much of a log's open chunk was acknowledged, when its primary cannot tell a reader because it was restarted or is down. The
- * chunk is ended, because otherwise records that readers have seen could disappear. `length`: set if the primary answers this master.
+ * Determines how much of a log's open chunk was acknowledged, when its primary replica does not tell a reader. If the primary answers this master,
+ * that gives `length`. Otherwise the chunk is sealed, or records that readers have seen could disappear. `settled`: the length is known now.
  */
 export async function settleLog(context: MasterContext, file: string, chunk: string): Promise<{ settled: boolean; length?: number }> {
   const open = await openChunkOf(context.db, file);

@@ -18,7 +18,7 @@ interface ChunkRow {
   nodes: readonly string[];
 }
 
-/** Creates the rows of a lost file from chunks that were found on the disks (adopt-contract.ts). */
+/** Recovers a lost file: creates its rows from chunks that are on the disks but unknown to the database (adopt-contract.ts). */
 export async function adoptFile({ db }: MasterContext, request: Request<'adoptFile'>, owner = ''): Promise<{ path: string }> {
   const { chunks, partial, chunkBytes } = request;
   checkChunks(request);

@@ -36,7 +36,7 @@ export async function commit({ db, batched: together }: MasterContext, request: 
   });
 }
 
-/** Resolves the target path of a hidden file and removes the file that is there. Directories may have moved since the file was opened. */
+/** Resolves the path at which a file written in mode `w` is to appear, and removes the old file there. Directories may have moved meanwhile. */
 export async function clearTarget(tx: Queryable, path: string): Promise<{ parent: string; name: string }> {
   const parsed = parsePath(path);
   const [inodes] = await walk(tx, [parsed.names]);

@@ -4,7 +4,7 @@ import type { MasterContext, Reply, Request } from '../context.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 /**
- * Tells the primary whether the log continues in this chunk, and records the acknowledged length. This and `endLogChunk` (log-locations.ts) both lock
+ * Tells the primary replica of a log's chunk whether the log continues in it, and records the acknowledged length. This and `endLogChunk` both lock
  * the file's row, so either `endLogChunk` sees the confirmed length, or this call sees that the chunk is being ended.
  */
 export async function confirmLogChunk(

@@ -14,6 +14,10 @@ const ATTEMPTS_MAX = 400;
 /** After this many attempts, the master with the claim counts as failed. */
 const TAKE_OVER_AT_ATTEMPT = 300;
 
+/**
+ * Called by a log's writer when its chunk is full or a server failed: seals the chunk and returns the next one. The reply has the writer's mark (its
+ * last call that is in the log), which tells it whether to send its records again.
+ */
 export async function continueLog(
   context: MasterContext,
   { file, chunk, writer, exclude, bytes = 0 }: Request<'continueLog'>,

@@ -8,7 +8,7 @@ import { controlHolder } from '../control/fence.ts';
 import { readLacking } from '../control/lacking.ts';
 import { healingOf, setHealing } from '../settings.ts';
 
-/** The state of the control loop. Any master can answer, because all of it is in the tables. */
+/** Lists under-replicated chunks. This file reports on the elected master's repair loop; any master can answer, because its state is in tables. */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
   const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findDeviations(context, limit);
   return { lacking, chunks, bytes };

@@ -29,12 +29,13 @@ interface ReadableChunk {
   ticket?: string;
 }
 
+/** Tells a backup where a chunk can be read, even if its file was removed meanwhile (backup-contract.ts). */
 export async function findChunk(context: MasterContext, { chunk }: { chunk: string }): Promise<ReadableChunk> {
   const seen = await readChunkRow(context, chunk);
   const acknowledgedLength = await endOfOpenLog(context, chunk, seen);
   // This request may have ended the log's open chunk.
   const { kind, length, version, stamp, nodes, leftOn } = acknowledgedLength === 'ended' ? await readChunkRow(context, chunk) : seen;
-  // For a random file that still exists, the replicas in `leftOn` have missed writes.
+  // For a random-access file that still exists, the replicas in `leftOn` have missed writes.
   const readable = kind === 'random' ? nodes : [...nodes, ...leftOn];
   if (readable.length === 0) throw new PanguError('ENOENT', `no server has any data of chunk ${chunk}`, { details: { chunk } });
   return {
