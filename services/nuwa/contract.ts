@@ -138,7 +138,7 @@ export const TRANSACTION_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 const sessionId = z.string().min(1).max(128);
 const revision = z.number().int().nonnegative();
 
-/** Identifies a change, so that it is applied only once, even if it arrives several times. */
+/** Identifies a change, so that a retry is applied only once. `settled`: the client has the replies to all requests below this number. */
 const requestId = { session: sessionId, request: z.number().int().positive(), settled: z.number().int().nonnegative() };
 /** Compare-and-set condition: change the node only if it has this version, or was created by this revision. Errors: BadVersion. */
 const guard = { version: z.number().int().optional(), createRevision: z.number().int().optional() };
@@ -185,7 +185,7 @@ export const serverStatusSchema = z.object({
   /** False when it can no longer write its log. */
   writable: z.boolean(),
   /**
-   * Set if the server does not fully take part in its group: `waiting` for all servers of a new group; `refused` permanently; `voteless` if the
+   * Set if the server does not fully take part in its Raft group: `waiting` for all servers of a new group; `refused` permanently; `voteless` if the
    * group counts it as a voter, but its files are not those of that voter.
    */
   part: z.enum(['waiting', 'refused', 'voteless']).optional(),

@@ -11,8 +11,8 @@ const AWAIT_MS = 3_000;
 const RELIST_MS_MIN = 1_000;
 
 /**
- * The instances of one service. Follows them from the first request until the client is closed. While Nuwa is unavailable, the last known
- * instances are used.
+ * Caches the addresses of one service's instances for the resolver of `nuwa://` names. Watches their registrations from the first request until the
+ * client is closed. While Nuwa is unavailable, the last known instances are used.
  */
 export class ServiceDirectory {
   readonly #nuwa: NuwaClient;
@@ -23,7 +23,7 @@ export class ServiceDirectory {
   readonly #skipped = new Map<string, string>();
   #all: string[] = [];
   #following = false;
-  /** Whether the list was ever received. */
+  /** Whether the list of instances was ever received. */
   #listed = false;
   #listing = new AbortController();
   #listedAtMs = 0;
@@ -56,7 +56,7 @@ export class ServiceDirectory {
     }
   }
 
-  /** Reads the list again, because an instance did not answer. */
+  /** Reads the list of instances again, because one of them did not answer. */
   relist(): void {
     if (performance.now() - this.#listedAtMs >= RELIST_MS_MIN) this.#listing.abort();
   }

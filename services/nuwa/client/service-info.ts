@@ -2,7 +2,7 @@ import { messageOf } from '../../base/errors.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { NuwaError, parseServiceInfo, type ServiceInfo, serviceInfoSchema } from '../contract.ts';
 
-/** Encodes an instance's registration. Validates its Kuafu or HTTP address, so that no caller is sent to an invalid one. Errors: BadArguments. */
+/** Encodes what a service instance registers in Nuwa. Validates its Kuafu or HTTP address, so no caller gets a bad one. Errors: BadArguments. */
 export function encodeServiceInfo(info: ServiceInfo): Uint8Array {
   const { success, data, error } = serviceInfoSchema.safeParse(info);
   if (!success) throw new NuwaError('BadArguments', `invalid service info: ${messageOf(error)}`, { cause: error });

@@ -12,13 +12,13 @@ import { RequestWindow } from './request-window.ts';
 import { isOutage, type NuwaRpc, SILENCE_MS, TRY_TIMEOUT_MS } from './rpc.ts';
 
 /**
- * A session, and the loop that keeps it alive.
+ * A client's Nuwa session, and the loop that keeps it alive. In "jeopardy" (Chubby's term) it is unknown whether the session still exists.
  *
  *   live <--reply / no reply for TTL/3--> jeopardy --server says NoSession--> expired
  *
- * A keep-alive is sent every TTL/3, and there is TTL/3 for the reply. If the first server does not answer, others are tried within that time. So
- * when jeopardy is reported, a third of the TTL is left to stop everything that depends on the session. Only a server can say that a session has
- * expired, because its clock decides. A client without a connection stays in jeopardy for any length of time.
+ * A keep-alive is sent every TTL/3, and there is TTL/3 for the reply. If the first server does not answer, others are tried within that time. So when
+ * jeopardy is reported, a third of the TTL is left to stop everything that depends on the session. Only a server can say that a session has expired,
+ * because its clock decides. A client without a connection stays in jeopardy for any length of time.
  */
 export class SessionKeeper implements NuwaSession {
   readonly id = newId('session');
@@ -109,7 +109,7 @@ export class SessionKeeper implements NuwaSession {
     const { signal } = this.#stopping;
     const thirdMs = Math.floor(this.ttlMs / 3);
     const tryTimeoutMs = Math.min(TRY_TIMEOUT_MS, Math.ceil(thirdMs / 3));
-    // With such a short timeout, the call itself detects a hung server sooner than pings would.
+    // With so short a timeout, the call detects a hung server sooner than pings would, so mark it `patient`, which makes pings rare.
     const patient = tryTimeoutMs <= SILENCE_MS;
     let unansweredSinceMs: number | undefined;
     for (;;) {

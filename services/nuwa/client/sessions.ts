@@ -4,9 +4,7 @@ import type { SessionKeeper } from './session-keeper.ts';
 
 export type OpenSession = (signal?: AbortSignal) => Promise<SessionKeeper>;
 
-/**
- * The client's first session, and the successors that it opens after an expiry.
- */
+/** A Nuwa client's first session (`main`), and the successors that `live()` opens after an expiry. */
 export class Sessions {
   readonly main: SessionKeeper;
   readonly #open: OpenSession;

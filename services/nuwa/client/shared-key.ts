@@ -23,7 +23,7 @@ export async function ensureSharedKey(nuwa: Pick<NuwaClient, 'get' | 'create'>, 
     await nuwa.create(path, Buffer.from(key.toString('base64url')), { parents: true });
     return key;
   } catch (error) {
-    // Another process was faster.
+    // Another process created the key first.
     if (hasCode(error, 'NodeExists')) return ensureSharedKey(nuwa, path);
     throw error;
   }

@@ -9,7 +9,7 @@ export type Depth = 'node' | 'children' | 'all';
 /** Number of directories to read in parallel. Enough to hide the network latency without overloading the server. */
 const READS_MAX = 8;
 
-/** Reads the current nodes. Takes several calls, so parts of it may include changes that happen meanwhile. */
+/** Reads the node at `path` of Nuwa's tree, and those below it to `depth`. Takes several calls, between the revisions `revision` and `readTo`. */
 export async function takeSnapshot(rpc: NuwaRpc, path: string, depth: Depth, signal: AbortSignal): Promise<NodesSnapshot> {
   const root = await rpc.get({ path }, { signal }).catch(absent);
   if (!root.node) return { nodes: [], revision: root.revision, readTo: root.revision };
@@ -33,7 +33,7 @@ export async function takeSnapshot(rpc: NuwaRpc, path: string, depth: Depth, sig
   return { nodes, revision: root.revision, readTo };
 }
 
-/** For a missing node, returns the revision that `NoNode` reports. A directory that was deleted meanwhile has no children. */
+/** Turns a `NoNode` error into an empty result at the revision that it reports. So a directory that was deleted meanwhile has no children. */
 function absent(error: unknown): { revision: number; node?: undefined; children?: undefined; readTo?: undefined } {
   if (hasCode(error, 'NoNode') && typeof error.details.revision === 'number') return { revision: error.details.revision };
   throw error;

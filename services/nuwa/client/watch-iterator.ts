@@ -3,10 +3,10 @@ import { pause } from '../../base/pause.ts';
 import type { CompactedError, NuwaEvent } from '../contract.ts';
 import { type Batch, bytesOf, Follower } from '../core/client/feed.ts';
 
-/** Delay before asking a server again that lags behind. */
+/** Delay before asking again a server that lags behind the feed. */
 const BEHIND_MS = 20;
 
-/** The operations of `Watches` that an iterator uses. */
+/** What an iterator needs from `Watches`. `begin` resolves to the revision after which the watch starts. */
 export interface WatchIteratorPort {
   begin: Promise<number | undefined>;
   /** The watch starts from now, so it is at or near the position of the feed. */
@@ -21,7 +21,10 @@ export interface WatchIteratorPort {
 
 const DONE = { done: true, value: undefined } as const;
 
-/** The iterator of one watch. It takes events from the shared feed, and polls by itself while it is behind. */
+/**
+ * The iterator of one watch. Its `Follower` (a queue of events with a position) joins the feed, the long poll that all watchers of a path share.
+ * While it is behind the feed, it polls by itself.
+ */
 export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   readonly #port: WatchIteratorPort;
   readonly #ending = new AbortController();

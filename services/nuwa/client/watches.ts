@@ -9,11 +9,6 @@ import { isOutage, type NuwaRpc, TRY_TIMEOUT_MS } from './rpc.ts';
 import { type Depth, takeSnapshot } from './snapshot.ts';
 import { WatchIterator } from './watch-iterator.ts';
 
-/**
- * A client's watches are long polls, which any server can answer, and feeds distribute the results (core/client/feed.ts). The client keeps the
- * revision of each watcher, and the servers keep the changes. So nothing is missed or repeated, whichever server answers and however often a
- * connection breaks.
- */
 export interface WatchOptions {
   recursive?: boolean;
   /** Start after this revision. @default now */
@@ -35,6 +30,11 @@ interface SharedFeed {
   readonly stopping: AbortController;
 }
 
+/**
+ * A client's watches. They are long polls, which any server can answer. All watchers of a path share one poll, a `Feed`, in which each has a
+ * `Follower` (its queue and revision). The servers keep the changes, so nothing is missed or repeated, whichever server answers and however often a
+ * connection breaks.
+ */
 export class Watches {
   readonly #rpc: NuwaRpc;
   readonly closing: AbortSignal;
@@ -167,7 +167,7 @@ export class Watches {
         this.#endIfUnused(key, shared); // all followers may have been too slow
       }
     } catch {
-      // Each follower then polls by itself and gets the error in its own loop.
+      // Each watcher then polls by itself and gets the error in its own loop.
     } finally {
       this.closing.removeEventListener('abort', abort);
       if (this.#feeds.get(key) === shared) this.#feeds.delete(key);

@@ -2,12 +2,12 @@ import { Deadlines } from './deadlines.ts';
 import type { TreeState } from './tree/state.ts';
 
 /**
- * Tracks the expiry deadline of each session. Only the leader does this, and only in memory. A new leader gives every session its full TTL again,
- * which can only lengthen its life. A session that is being closed can no longer be renewed. Otherwise a client could be told that its session is
- * alive, and then find its nodes deleted.
+ * Tracks when each Nuwa session expires. Only the leader does this, and only in memory. A new leader gives every session its full TTL again, which
+ * can only lengthen its life. A session that is being closed can no longer be renewed. Otherwise a client could be told that its session is alive,
+ * and then find its nodes deleted.
  *
- * Deadlines use an internal clock that advances by at most `everyMs` between two checks. If this process was suspended, it could not receive
- * keep-alives, so that time does not count.
+ * Deadlines use an internal clock (`#ownMs`) that advances by at most one check interval between two checks. If this process was suspended, it could
+ * not receive keep-alives, so that time does not count.
  *
  * The cost of a check depends on the sessions that are due or were silent for a TTL, not on all sessions. For this, the clock must be told about each
  * session that is opened (`touch`) or closed (`closed`). If the counts differ, it finds the missing ones with a full scan.
@@ -36,7 +36,7 @@ export class SessionClock {
     return true;
   }
 
-  /** Returns the expired sessions, and marks them as closing. `everyMs`: the longest usual time between two calls. */
+  /** Returns the expired sessions, and marks them as closing. `checkIntervalMsMax`: the longest usual time between two calls. */
   due(state: TreeState, nowMs: number, everyMs: number): string[] {
     this.#everyMs = everyMs;
     this.#checkedAtMs ??= nowMs;

@@ -1,8 +1,8 @@
 import type { NuwaEvent } from '../../contract.ts';
 
 /**
- * A feed is a stream of changes that all watchers (followers) of the same nodes in one client share. So a thousand watchers of a directory cost the
- * server only one request per batch of changes.
+ * A feed is a stream of changes that all watchers of the same nodes in one Nuwa client share, so a thousand watchers of a directory cost the server
+ * one request per batch of changes. Each watcher is a `Follower` of the feed (unrelated to Raft's), with a queue and a position (a revision).
  *
  *   catching up --its position reaches the feed's--> joined --its queue is full, or the feed ended--> catching up
  *
@@ -90,7 +90,6 @@ export class Follower {
     return true;
   }
 
-  /** Called by the feed. */
   setJoined(joined: boolean): void {
     this.#joined = joined;
   }

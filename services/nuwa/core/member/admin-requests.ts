@@ -1,7 +1,10 @@
 import type { ServerId } from '../raft/types.ts';
 import type { MemberEffects, WaitId } from './types.ts';
 
-/** Pending changes of the group: membership changes wait for their commit, a leadership transfer waits for the new leader. */
+/**
+ * Tracks the operator's pending requests to a Nuwa server: a membership change waits for its commit, a leadership transfer for the new leader.
+ * `WaitId` identifies a request; its result goes into `effects.done`, or into `effects.lost` if it is unknown.
+ */
 export class AdminRequests {
   #changes: { id: WaitId; index: number }[] = [];
   #transfer: { id: WaitId; to: ServerId; sinceTick: number } | undefined;

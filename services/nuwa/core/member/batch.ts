@@ -19,7 +19,7 @@ export interface CommandBatch {
   readonly commands: readonly Command[];
 }
 
-/** Enough to recognize a batch whose commands are still in memory. */
+/** The start of a batch, which is enough for a server to recognize its own batch and reuse the commands that it still has in memory. */
 export type BatchHead = Pick<CommandBatch, 'origin' | 'firstId'>;
 
 const FORMAT = 1;
@@ -76,7 +76,7 @@ const AGAIN = 4;
 function writeCommand(command: Command): void {
   switch (command.kind) {
     case 'openSession':
-      // A separate kind, so that an older server, which does not know holders, stops with an error instead of misreading it.
+      // A separate kind, so that an older server, which lacks `holder` (the key that owns the session), stops instead of misreading it.
       writer.byte(command.holder === undefined ? KIND.openSession : KIND.openHeldSession);
       if (command.holder !== undefined) writer.text(command.holder);
       writer.text(command.session);

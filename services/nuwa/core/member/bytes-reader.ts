@@ -1,6 +1,9 @@
 import { type PackedBytes, packPart } from '../tree/bytes.ts';
 
-/** Reads what BytesWriter wrote. Throws if the data ends too early. Bytes that no checksum covers may still decode to nonsense. */
+/**
+ * Decodes the varints, texts and byte strings of log entries and snapshots, as BytesWriter wrote them. Throws if the data ends too early.
+ * Bytes that no checksum covers may still decode to nonsense.
+ */
 export class BytesReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -66,7 +69,7 @@ export class BytesReader {
     return this.#bytes.subarray(from, this.#at);
   }
 
-  /** The same bytes, in the form in which the tree stores values. */
+  /** Like `bytes`, but returns a copy in the compact form in which Nuwa's tree stores values. */
   packed(): PackedBytes {
     const length = this.uint();
     const from = this.#at;

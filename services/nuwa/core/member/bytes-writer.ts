@@ -60,7 +60,7 @@ export class BytesWriter {
     this.#at += value.length;
   }
 
-  /** Writes a value of the tree in the same form as `bytes`. */
+  /** Writes a value of Nuwa's tree, which may be stored as a latin1 string, in the same format as `bytes`. */
   packed(value: PackedBytes): void {
     if (typeof value !== 'string') {
       this.bytes(value);
@@ -81,7 +81,6 @@ export class BytesWriter {
     this.#at = this.#bytes.writeUInt32BE(value, this.#at);
   }
 
-  /** A view of what was written so far. */
   written(): Buffer {
     return this.#bytes.subarray(0, this.#at);
   }

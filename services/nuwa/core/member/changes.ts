@@ -4,14 +4,14 @@ import { decodeHead, encodeBatch } from './batch.ts';
 import type { WaitId } from './types.ts';
 
 /**
- * The changes that this server submitted and that have no reply yet, in batches. Each batch becomes one log entry.
+ * The changes that this Nuwa server accepted from its clients and that have no reply yet, in batches. Each batch becomes one Raft log entry.
  *
  *   held --a leader is known--> sent --found in the log--> answered
  *     \--no leader in time          \--the leader changed or did not reply--> lost
  *
  * A held change has certainly not happened, so it can be sent to the next leader. A sent change may have happened, or may still happen through a
- * leader that nobody can reach any more. So this server never sends it again. Its client does, with the same request number, so that it is
- * applied only once.
+ * leader that nobody can reach any more. So this server never sends it again. Its client does, with the same request number, so that it is applied
+ * only once.
  */
 export interface OwnBatch {
   readonly firstId: WaitId;

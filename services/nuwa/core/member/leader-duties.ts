@@ -31,7 +31,7 @@ export class LeaderDuties {
     return this.#clock.due(state, now.monotonicMs, everyMs).map((session) => ({ kind: 'closeSession', session, why: 'expired' }));
   }
 
-  /** Returns commands that delete expired nodes; none while earlier deletions are in progress. */
+  /** Returns commands that delete (reap) expired nodes; none while earlier deletions are in progress. */
   dueNodes(state: TreeState, now: Now): Command[] {
     if (this.#reaping) return [];
     const due = dueForReaping(state, now.wallMs);

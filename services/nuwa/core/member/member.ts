@@ -32,7 +32,10 @@ export { MEMBER_TIMING, type MemberOptions, TICK_MS } from './settings.ts';
 
 const NO_COMMANDS: readonly Command[] = [];
 
-/** One Nuwa server as a pure state machine. `step` joins Raft, the tree, session expiry, and pending changes and reads, and returns the effects. */
+/**
+ * One Nuwa server as a pure state machine. `step` combines Raft, the tree, session expiry, and pending changes and reads, and returns the effects. An
+ * "ask" is a ReadIndex request to the leader. A request is "held" until a leader is known, and "lost" if its result is unknown.
+ */
 export class Member {
   readonly id: ServerId;
   readonly #raft: Raft;
@@ -41,19 +44,18 @@ export class Member {
   readonly #reads = new OwnReads();
   readonly #adminRequests = new AdminRequests();
   readonly #electionTicks: number;
-  /** The duties of the leader, while this server leads. */
+  /** Session expiry and node cleanup. Set exactly while this server is the leader. */
   #duties: LeaderDuties | undefined;
-  /** The leader and its term, as of the last step. */
   #leader: ServerId | undefined;
   #leaderTerm = 0;
   #tick = 0;
   #nextAskId: number;
-  /** Negative, because ids of clients' commands are positive. */
+  /** Id of the server's next own command. Negative, because ids of clients' commands are positive. */
   #nextOwnId = -1;
   #keepAlives: { id: WaitId; session: string }[] = [];
   #touched = new Set<string>();
   readonly #peerReads = new PeerReads();
-  /** The latest batch of each origin in this term. The leader uses it to ignore duplicates. */
+  /** The latest forwarded batch of each origin (a server and its boot) in this term. The leader uses it to ignore duplicates. */
   readonly #forwarded = new Map<string, number>();
   /** Number of expired sessions that this server closed as the leader. */
   sessionsExpired = 0;

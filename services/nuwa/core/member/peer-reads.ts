@@ -1,6 +1,6 @@
 import type { ServerId } from '../raft/types.ts';
 
-/** A ReadIndex request from another server. */
+/** A ReadIndex request from a follower: it asks the Raft leader which log index it must apply before it may serve a linearizable read. */
 export interface PeerRead {
   readonly from: ServerId;
   readonly askId: number;

@@ -4,6 +4,7 @@ import type { RaftLimits, RaftStored, RaftTiming, ServerId } from '../raft/types
 import type { RingBounds } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
 
+/** Options of a `Member`, the pure state machine of one Nuwa server. `timing` and `limits` default to the constants below. */
 export interface MemberOptions {
   id: ServerId;
   /**
@@ -15,16 +16,14 @@ export interface MemberOptions {
   /** Contents of the newest snapshot, and the latest events before it. */
   loaded: { state: TreeState; events: readonly NuwaEvent[] };
   random: Random;
-  /** @default MEMBER_TIMING */
   timing?: RaftTiming;
-  /** @default MEMBER_LIMITS */
   limits?: RaftLimits;
   /** How many events to keep for watchers that reconnect. @default MEMBER_RING */
   ring?: RingBounds;
 }
 
 export const TICK_MS = 25;
-/** In an idle group, ticks are batched: the leader gets REST_TICKS at once, and a follower at most RESTED_TICKS_MAX (group/ticker.ts). */
+/** While a group is idle ("rests"), ticks are batched: the leader gets REST_TICKS at once, and a follower at most RESTED_TICKS_MAX. */
 export const REST_TICKS = 8;
 export const RESTED_TICKS_MAX = 10;
 /**
@@ -46,6 +45,7 @@ export const MEMBER_RING: RingBounds = { eventsMax: 65_536, bytesMax: 64 * 1024 
  * REST_TICKS in an idle group.
  */
 export const SESSION_TICKS = 4;
+/** How often the leader looks for expired TTL and container nodes. */
 export const REAP_TICKS = 40;
 /**
  * Timeouts, as multiples of the election timeout. HELD_TIMEOUTS applies to requests that wait for a leader and to reads that wait for its answer;
@@ -53,5 +53,5 @@ export const REAP_TICKS = 40;
  */
 export const HELD_TIMEOUTS = 2;
 export const SENT_TIMEOUTS = 4;
-/** Request ids start at the boot id times this factor, so that late answers to an earlier start match no request of this one. */
+/** Ids of ReadIndex requests ("asks") start at `boot` times this factor, so that late answers to an earlier start match no request of this one. */
 export const ASKS_PER_BOOT_UNIT = 1_000;

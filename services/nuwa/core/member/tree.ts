@@ -6,11 +6,11 @@ import type { Applied, Command } from '../tree/command.ts';
 import { EventRing, type RingBounds } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
 
-/** Time of the entry with which a restored group starts. No other configuration entry has this time. */
+/** A sentinel timestamp: it marks the first log entry of a group that was restored from a backup. No other configuration entry has it. */
 export const RESTORED_MS = 0;
 
 /**
- * The tree of a server and its recent events: the state machine of the log.
+ * The state machine to which a Nuwa server applies its Raft log: the tree of nodes, and a ring buffer of its recent changes (events).
  *
  * Invariant: `events.revision === state.revision`, so a reader of the tree can continue with the events without a gap.
  */

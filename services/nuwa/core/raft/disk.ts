@@ -13,7 +13,7 @@ import { assertInvariant } from '../../../base/assert.ts';
  * 2. writes in progress: `seq` ascends, and none confirms an entry that was truncated later.
  */
 export class Disk {
-  /** Numbers of the last issued write, the last finished write, and the last issued write with a hard state. */
+  /** Numbers of the last issued write, the last finished write, and the last issued write with a hard state (Raft's term and vote). */
   issuedSeq = 0;
   writtenSeq = 0;
   hardStateSeq = 0;
@@ -28,7 +28,7 @@ export class Disk {
     return this.writtenSeq === this.issuedSeq;
   }
 
-  /** False while the current term or vote is not on disk. Messages that depend on them must then wait (section 3.3). */
+  /** False while the current term or vote is not on disk. Messages that depend on them must then wait (Raft dissertation, section 3.3). */
   get hasHardState(): boolean {
     return this.hardStateSeq <= this.writtenSeq;
   }

@@ -6,7 +6,7 @@ import type { Server } from './server.ts';
 import type { RaftMessage, ServerId } from './types.ts';
 
 /**
- * Leader election (dissertation, sections 3.4, 3.6.1, 4.2.3 and 9.6).
+ * Raft's leader election (Ongaro's dissertation, sections 3.4, 3.6.1, 4.2.3 and 9.6).
  *
  * A server that hears from no leader first asks whether it would be elected (pre-vote, 9.6). So a server that was partitioned or cannot win never
  * raises the terms of the others. Servers that heard from a leader within the minimum election timeout refuse both pre-votes and votes (4.2.3). So a

@@ -4,14 +4,14 @@ import type { Server } from './server.ts';
 import type { Entry, RaftMessage, ServerId, SnapshotMark } from './types.ts';
 
 /**
- * The follower's side of replication (dissertation, sections 3.5, 5.1 and 5.3): receives entries, or a snapshot if the leader no longer has the
- * entries.
+ * The follower's side of Raft's replication (Ongaro's dissertation, sections 3.5, 5.1 and 5.3): receives entries, or a snapshot if the leader no
+ * longer has the entries. `round` numbers the leader's heartbeats; replies repeat it.
  *
- * Snapshots: the leader says which entry its snapshot ends with. If this log has that entry, it also has all before it (log matching), and
- * nothing needs to be fetched. If not, the entries from that index on contradict a committed one and are useless. So a snapshot may replace the
- * whole log: everything that was acknowledged is at lower indexes, and in the snapshot. That only holds if no entries are accepted while the
- * snapshot is being fetched, because they would be acknowledged and then discarded. Hence `wantedSnapshot`: until the snapshot is loaded or has
- * failed, appends are answered, but their entries are ignored.
+ * Snapshots: the leader says which entry its snapshot ends with. If this log has that entry, it also has all before it (log matching), and nothing
+ * needs to be fetched. If not, the entries from that index on contradict a committed one and are useless. So a snapshot may replace the whole log:
+ * everything that was acknowledged is at lower indexes, and in the snapshot. That only holds if no entries are accepted while the snapshot is being
+ * fetched, because they would be acknowledged and then discarded. Hence `wantedSnapshot`: until the snapshot is loaded or has failed, appends are
+ * answered, but their entries are ignored.
  */
 export function handleAppend(server: Server, from: ServerId, message: RaftMessage & { kind: 'append' }): void {
   noteLeaderContact(server, from);

@@ -9,7 +9,7 @@ import type { LeaderState, Server } from './server.ts';
 import { tickTransfer } from './transfer.ts';
 import type { Entry, ServerId } from './types.ts';
 
-/** How a leader starts, keeps its leadership and adds entries (dissertation, sections 3.4, 3.5, 6.2). */
+/** How a Raft leader starts, keeps its leadership and adds entries (Ongaro's dissertation, sections 3.4, 3.5, 6.2). */
 
 const NO_DATA = new Uint8Array(0);
 

@@ -13,7 +13,7 @@ import type { LeaderState, Server } from './server.ts';
  * Time is measured with the monotonic clock, not in ticks. A process that was suspended misses ticks, and would overestimate its lease.
  */
 export class Lease {
-  /** Rounds that no majority has answered yet, with their start times; ascending. */
+  /** Heartbeat rounds that no majority has answered yet, with their start times; ascending. */
   #begun: { round: number; atMs: number }[] = [];
   #untilMs = Number.NEGATIVE_INFINITY;
   #givenUp = false;

@@ -2,8 +2,8 @@ import { assertInvariant } from '../../../base/assert.ts';
 import type { Entry, GroupConfig, SnapshotMark } from './types.ts';
 
 /**
- * The log in memory (dissertation, sections 3.5 and 5.1). Its beginning is replaced by a snapshot, which covers all entries up to `mark`. Some
- * entries before the mark are kept for followers that lag behind, so memory has all entries after `base`.
+ * Raft's log in memory (Ongaro's dissertation, sections 3.5 and 5.1). Its beginning is replaced by a snapshot, whose last entry is `mark`. Some
+ * entries before that are kept for followers that lag behind, so memory has all entries after `base`.
  *
  *     … discarded …  base │ kept for followers … mark │ … lastIndex
  *

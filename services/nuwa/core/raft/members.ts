@@ -1,6 +1,6 @@
 import type { GroupConfig, GroupMember, MemberChange, ServerId } from './types.ts';
 
-/** Functions on group configurations. */
+/** Functions on the configuration of a Raft group: its list of members, each a voter or a learner (which gets the log but does not vote). */
 export function memberOf(config: GroupConfig, id: ServerId): GroupMember | undefined {
   return config.members.find((member) => member.id === id);
 }
@@ -9,7 +9,7 @@ export function votersOf(config: GroupConfig): ServerId[] {
   return config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
 
-/** Returns the group after changing one member (dissertation, section 4.1), or the reason why that is not possible. */
+/** Returns the group after changing one member (Ongaro's Raft dissertation, section 4.1), or the reason why that is not possible. */
 export function applyMemberChange(config: GroupConfig, change: MemberChange): GroupConfig | string {
   const { id } = change;
   const member = memberOf(config, id);

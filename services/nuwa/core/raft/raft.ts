@@ -18,9 +18,9 @@ import { transfer } from './transfer.ts';
 import type { Effects, RaftEvent, RaftMessage, RaftRole, RaftStatus, ServerId } from './types.ts';
 
 /**
- * One server's part of the Raft protocol (see types.ts). This file dispatches events and messages. The protocol itself has one file per idea:
- * `election`, `leading`, `sending` and `replication` (the leader's side), `following` (the follower's side), `reads`, `membership` and `transfer`.
- * They work on the state in `server` with its `log`, `disk` and `progress`.
+ * One server's part of the Raft protocol, as a pure state machine: `step` takes an event and returns what to send, write and apply. This file only
+ * dispatches. The protocol has one file per idea: `election`, `leading`, `sending` and `replication` (the leader's side), `following`, `reads`,
+ * `membership` and `transfer`. They work on the state in `server`.
  */
 export class Raft {
   readonly #server: Server;

@@ -2,7 +2,7 @@ import type { Progress } from './progress.ts';
 import type { Server } from './server.ts';
 import type { RaftMessage, ServerId } from './types.ts';
 
-/** What a leader sends to each member (dissertation, sections 3.5, 5.3 and 10.2.1). */
+/** What a Raft leader sends to each member (Ongaro's dissertation, sections 3.5, 5.3 and 10.2.1). `Progress` is its record of that member's log. */
 
 /** Sends missing entries, as far as the limit of unanswered appends allows. */
 export function sendAppends(server: Server, to: ServerId, progress: Progress): void {

@@ -27,7 +27,7 @@ export interface RaftOptions {
   random: Random;
 }
 
-/** State that only a leader has (dissertation, figure 3.1, "volatile state on leaders"). */
+/** State that only a leader has (Ongaro's Raft dissertation, figure 3.1, "volatile state on leaders"). */
 export interface LeaderState {
   /** Replication progress of each other member. */
   readonly progress: Map<ServerId, Progress>;
@@ -37,14 +37,13 @@ export interface LeaderState {
   round: number;
   heartbeatElapsedTicks: number;
   readonly lease: Lease;
-  /** In order of arrival; see reads.ts. */
+  /** Linearizable reads that wait for a majority to confirm this leader, in order of arrival. */
   reads: PendingRead[];
   transfer?: { readonly to: ServerId; sinceTick: number };
 }
 
 /** State during an election, or before it (`preCandidate`). */
 export interface Election {
-  /** The answers so far. */
   readonly votes: Map<ServerId, boolean>;
   /** The write after which our own vote is on disk and counts. Absent for a pre-vote, which is not binding. */
   ownVoteSeq?: number;
@@ -167,7 +166,6 @@ export class Server {
     this.#hardStateChanged = true;
   }
 
-  /** Sends at once. */
   send(to: ServerId, message: RaftMessage): void {
     this.out.messages.push({ to, message });
   }

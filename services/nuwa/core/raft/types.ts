@@ -46,7 +46,7 @@ export interface Entry {
   readonly config?: GroupConfig;
 }
 
-/** The last entry that a snapshot covers. */
+/** The last entry that a snapshot covers, and the group's configuration at that entry. */
 export interface SnapshotMark {
   readonly index: number;
   readonly term: number;

@@ -10,9 +10,9 @@ import type { TreeState } from './state.ts';
 import { applyTransaction } from './transaction.ts';
 
 /**
- * The only function that changes the tree. It applies the commands of one log entry, which share its index and time. An entry may have no commands.
- * Deterministic: the same entries produce the same state, replies and events on every server. So anything that differs between servers is kept
- * elsewhere: watchers, session deadlines, and the current time.
+ * The only function that changes Nuwa's tree of nodes. It applies the commands of one Raft log entry, which share its index and time. An entry may
+ * have no commands. Deterministic: the same entries produce the same state, replies and events on every server. So anything that differs between
+ * servers is kept elsewhere: watchers, session deadlines, and the current time.
  */
 export function applyBatch(state: TreeState, commands: readonly Command[], at: At): Applied[] {
   assertInvariant(at.index === state.index + 1, `entry ${at.index} after ${state.index}`);

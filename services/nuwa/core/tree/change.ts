@@ -10,7 +10,7 @@ import { childPath, lastName, parentPath } from './path.ts';
 import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session } from './state.ts';
 
-/** Applies one change, either alone or as a step of a transaction. `by` is the request that it belongs to. */
+/** Applies one change to Nuwa's tree, alone or as a step of a transaction. `edit` holds the tree and collects events; `request` names the caller. */
 export function applyChange(edit: Edit, session: Session, by: RequestId, change: Change): Done | Refused {
   switch (change.kind) {
     case 'create':

@@ -1,8 +1,8 @@
 import type { Acl, NodeStat, NuwaCode, NuwaEvent } from '../../contract.ts';
 
 /**
- * The commands in the log. A command contains everything that it needs, except the time, which comes from the log entry (`At`). So all servers
- * that apply the same log get the same tree.
+ * The commands in Nuwa's Raft log. A command contains everything that it needs, except the time, which comes from the log entry. So all servers that
+ * apply the same log get the same tree of nodes.
  */
 export type Command = OpenSession | CloseSession | Reap | Write;
 
@@ -28,7 +28,7 @@ export interface CloseSession {
   why: 'closed' | 'expired';
 }
 
-/** Deletes an empty container or a node whose TTL is over, unless it has changed since the leader checked it. */
+/** Deletes an empty container node (ZooKeeper's kind) or a node whose TTL is over, unless it has changed since the leader checked it. */
 export interface Reap {
   kind: 'reap';
   path: string;
@@ -101,7 +101,7 @@ export interface SetAcl {
   aclVersion?: number;
 }
 
-/** Succeeds if the node exists and matches the guard, or, with `absent`, if it does not exist. */
+/** Succeeds if the node exists and matches the condition, or, with `absent`, if it does not exist. */
 export interface Check extends Guard {
   kind: 'check';
   path: string;

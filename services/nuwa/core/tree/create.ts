@@ -8,7 +8,7 @@ import { childPath, childProblem, joinPath, lastName, parentPath, parsePath } fr
 import { refused } from './refused.ts';
 import { nodeAt, type Session, type TreeState, walk } from './state.ts';
 
-/** Creates a node. All checks come before the first change, so that a refused command creates no parents. */
+/** Creates a node in Nuwa's tree. All checks come before the first change, so that a refused command creates no parents. */
 export function applyCreate(edit: Edit, session: Session, by: RequestId, command: Create): Done | Refused {
   const { state } = edit;
   const { path, value, noValue, ephemeral = false, sequential = false, replace = false, container = false, ttlMs } = command;

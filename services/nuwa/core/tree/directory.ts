@@ -2,12 +2,11 @@ import type { TreeNode } from './node.ts';
 import { SortedNames, upperBound } from './sorted-names.ts';
 
 /**
- * The children of a node, with fast access by name and iteration in order of names. A small directory is sorted for each iteration. A large one
- * keeps its names sorted, because otherwise each page of a listing would sort them again. The object stays when the last child is deleted,
- * because it has the counters below.
+ * The children of a node in Nuwa's tree, with fast access by name and iteration in order of names. A small directory is sorted for each iteration. A
+ * large one keeps its names sorted, or each page of a listing would sort them again. The object outlives its last child, because of its counters.
  *
- * Invariants: `nextSequence` is above every counter that was ever used here; `childRevision` is the revision of the last created or deleted
- * child, or of the node's own creation; `#order`, if set, has exactly the names of `#nodes`.
+ * Invariants: `nextSequence` is above every counter that a sequential child's name ever had; `childRevision` is the revision of the last created or
+ * deleted child, or of the node's own creation; `#order`, if set, has exactly the names of `#nodes`.
  */
 export class Directory {
   childVersion = 0;

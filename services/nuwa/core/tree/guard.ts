@@ -1,7 +1,7 @@
 import type { Guard } from './command.ts';
 import type { TreeNode } from './node.ts';
 
-/** Checks a compare-and-set condition. Returns why the node does not match it, or undefined. */
+/** Checks a compare-and-set condition on a node of Nuwa's tree. Returns why the node does not match it, or undefined. */
 export function guardProblem(node: TreeNode, path: string, { version, createRevision }: Guard): string | undefined {
   if (version !== undefined && node.version !== version) return `${path} has version ${node.version}, not ${version}`;
   if (createRevision !== undefined && node.createRevision !== createRevision)

@@ -3,9 +3,9 @@ import { type PackedValue, unpackBytes } from './bytes.ts';
 import type { Directory } from './directory.ts';
 
 /**
- * A node of the tree. There can be millions, so properties that only few nodes have are in separate objects: `directory` for nodes that had children,
- * `rare` for ephemeral nodes, containers and similar. A plain leaf takes about 200 bytes besides its value: its fields, two timestamps, its name, and
- * its entry in the parent.
+ * A node of Nuwa's tree, like a ZooKeeper znode. There can be millions, so properties that few nodes have are in separate objects: `directory` for
+ * nodes that had children, `rare` for ephemeral nodes, ACLs and similar. A plain leaf takes about 200 bytes besides its value (`packed`): its fields,
+ * two timestamps, its name, and its entry in the parent.
  */
 export class TreeNode {
   packed: PackedValue;

@@ -1,7 +1,7 @@
 const SEGMENT_BYTES_MAX = 255;
 export const PATH_BYTES_MAX = 4_096;
 
-/** The segments of a path (`[]` for the root), or the reason why it is invalid. */
+/** The segments of a path in Nuwa's tree (`[]` for the root), or the reason why it is invalid. */
 export type ParsedPath = { segments: string[]; problem?: undefined } | { segments?: undefined; problem: string };
 
 export function parsePath(path: string): ParsedPath {

@@ -2,6 +2,7 @@ import type { NuwaNode } from '../../contract.ts';
 import type { RareProps, TreeNode } from './node.ts';
 import { childPath } from './path.ts';
 
+/** Converts a node of the server's tree to the form that clients get. `rare` holds the properties that few nodes have. */
 export function viewNode(path: string, node: TreeNode): NuwaNode {
   return {
     path,

@@ -2,9 +2,9 @@ import { Deadlines, type DueBounds } from '../deadlines.ts';
 import type { TreeNode } from './node.ts';
 
 /**
- * An index of the nodes that may be deleted automatically, and when: containers and nodes with a TTL, while they have no children. It can be
- * rebuilt from the nodes, so it is not part of snapshots. Every server maintains it, because any server can become the leader, but only the
- * leader uses it.
+ * An index of the nodes of Nuwa's tree that may be deleted automatically ("reaped"), and when: container nodes (ZooKeeper's, deleted once empty) and
+ * nodes with a TTL, while they have no children. It can be rebuilt from the nodes, so it is not part of snapshots. Every server maintains it, because
+ * any server can become the leader, but only the leader uses it.
  */
 export class ReapIndex {
   readonly #nodes = new Map<string, TreeNode>();
@@ -38,7 +38,6 @@ export const CONTAINER_UNUSED_MS = 60_000;
 /** Nodes may be deleted up to this much later than possible, which does not matter. */
 const BUCKET_MS = 1_000;
 
-/** Whether the node can ever be deleted automatically. */
 export function isReapable(node: TreeNode): boolean {
   return node.rare !== undefined && (node.rare.container || node.rare.ttlMs !== undefined);
 }

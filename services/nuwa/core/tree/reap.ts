@@ -5,9 +5,9 @@ import { isReapable, reapableAtMs } from './reap-index.ts';
 import { nodeAt, type TreeState } from './state.ts';
 
 /**
- * Automatic deletion of nodes. The tree itself cannot notice that time passes without commands. So the leader regularly checks which nodes are
- * due (`dueForReaping`) and adds a command to the log for each. Until the command is applied, the node may have been set, got children, or been
- * created again. So the command contains what the leader saw, and all servers check the conditions again when they apply it.
+ * Automatic deletion ("reaping") of Nuwa's TTL nodes and empty container nodes, as in ZooKeeper. The tree cannot notice that time passes without
+ * commands. So the leader regularly checks which nodes are due and adds a command to the log for each. Until that is applied, the node may have been
+ * set, got children, or been created again. So the command contains what the leader saw, and all servers check again when they apply it.
  */
 export function dueForReaping(state: TreeState, nowMs: number): Reap[] {
   return state.reapable.due(nowMs, { dueMax: REAPS_MAX, checksMax: CHECKS_MAX }).map((path) => {
@@ -21,7 +21,7 @@ export const REAPS_MAX = 1_000;
 /** Checking this many nodes takes some milliseconds. */
 const CHECKS_MAX = 20_000;
 
-/** Does nothing if the node must no longer be deleted. */
+/** Deletes the node, unless it has changed or got children since the leader found it due. */
 export function applyReap(edit: Edit, { path, createRevision, modifyRevision }: Reap): Done {
   const { state } = edit;
   const node = nodeAt(state, path);

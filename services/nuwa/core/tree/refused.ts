@@ -7,7 +7,7 @@ export function refused(state: TreeState, code: NuwaCode, reason: string): Refus
   return { kind: 'refused', code, reason, revision: state.revision };
 }
 
-/** The refusal for a path without a node: NoNode, or BadPath if the path is invalid. */
+/** The reply to a command for a path at which Nuwa's tree has no node: NoNode, or BadPath if the path is invalid. */
 export function refuseMissing(state: TreeState, path: string): Refused {
   const { problem } = parsePath(path);
   return problem === undefined ? refused(state, 'NoNode', `${path} does not exist`) : refused(state, 'BadPath', `${path}: ${problem}`);

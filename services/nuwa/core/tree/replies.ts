@@ -24,7 +24,7 @@ export function rememberReply(session: Session, request: number, reply: Reply): 
   settle(session, Math.min(...session.replies.keys()) + 1);
 }
 
-/** Discards the stored replies below `settled`, which the client has received. */
+/** Discards the stored replies to requests below the number `settled`, which the client has received. */
 export function settle(session: Session, settled: number): void {
   if (settled <= session.settled) return;
   session.settled = settled;

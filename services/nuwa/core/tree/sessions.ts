@@ -5,7 +5,10 @@ import { lastName, parentPath } from './path.ts';
 import { refused } from './refused.ts';
 import { newSession, nodeAt, sorted, type TreeState } from './state.ts';
 
-/** Opens a session. If it is already open, the command is a repetition: after checking the password, only the connection is updated. */
+/**
+ * Applies the log command that opens a client's session. If it is already open, this is a repetition: after checking the password (ZooKeeper clients)
+ * and the `holder` (the key that opened it), only the connection is updated. `again`: reconnect only, never create.
+ */
 export function openSession(state: TreeState, command: OpenSession): Done | Refused {
   const { session: id, ttlMs, creator, password, holder, connection, again = false } = command;
   const open = state.sessions.get(id);
@@ -28,7 +31,7 @@ export function openSession(state: TreeState, command: OpenSession): Done | Refu
   return { kind: 'done', revision: state.revision };
 }
 
-/** Closes a session, at its client's request or because it expired, and deletes its nodes. Does nothing if it is already closed. */
+/** Closes a session, at its client's request or on expiry, and deletes its ephemeral nodes. Does nothing if it is already closed. */
 export function closeSession(edit: Edit, { session: id }: CloseSession): Done {
   const { state } = edit;
   const session = state.sessions.get(id);

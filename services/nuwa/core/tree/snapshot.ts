@@ -9,9 +9,9 @@ import { parentPath } from './path.ts';
 import { newSession, newState, nodeAt, type Session, sorted, type TreeState } from './state.ts';
 
 /**
- * Converts a state to rows that any encoder can write, and back. Equal states produce equal rows, whatever their history: nodes come in tree
- * order, parents first and children by name; sessions are sorted by id. Both directions work row by row: a tree of a million nodes takes 300 MB,
- * and all its rows at once would take as much again.
+ * Converts Nuwa's replicated state to the rows of a snapshot, and back. Equal states produce equal rows, whatever their history: nodes come in tree
+ * order, parents first and children by name; sessions are sorted by id. Both directions work row by row: a tree of a million nodes takes 300 MB, and
+ * all its rows at once would take as much again.
  *
  * Data that can be derived from other data (see state.ts) is left out.
  */
@@ -128,7 +128,6 @@ export class SnapshotRestorer {
     attach(this.#state, this.#parent.node, path, path.slice(path.lastIndexOf('/') + 1), node);
   }
 
-  /** Call this after the last row. */
   finish(): TreeState {
     return this.#state;
   }
@@ -212,7 +211,6 @@ function* replyPortions({ replies }: Session): Generator<[request: number, reply
   yield portion;
 }
 
-/** Approximate size. */
 function replyBytes(reply: Reply): number {
   if (reply.kind === 'refused') return 100 + reply.reason.length;
   let bytes = 300 + (reply.path?.length ?? 0);

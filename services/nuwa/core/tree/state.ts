@@ -28,7 +28,7 @@ export type { TreeNode } from './node.ts';
 export interface TreeState {
   index: number;
   revision: number;
-  /** The state was restored from a snapshot and has not changed since. */
+  /** The group was restored from a backup, and `revision` has not made its jump yet (invariant 2). */
   restored: boolean;
   nodes: number;
   readonly root: TreeNode;
