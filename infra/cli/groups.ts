@@ -6,7 +6,7 @@ interface TopLevelCommand {
   load(): Promise<{ register(program: Command): void }>;
 }
 
-/** The top-level commands by heading, in the order of `feitian --help` and the manual. */
+/** The top-level commands of `feitian` by heading, in the order of `--help` and the manual. Each is loaded only when it is needed. */
 const GROUPS: Record<string, Record<string, TopLevelCommand>> = {
   Jobs: {
     job: { summary: 'submit, watch and schedule jobs', load: () => import('./fuxi/job.ts') },

@@ -1,3 +1,4 @@
+/** Fetches the logs of a job's attempts from the nodes, for `feitian job logs` and `app push`. */
 import { messageOf } from '../../../services/base/errors.ts';
 import { TUBO_SERVICE, tuboService } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
@@ -20,7 +21,6 @@ export interface LogFilter {
   instance?: number;
 }
 
-/** Bytes of a log to read per request. */
 const PIECE_BYTES = 1_048_576;
 
 /** Standard error of all attempts of one run, collected from every registered Tubo. `silent` lists the nodes that did not answer. */

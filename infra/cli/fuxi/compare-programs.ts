@@ -1,4 +1,4 @@
-/** Compares the programs that were sent with a job with the current files next to its document. */
+/** Before a job is rerun: checks whether the programs that were uploaded with it still match the local files next to its document. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../services/base/errors.ts';

@@ -4,6 +4,7 @@ import { hasSchedule, JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts'
 import { inputOf } from '../../temporal/running-workflows.ts';
 import type { Fields } from './job-values.ts';
 
+/** Describes the workflow of a job. Throws, with advice, if the id is unknown or names a schedule or a backfill (a job's runs for past dates). */
 export async function existingJob(client: Client, id: string, types = [JOB_WORKFLOW_TYPE]): Promise<WorkflowExecutionDescription> {
   const found = await client.workflow
     .getHandle(id)

@@ -1,3 +1,4 @@
+/** `feitian job schedules backfill`: starts a workflow that runs a scheduled job once for each of its scheduled times in a past period. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';

@@ -9,7 +9,7 @@ import { documentOf, existingJob } from './existing-job.ts';
 import { progressLine } from './job-view.ts';
 import { assertMayControl } from './may-control.ts';
 
-/** The commands that change a running job. Each is an update of its workflow, which any Temporal client and the Web UI can send. */
+/** The commands that change a running job. Each is a Temporal update of its workflow. A "backup" here is a speculative second attempt. */
 export function registerControlVerbs(job: Command): void {
   verb(
     job,
@@ -44,7 +44,7 @@ function isOn(text: string): boolean {
   return text === 'on';
 }
 
-/** Sends an update with the arguments that follow the id. */
+/** Returns a command handler that sends the named update to the job, with the arguments that follow the id. */
 const update = (name: string) =>
   onTemporal(
     async ({ client, cluster }, ...passed: unknown[]) => {

@@ -14,7 +14,7 @@ import { isObject, type PackedPrograms, packPrograms } from './local-programs.ts
 /** Transforms a document before it is validated. */
 export type DocumentTransform = (document: Fields) => Fields;
 
-/** Reads a job document from a file, or from standard input for `-`, and packs the programs next to it. Errors: UsageError with all mistakes. */
+/** Reads a job document from a file, or from standard input for `-`, packs the programs next to it, and validates it. Errors: UsageError. */
 export async function readJobDocument(
   file: string,
   cluster: string,

@@ -22,7 +22,7 @@ export interface JobFilter {
   running?: boolean;
 }
 
-/** Lists jobs, newest first. The filter `group` includes its subgroups. */
+/** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
 export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
   if (user !== undefined) conditions.push(`FeitianUser=${quoted(user)}`);

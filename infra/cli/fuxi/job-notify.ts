@@ -18,6 +18,7 @@ interface NotifyOptions extends VerbOptions, SmtpOptions {
 /** Timeout for sending the test messages. Long enough to outlast a mail server that does not answer. */
 const TEST_MS_MAX = 90_000;
 
+/** `feitian job notify`: sets who is told of failed or late jobs. Shennong stores the recipients of each quota group as a "team". */
 export function registerNotify(job: Command): void {
   withSmtpOptions(
     verb(

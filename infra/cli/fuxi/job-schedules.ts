@@ -42,7 +42,7 @@ interface ScheduleOptions extends VerbOptions, ValueOptions {
 /** How long to wait for Temporal to start a run, and for Shennong to list the notification recipients. */
 const WAIT_MS_MAX = 5_000;
 
-/** `feitian job schedule`, `apply` and `schedules …`. */
+/** `feitian job schedule`, `apply` and `schedules …`: jobs as Temporal Schedules. `described` is Temporal's description of a schedule. */
 export function registerSchedules(job: Command): void {
   withSetOption(
     verb(
@@ -130,6 +130,7 @@ export function registerSchedules(job: Command): void {
   );
 }
 
+/** Creates or replaces a schedule. New times can skip today's run (`leftOut`) or add a second one (`repeated`); the user is told of both. */
 async function apply(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ShownSchedule> {
   const { dir } = options;
   assertTakesSchedules(await clusterIn(dir));
@@ -144,7 +145,7 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Document
     const before = await findSchedule(client, name);
     if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
     const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
-    // Report skipped runs before the change, because Temporal cannot list the times of the old schedule afterwards.
+    // Report runs skipped by a pause before the change, because Temporal cannot list the times of the old schedule afterwards.
     if (before?.described.state.paused) await reportSkippedRuns(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
     await applySchedule(client, await withUser(sent.document, cluster, false), memo);

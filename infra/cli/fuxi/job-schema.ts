@@ -2,10 +2,7 @@ import { z } from 'zod';
 import { INSTANCES_MAX, jobSchema } from '../../../services/fuxi/core/document-schema.ts';
 import { sortOptionsSchema } from '../../../services/fuxi/core/sort-options.ts';
 
-/**
- * The JSON Schema of job documents, for editors. It comes from the schema that checks documents, and allows what `feitian job submit` completes: paths without a
- * cluster, local packages and `$schema`.
- */
+/** The JSON Schema of job documents, for editors. It also allows what `job submit` completes: paths without a cluster, local packages, `$schema`. */
 export function jobJsonSchema(): object {
   const schema = z.toJSONSchema(jobSchema, {
     io: 'input',

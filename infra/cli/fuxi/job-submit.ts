@@ -28,7 +28,7 @@ function withRerunOptions(command: Verb, defaultText: string): Verb {
   return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
 }
 
-/** The commands that start a job. */
+/** `feitian job submit`, `retry` and `run-again`: the commands that start a job. */
 export function registerSubmit(job: Command): void {
   const submitting = verb(
     job,

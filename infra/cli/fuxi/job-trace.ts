@@ -1,4 +1,4 @@
-/** Reconstructs from a job's workflow histories which attempt ran where and when. */
+/** For `feitian job trace`: reconstructs from a job's workflow histories which attempt ran where and when. A batch is one `runBatch` activity. */
 import type { Client } from '@temporalio/client';
 import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '../../../services/fuxi/contract.ts';
 
@@ -92,6 +92,7 @@ export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
   return [...batches.values()].flatMap(attemptsOf);
 }
 
+/** Applies the signal with which a running batch reports early results, and the instances that it gave back unstarted (`released`). */
 function takePartial(batches: ReadonlyMap<string, TracedBatch>, { container, batch, results, released }: PartialSignal): void {
   const taken = [...batches.values()].find(({ request }) => request.container.id === container && request.batch === batch);
   taken?.results.push(...results);

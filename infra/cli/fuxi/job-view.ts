@@ -1,3 +1,4 @@
+/** Formats a job's status and progress for `feitian job status` and `watch`. "Backups" are speculative second attempts of slow instances. */
 import type { JobProgress, TaskProgress } from '../../../services/fuxi/contract.ts';
 import { waitLines } from '../../../services/fuxi/core/details.ts';
 import { describeFailure, type JobFailure } from '../../temporal/failure.ts';
@@ -6,7 +7,6 @@ import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, quantity } from '../../terminal/units.ts';
 
-/** The output of `feitian job status` for one run. */
 export interface JobStatus {
   id: string;
   runId: string;

@@ -31,10 +31,10 @@ import { type Trace, tracePage } from './trace-page.ts';
 /** Exit codes of `status --check`. Code 1 is taken: it means that the command itself failed. */
 const EXIT_FAILED = 3;
 const EXIT_RUNNING = 4;
-/** Timeout of the `why` query for a trace. Longer than for a status, because a trace without reasons is of little use. */
+/** Timeout of the `why` query, which says why attempts were repeated. Longer than for a status, as a trace without reasons is of little use. */
 const WHY_QUERY_TIMEOUT_MS = 15_000;
 
-/** `feitian job …`: a plain Temporal client; whatever it does, any Temporal client can do. */
+/** `feitian job …`: submits, inspects and controls jobs. It is a plain Temporal client; whatever it does, any Temporal client can do. */
 export function register(program: Command): void {
   const job = program.command('job').description('jobs: documents that run over files in Pangu');
 

@@ -54,9 +54,9 @@ export interface PackedPrograms {
 
 const SCRIPT = /^[\w.-][\w./-]*\.(?:py|sh|bash|js|mjs|cjs|ts|rb|pl|awk|php|lua|R)$/;
 
-/** A larger file is taken for data and not packed, because every node would have to download it. */
+/** A larger file counts as data and is not packed, because every node would have to download it. */
 const NAMED_FILE_BYTES_MAX = 16 * 2 ** 20;
-/** An archive is uploaded again after this time, so that the cleanup (clean-sent-programs.ts) does not take it for abandoned. */
+/** An archive is uploaded again after this time, so that the cleanup (clean-sent-programs.ts) does not delete it as abandoned. */
 const REUPLOAD_AFTER_MS = 86_400_000;
 
 type Fields = Record<string, unknown>;

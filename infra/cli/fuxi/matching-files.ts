@@ -7,10 +7,7 @@ import { hasWildcard } from './mentioned-patterns.ts';
 /** Hidden files can hold secrets, such as `.env` and the keys in `.feitian`. Python's caches change whenever a program is run. */
 const isLeftOut = (name: string): boolean => name.startsWith('.') || name === '__pycache__';
 
-/**
- * Yields the files below `root` that match a normalized relative pattern. A pattern without wildcards yields the files of the directory with that name. Links to
- * directories are not followed by `**`.
- */
+/** Yields the local files below `root` that match a normalized relative glob, or that are in the directory it names. `**` follows no links. */
 export function* matchingFiles(root: string, pattern: string): Generator<{ path: string; stats: Stats }> {
   const segments = pattern.split('/');
   if (!segments.some(isLeftOut)) yield* match(root, '.', hasWildcard(pattern) ? segments : [...segments, '**']);
@@ -40,7 +37,7 @@ function matcherOrNone(segment: string): (name: string) => boolean {
 }
 
 function entriesOf(directory: string): { name: string; isDirectory(): boolean }[] {
-  // Most words in a program are not paths.
+  // Patterns are guessed from the words of a job's program, and most are not paths, so errors are ignored.
   return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []);
 }
 

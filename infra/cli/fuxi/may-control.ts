@@ -5,7 +5,7 @@ import type { Temporal } from '../../connect/temporal.ts';
 import { findSchedule, type JobSchedule } from '../../temporal/job-schedules.ts';
 import { type Fields, userOfKey } from './job-values.ts';
 
-/** Throws unless the key is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
+/** Throws unless this command's identity is the job's user or may use its quota group. Only prevents mistakes: Temporal itself checks no keys. */
 export async function assertMayControl(cluster: ClusterInfo, what: string, { quotaGroup = 'default', user }: Fields): Promise<void> {
   const identity = await commandIdentity(cluster);
   if (!identity || userOfKey(identity.name) === user) return;
@@ -17,7 +17,7 @@ export async function assertMayControl(cluster: ClusterInfo, what: string, { quo
   );
 }
 
-/** Finds a job's schedule. Throws if there is none, or if this command's key may not control it. */
+/** Finds a job's schedule. Throws if there is none, or if this command's identity may not control it. */
 export async function controllableSchedule({ client, cluster }: Temporal, name: string): Promise<JobSchedule> {
   const found = await findSchedule(client, name);
   if (!found) throw new Error(`there is no schedule of a job ${name}; see them with: feitian job schedules`);

@@ -1,4 +1,4 @@
-/** Scans a program's source for glob patterns and directory names, through which it could read files that it does not name. */
+/** Helps `job submit` to find the files to upload with a program: scans its source for glob patterns and directory names that it may read. */
 
 /** Matches a word including its `{…}` and `[…]`, since these can be placeholders or parts of a pattern. */
 const WORD = /(?:[^\s;:,|&(){}[\]<>"'`=#]|\{[^\s{}'"]*\}|\[[^\s[\]'"]*\])+/g;

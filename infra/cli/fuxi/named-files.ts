@@ -1,6 +1,6 @@
 /**
- * Finds the files that programs need: those that a command or module names, and those that these files name in turn, by an import, a pattern or their directory.
- * It compares words with the names of files, so it needs no parser for each language. At worst a file is sent that no program opens.
+ * For `job submit`: finds the local files that a job's commands name, and those that these files name in turn, by an import, a glob or a directory.
+ * It compares words with file names, so it needs no parser for each language. At worst a file is uploaded that no program opens.
  */
 import { existsSync, type Stats } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -10,10 +10,10 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { fileAt, matchingFiles } from './matching-files.ts';
 import { computedNames, listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
-/** A larger file is taken for data or generated code, and is not scanned. */
+/** A larger file counts as data or generated code, and is not scanned. */
 const SCRIPT_BYTES_MAX = 256 * 1024;
 const SEPARATORS = /[\s;:,|&()[\]{}<>"'`=#]+/;
-/** A directory or pattern with more files than this is taken for data or installed libraries. */
+/** A directory or pattern with more files than this counts as data or installed libraries. */
 const MATCHED_FILES_MAX = 500;
 const MATCHED_MIB_MAX = 16;
 const SOURCE_FILE = /\.(py|sh|bash|[cm]?[jt]s|rb|p[lm]|awk|php|lua|R|sql)$/;
@@ -24,7 +24,7 @@ export interface ProgramTexts {
   /** Command arguments and module paths. */
   commands: string[];
   queries: string[];
-  /** Names of side inputs. The node creates files with these names, so local directories must not shadow them. */
+  /** Names of side inputs (a task's extra inputs). The node creates files with these names, so local directories must not shadow them. */
   sideInputs: string[];
 }
 

@@ -1,3 +1,4 @@
+/** The FuxiMaster client and the output of `feitian fuxi`. `takenBack` counts containers that other quota groups would lose by preemption. */
 import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
@@ -15,7 +16,6 @@ export function fuxiMasterOf({ cluster, kuafu }: Membership): FuxiMaster {
 
 const rounded = (value: number): string => String(Number(value.toFixed(2)));
 
-/** Wraps a command that needs a client of FuxiMaster. */
 export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => inCluster(dir, (member) => use(fuxiMasterOf(member))));
 
 export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {

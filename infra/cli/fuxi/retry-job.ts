@@ -1,4 +1,4 @@
-/** Builds the document that reruns a job, for `feitian job retry` and `run-again`. */
+/** Builds the document that reruns a job, for `job retry` and `run-again`. `present` tells whether its local programs changed since the upload. */
 import type { WorkflowExecutionDescription } from '@temporalio/client';
 import { FAILED_KEPT_MS } from '../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../services/fuxi/core/document.ts';

@@ -13,7 +13,7 @@ export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
     );
 }
 
-/** Finds a schedule that is about to start jobs. Warns if its document or programs have changed since they were sent. */
+/** Finds a job's schedule before a command makes it start runs. Warns if the local document or programs have changed since they were uploaded. */
 export async function runnableSchedule(temporal: Temporal, name: string): Promise<JobSchedule> {
   assertTakesSchedules(temporal.cluster);
   const schedule = await controllableSchedule(temporal, name);

@@ -6,7 +6,7 @@ import { formatCount } from '../../terminal/units.ts';
 import type { HealthProblem } from '../shennong/health-checks.ts';
 import { backfillCommand } from './schedule-view.ts';
 
-/** Finds scheduled runs that were skipped or are blocked by the previous run, also in schedules created with a plain Temporal client. */
+/** For `feitian health`: finds scheduled runs that were skipped or wait for the previous run, also in schedules made by other Temporal clients. */
 export async function scheduleProblems(client: Client): Promise<HealthProblem[]> {
   const problems: HealthProblem[] = [];
   for (const schedule of await jobSchedules(client)) {

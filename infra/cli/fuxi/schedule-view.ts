@@ -1,3 +1,4 @@
+/** Formats job schedules for `feitian job schedules`. `described` is Temporal's description of a schedule. */
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
 import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';

@@ -39,7 +39,7 @@ export async function warnOfOldSchedule(client: Client, document: Fields): Promi
 
 const NAMES_SHOWN_MAX = 20;
 
-/** @returns the document as it is submitted */
+/** Uploads the packed programs, and warns of files that are left out. @returns the document to submit */
 export async function sendPrograms(
   { document, archives, images, tooLarge, missing, warnings }: PackedPrograms,
   dir: string,

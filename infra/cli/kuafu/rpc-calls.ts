@@ -1,3 +1,4 @@
+/** Untyped RPC for `feitian rpc`: lists a server's methods through reflection, and calls them by name. */
 import { z } from 'zod';
 import { defineService, type KuafuClient, KuafuError, method, type ServiceContract } from '../../../services/kuafu/contract.ts';
 import { reflectionService, type ServiceDescription } from '../../../services/kuafu/reflection-contract.ts';
@@ -7,7 +8,7 @@ import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { schemeOf } from '../nuwa/nuwa-verb.ts';
 
-/** Untyped RPC for `feitian rpc`: lists a server's methods through reflection, and calls them by name. */
+/** Runs `use` with an RPC client that can reach the address. */
 export async function atAddress<T>(dir: string, address: string, use: (kuafu: KuafuClient, address: string) => Promise<T>): Promise<T> {
   // Only nuwa:// names need the cluster. A process can be called by its address even without one.
   if (address.startsWith('nuwa://')) return await inCluster(dir, ({ kuafu }) => use(kuafu, address));

@@ -23,7 +23,7 @@ import { type Comparison, compareServers, type NodeState } from './nuwa-compare.
 import { caughtUp, problemsOf } from './nuwa-health.ts';
 import { type NuwaOptions, nuwaVerb, withServers } from './nuwa-verb.ts';
 
-/** `feitian nuwa snapshot`, `restore` and `check`: backups of the tree, and consistency checks of the servers' data. */
+/** `feitian nuwa snapshot`, `restore` and `check`: backups and consistency checks of a Raft group. A "node" here is an entry of Nuwa's tree. */
 export function registerBackup(nuwa: Command): void {
   nuwaVerb(
     nuwa,
@@ -80,7 +80,7 @@ async function checkGroup(options: NuwaOptions): Promise<void> {
   const { view, found, late, compared } = await withServers(options, async (kuafu, addresses) => {
     const { view, late } = await caughtUp(kuafu, addresses);
     assertAnswered(view);
-    // A server that lags has older data, so a difference there means nothing.
+    // A lagging server has older data, so a difference there means nothing. An `outsider` answers but is not a member of the group.
     const lags = new Set(late.map(({ id }) => id));
     const compared = view.servers.filter(({ id, status, state }) => status && state !== 'outsider' && !lags.has(id));
     return { view, late, compared: compared.map(({ id }) => id), found: await compare(kuafu, compared) };

@@ -1,6 +1,6 @@
 /**
- * Checks the files of one Nuwa server. Reads them as the server does at its start, but changes nothing, so it also works while the server runs.
- * Unlike a start, it also reads older snapshots, and reports all problems instead of only the first.
+ * For `feitian nuwa check`: reads the snapshots and log segments of one Nuwa server as the server does at its start, but changes nothing, so it works
+ * while the server runs. It also reads older snapshots, and reports all problems. `sound` means intact; `reached` is the highest segment number.
  */
 
 import { readFile, stat } from 'node:fs/promises';
@@ -63,12 +63,12 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     await recordProblem(checked, async () => {
       const { mark, nodes, sessions, revision } = await checkSnapshot(join(dir, file));
       if (mark.index !== name.index) throw new Error(`it contains entry ${mark.index}, not ${name.index}`);
-      // Do not count the root node.
+      // Do not count the root of the tree. `mark` is the last log entry that the snapshot includes.
       checked.holds += ` of term ${mark.term}: ${quantity(nodes - 1, 'node')}, ${quantity(sessions, 'session')}, revision ${revision}`;
     });
   }
 
-  // Older versions did not write this file, and are recognized by their other files.
+  // The `birth` file records how this server joined its group, and so which files must exist. Older versions did not write it.
   const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT'));
   const record = birth && decodeBirth(birth);
   const lost = record && missingFiles(record, { holds: true, reached });

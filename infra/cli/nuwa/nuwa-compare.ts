@@ -13,7 +13,7 @@ export type NodeState =
   | undefined;
 
 export interface Comparison {
-  /** Number of nodes, without the root. */
+  /** Number of tree nodes, without the root. */
   nodes: number;
   /** Paths whose state differs between servers, with the state on each. */
   differences: { path: string; seen: NodeState[] }[];

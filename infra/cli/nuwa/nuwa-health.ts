@@ -1,4 +1,4 @@
-/** Problems of a group, one line each, for people and for probes. */
+/** Finds the problems of a Nuwa Raft group, one line each, for `feitian nuwa status` and `check`. A `silent` server is one that does not answer. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { askGroup, type GroupView, viewOf } from '../../connect/nuwa-group.ts';
@@ -22,7 +22,7 @@ export function problemsOf({ leader, servers }: GroupView): string[] {
 /** Followers of a busy group are always a few dozen entries behind. More than this means that a follower cannot keep up. */
 const LAG_ENTRIES_MAX = 10_000;
 
-/** Like `problemsOf`, plus lagging followers, which are harmless as long as the leader is up. */
+/** Like `groupProblems`, plus lagging followers, which are harmless as long as the leader is up. */
 export function strictProblemsOf(view: GroupView): string[] {
   const lags = view.servers.filter(({ state, lag = 0 }) => state !== 'silent' && lag > LAG_ENTRIES_MAX);
   return [...problemsOf(view), ...lags.map(({ id, lag }) => `${id} lags by ${quantity(lag!, 'entry', 'entries')}`)];

@@ -19,7 +19,7 @@ import { type NuwaOptions, nuwaVerb, onServers, schemeOf, withServers } from './
 
 type Members = ServerStatus['members'];
 
-/** `feitian nuwa status` and `members`: state and membership changes of the Raft group. */
+/** `feitian nuwa status` and `members`: state and membership changes of the Raft group. An `outsider` answers but is not a member. */
 export function registerServers(nuwa: Command): void {
   nuwaVerb(
     nuwa,

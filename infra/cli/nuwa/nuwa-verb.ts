@@ -1,4 +1,4 @@
-/** How the `feitian nuwa` commands reach a group: that of the local cluster, or any other by the addresses of its servers. */
+/** How the `feitian nuwa` commands reach a Raft group of Nuwa servers: that of the local cluster, or any other by its addresses. */
 
 import { type Command, Option } from 'commander';
 import { hasCode, messageOf, tryOr } from '../../../services/base/errors.ts';
@@ -33,7 +33,6 @@ export interface Group {
   cluster: string;
   /** Each is `tcp://host:port` or `tls://host:port`. */
   addresses: string[];
-  /** The identity to call with. */
   identity: Identity | undefined;
 }
 

@@ -9,7 +9,7 @@ import { asText } from '../shared/as-text.ts';
 import { type NuwaOptions, nodePath, nuwaVerb, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { runUnderLock } from './run-under-lock.ts';
 
-/** `feitian nuwa watch`, and `lock`, which runs a command under a lock. */
+/** `feitian nuwa watch`, which prints the changes of a path in Nuwa's tree, and `lock`, which runs a command under a lock. */
 export function registerWatching(nuwa: Command): void {
   nuwaVerb(
     nuwa,

@@ -10,7 +10,7 @@ import { registerServers } from './nuwa-servers.ts';
 import { type NuwaOptions, nodePath, nuwaVerb, onNuwa, readValue, valueAsJson, withNuwa } from './nuwa-verb.ts';
 import { registerWatching } from './nuwa-watching.ts';
 
-/** `feitian nuwa …`: the coordination tree, in which the processes of a cluster find each other, and the servers that store it. */
+/** `feitian nuwa …`: reads and changes the coordination tree. As in ZooKeeper, a "node" here is an entry of that tree. */
 export function register(program: Command): void {
   // `members` has both options and subcommands. Options after a subcommand belong to that subcommand.
   program.enablePositionalOptions();

@@ -25,9 +25,9 @@ export interface LockedCommand {
 }
 
 /**
- * Runs a command while the lock is held. The command and its descendants are killed when the lock is lost, and also when this process dies, because
- * the lock then expires one TTL later. In a terminal, the command stays in the foreground process group; otherwise it gets its own group. Errors: the
- * command cannot be started.
+ * For `feitian nuwa lock`: runs a command while the lock is held. The command and its descendants are killed when the lock is lost, and also when
+ * this process dies, because the lock then expires one TTL later. In a terminal, the command stays in the foreground process group; otherwise it gets
+ * its own group. Errors: the command cannot be started.
  */
 export async function runUnderLock({ command, held, interrupted, graceMs }: LockedCommand): Promise<LockedCommandResult> {
   const [program, ...args] = command;
@@ -86,17 +86,17 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Lock
   }
 }
 
-/** $0: the process group; $1: seconds between SIGTERM and SIGKILL. A line in the pipe means that the group no longer needs a guardian. */
+/** The watchdog's script. $0: the process group; $1: seconds between SIGTERM and SIGKILL. A line on stdin makes it exit without killing. */
 const SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep "$1"; kill -s KILL -- "-$0"';
 
 /**
- * Kills a process group when this process dies, even by SIGKILL. The guardian is a shell that reads from a pipe. Only this process has the other
- * end, so the shell sees end-of-file when this process dies. It runs in its own process group, so that killing our group does not kill it too.
- * @returns a function that stops the guardian
+ * Kills a process group when this process dies, even by SIGKILL. The watchdog is a shell that reads from a pipe. Only this process has the other end,
+ * so the shell sees end-of-file when this process dies. It has its own process group, so that killing ours spares it. @returns a function that stops
+ * it
  */
 function guardGroup(pid: number, graceMs: number): () => void {
   const guardian = spawn('/bin/sh', ['-c', SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-  // Without a shell there is no guardian; everything else still works.
+  // Without a shell there is no watchdog; everything else still works.
   guardian.on('error', () => {});
   guardian.stdin.on('error', () => {});
   guardian.unref();

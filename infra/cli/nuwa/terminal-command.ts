@@ -1,7 +1,7 @@
 /**
- * Signals a command that keeps the terminal, so that it can prompt for a password and receive Ctrl-C and Ctrl-Z. Such a command stays in its caller's
- * session and process group, along with the shell, so it cannot be killed as a group. Instead, its processes are found by a marker variable in their
- * environment or, on systems without /proc, through their parents.
+ * For `feitian nuwa lock`: signals a command that keeps the terminal, so that it can prompt for a password and receive Ctrl-C and Ctrl-Z. Such a
+ * command stays in its caller's session and process group, along with the shell, so it cannot be killed as a group. Instead, its processes are found
+ * by a marker variable in their environment or, on systems without /proc, through their parents.
  */
 import { execFile, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
@@ -38,7 +38,7 @@ export class TerminalCommand {
     });
   }
 
-  /** Ends the command when this process dies, like `guardGroup`. @returns a function that stops the guardian */
+  /** Starts a watchdog shell that kills the command when this process dies and so closes its stdin. @returns a function that stops the watchdog */
   guard(pid: number, graceMs: number): () => void {
     const script = `${FUNCTIONS}\nread -r _ && exit; kill -s TERM $(all) || exit; sleep "$2"; ${KILL}`;
     const guardian = spawn('/bin/sh', ['-c', script, this.variable, `${pid}`, `${graceMs / 1000}`], {
