@@ -35,10 +35,12 @@ export async function otsExpire(document: unknown): Promise<OtsWorkProgress> {
   return run('expire', document);
 }
 
+/** Writes a table to object storage. */
 export async function otsExport(document: unknown): Promise<OtsWorkProgress> {
   return run('export', document);
 }
 
+/** Fills a new table from object storage. */
 export async function otsImport(document: unknown): Promise<OtsWorkProgress> {
   return run('import', document);
 }

@@ -24,7 +24,7 @@ const GUARD = `read -r _; kill -KILL -"$1"; for f in */postmaster.pid; do read -
 
 export interface Home {
   readonly real: string;
-  /** A path in the directory that both Postgres and the keeper can use. */
+  /** A path in the directory that both Postgres and the keeper can use. The path `real` works only for the keeper. */
   at(name: string | number): string;
   /** Directory of Postgres's socket, whose path must be short. Also the working directory of child processes. */
   readonly sockets: string;

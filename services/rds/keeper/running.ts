@@ -59,6 +59,7 @@ export interface RunningOptions
   routes: InstanceRoutes;
   /** Whether to run PgBouncer: the record's `pool` when the keeper started. */
   pool: boolean;
+  /** How many of the database's keepers are registered in Nuwa. `instances` has the statuses of those that answer. */
   keepersAlive(): Promise<number>;
   instances(): Promise<DatabaseInstance[]>;
   /** Called with the reason when Postgres can't start, and without one when it runs. */
