@@ -29,7 +29,7 @@ export const queryDocumentSchema = z.strictObject({
   destination: z.string().regex(/^(pangu|oss):\/\/[^/]+\/./, 'must be a directory such as pangu://local/out/sales or oss://bucket/sales'),
   format: z.enum(TABLE_FORMATS).default('parquet'),
   overwrite: z.boolean().default(false),
-  /** Set by the service if it has already planned the query. */
+  /** Set if the ODPS service starts the workflow, since it has already planned the query. */
   planned: plannedQuerySchema.optional(),
 });
 export type QueryDocument = z.output<typeof queryDocumentSchema>;

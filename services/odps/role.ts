@@ -25,7 +25,7 @@ export const odpsRole = {
     { resource: at('pangu'), operations: ['read', 'write'] },
     // Large queries run as jobs.
     { resource: at('fuxi', 'quota'), operations: ['run'] },
-    // The key from which users' passwords are derived.
+    // The cluster's key, from which the secrets of access keys (users' passwords) are derived.
     { resource: at('zhongkui', 's3-key'), operations: ['read', 'write'] },
   ],
   endpoint: {

@@ -8,7 +8,7 @@ import type { PlannedQuery, PlanRequest } from './query-contract.ts';
 export interface SqlUser {
   readonly name: string;
   readonly capabilities: readonly Capability[];
-  /** Overrides `capabilities`, for RPC callers whose rights only the guard knows. */
+  /** Overrides `capabilities`, for Kuafu callers, whose rights only the RPC server's guard knows. */
   may?(operation: 'read' | 'write' | 'run', resource: string): boolean;
   /** The quota group that the user chose for the next query. @default DEFAULT_GROUP */
   quotaGroup?(): string;
@@ -44,7 +44,7 @@ export interface PreparedSql {
 }
 
 export interface PrepareOptions {
-  /** The statement will run immediately, so the first run may reuse the OTS items read while preparing. */
+  /** The statement will run immediately, so the first run may reuse the copy of any OTS table that was read while preparing. */
   readonly runsAtOnce?: boolean | undefined;
 }
 

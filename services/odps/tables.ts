@@ -17,15 +17,13 @@ import type { FileRanges, TableColumn } from './core/table-columns.ts';
  */
 export const odps = pgSchema('odps');
 
-/** All schemas except the default one. A schema's name is the prefix of its tables' names (core/table-name.ts). */
+/** All schemas except the default one. A schema's name is the prefix of its tables' names. Names here and below are lowercase. */
 export const sqlSchemas = odps.table('schemas', {
-  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
 });
 
 export const sqlTables = odps.table('tables', {
-  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
   columns: jsonb('columns').$type<TableColumn[]>().notNull(),
@@ -82,10 +80,9 @@ export const pastFiles = odps.table(
   (row) => [index('past_files_table').on(row.tableId, row.removed), index('past_files_removed_at').on(row.removedAt)],
 );
 
-/** See store/pending-files.ts. */
+/** Files that are in Pangu but not yet in a version. Their writer renews a lease on each (store/pending-files.ts). */
 export const pendingFiles = odps.table('pending_files', {
   path: text('path').primaryKey(),
-  /** The process that has stored the file. */
   writer: text('writer').notNull(),
   createdAt: time('created_at').notNull().defaultNow(),
   renewedAt: time('renewed_at').notNull().defaultNow(),
@@ -107,9 +104,7 @@ export const tableStates = odps.table(
   (row) => [primaryKey({ columns: [row.tableId, row.version] })],
 );
 
-/** User-defined functions. */
 export const sqlFunctions = odps.table('functions', {
-  /** Lowercase. */
   name: text('name').primaryKey(),
   owner: text('owner').notNull(),
   parameters: jsonb('parameters').$type<SqlFunction['parameters']>().notNull(),

@@ -1,6 +1,6 @@
 /**
- * Runs a query that is too large for one process. The SQL service splits it into stages, which run as the tasks of an ordinary job. So they show in
- * the Temporal Web UI, and each stage is retried separately.
+ * Runs a query that is too large for one process. ODPS splits it into stages, which run as the tasks of an ordinary job. So they show in the Temporal
+ * Web UI, and each stage is retried separately.
  */
 import {
   isCancellation,
@@ -81,7 +81,7 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, 
   try {
     return (await handle.result()) as JobResult;
   } catch (error) {
-    // If the service planned the query, it also does the replanning.
+    // If ODPS planned the query before starting this workflow, it also does the replanning.
     const more = query.planned ? undefined : withSuggestedTypes(types ?? {}, rootCauseOf(error).message);
     if (!more || !patched('plan-with-asked-types')) throw error;
     enter('planning');

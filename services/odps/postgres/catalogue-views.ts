@@ -7,7 +7,6 @@ import { POSTGRES_TYPES } from './postgres-types.ts';
  * created on demand in a separate DuckDB, where they shadow DuckDB's own for unqualified names.
  */
 
-/** Postgres' display names for types. */
 const LONG_NAMES: Readonly<Record<string, string>> = {
   bool: 'boolean',
   int2: 'smallint',

@@ -22,7 +22,7 @@ export type ClientMessage =
   | { readonly kind: 'password'; readonly body: Buffer }
   | { readonly kind: 'flush' | 'sync' | 'terminate' | 'copy' };
 
-/** `type` is the message's type byte. */
+/** Decodes one message of a Postgres client. `type` is its type byte. */
 export function readClientMessage(type: string, body: Buffer): ClientMessage {
   const reader = new ByteReader(body);
   const message = readFields(type, reader);

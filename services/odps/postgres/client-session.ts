@@ -34,7 +34,10 @@ export interface ClientSessionOptions {
   warn(error: PostgresError, severity?: 'WARNING' | 'NOTICE'): void;
 }
 
-/** Runs the statements of one client. It handles transactions, cursors and settings itself, and passes the rest to the engine. */
+/**
+ * Runs the statements of one Postgres client. It handles transactions, cursors and settings itself, has an emulated `pg_catalog` answer queries about
+ * metadata, and passes the rest to the SQL engine.
+ */
 export class ClientSession {
   readonly #options: ClientSessionOptions;
   readonly #catalogue: SessionCatalogue;
@@ -92,7 +95,6 @@ export class ClientSession {
     return this.#cursors.get(name).answer.columns;
   }
 
-  /** Closes the cursors and rolls back an open transaction. */
   async close(): Promise<void> {
     await this.#cursors.closeAll();
     await this.#catalogue.close();

@@ -50,7 +50,7 @@ export interface ConnectionOptions {
   readonly messageBytesMax: number;
 }
 
-/** Handles a client's messages after startup, in both the simple and the extended query protocol. */
+/** Handles a Postgres client's messages after startup, in both the simple and the extended query protocol. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #session: ClientSession;

@@ -11,7 +11,7 @@ export interface CopyOptions {
   readonly forceQuote: boolean;
 }
 
-/** Parses the options after `to stdout`: `with (format csv, header)`, or the older `with csv header`. */
+/** Parses the options after `copy … to stdout`: `with (format csv, header)`, or the older `with csv header`. */
 export function readCopyOptions(reader: TokenReader): CopyOptions {
   const given = new Map<string, string>();
   reader.accept('with');

@@ -16,7 +16,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\v': '\\v',
 };
 
-/** Writes the rows of `copy … to stdout`. */
+/** Writes the rows of `copy … to stdout` to a Postgres client, as text, CSV or binary. */
 export interface CopyWriter {
   begin(to: ByteWriter): void;
   row(to: ByteWriter, row: readonly DuckDBValue[]): void;

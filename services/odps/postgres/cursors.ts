@@ -9,7 +9,7 @@ export interface Cursor {
   isNew: boolean;
 }
 
-/** The cursors that a client has declared. */
+/** The cursors that a Postgres client has declared. */
 export class Cursors {
   readonly #cursors = new Map<string, Cursor>();
 
@@ -27,7 +27,7 @@ export class Cursors {
     this.#cursors.set(name, cursor);
   }
 
-  /** Returns the next rows, or with `moves` only skips them. */
+  /** Returns the next rows (`fetch`), or with `moves` only skips them (`move`). */
   async fetch({ name, rowsMax, moves }: { name: string; rowsMax: number; moves: boolean }): Promise<Answer> {
     const { answer } = this.get(name);
     let left = rowsMax;

@@ -1,6 +1,6 @@
 /**
- * Drivers write doubles with up to 17 digits. DuckDB parses such a literal as a decimal, whose cast to double can round wrongly. Appending an
- * exponent makes DuckDB parse it as a double directly.
+ * Postgres drivers write doubles with up to 17 digits. DuckDB parses such a literal as a decimal, whose cast to double can round wrongly. Appending
+ * an exponent makes DuckDB parse it as a double directly.
  */
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';

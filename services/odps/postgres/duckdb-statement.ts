@@ -14,8 +14,8 @@ const COMMANDS: Partial<Record<StatementType, string>> = {
 };
 
 /**
- * Prepares a statement directly in DuckDB. Set `errors_as_json` on the connection, or errors have no position. A parameter whose type can't be
- * inferred is ANY.
+ * Prepares a query on the emulated `pg_catalog` directly in its DuckDB. Set `errors_as_json` on the connection, or errors have no position. A
+ * parameter whose type can't be inferred is ANY.
  */
 export async function prepareInDuckDb(connection: DuckDBConnection, sql: string): Promise<PreparedSql> {
   const statement = await connection.prepare(sql).catch((error) => Promise.reject(toSqlError(error, sql)));

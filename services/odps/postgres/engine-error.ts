@@ -43,7 +43,7 @@ const STATES_BY_MESSAGE: readonly (readonly [RegExp, string])[] = [
   [/^(INTERRUPT|Interrupt)/, SQL_STATES.queryCancelled],
 ];
 
-/** Converts an engine error for the client. `original` is the client's text, and `edited` is the text that the engine received. */
+/** Converts an error of the SQL engine for a Postgres client. `original` is the client's text, and `edited` the text that the engine received. */
 export function toPostgresError(error: unknown, original = '', edited?: EditedSql): PostgresError {
   if (error instanceof PostgresError) return error;
   const text = reasonOf(error);

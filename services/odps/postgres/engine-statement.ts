@@ -7,7 +7,7 @@ import { GUESSES, isUntyped, type Parameter, planParameter } from './parameters.
 import { type PostgresType, postgresType, typeByOid } from './postgres-types.ts';
 import { translate } from './translate.ts';
 
-/** A client's statement, prepared in the engine. */
+/** A Postgres client's statement, rewritten for DuckDB and prepared in the SQL engine, with a type for each parameter. */
 export interface EngineStatement {
   readonly parameters: readonly Parameter[];
   readonly columns: PreparedSql['columns'];
@@ -23,7 +23,6 @@ export interface StatementText extends PrepareOptions {
   readonly edits: readonly Edit[];
   /** Parameter type oids declared by the client; 0 means unspecified. */
   readonly types: readonly number[];
-  /** Aborts the preparation. */
   readonly signal: AbortSignal;
 }
 
@@ -80,7 +79,7 @@ function givenType({ types, tokens }: StatementText, i: number, expected: DuckDB
 const isPlanned = (parameters: readonly (Parameter | undefined)[]): parameters is Parameter[] =>
   parameters.every((each) => each !== undefined);
 
-/** Prepares with casts. An undecided parameter is planned once the other casts have let the engine infer its type. */
+/** Prepares with casts. A parameter that is undefined in `plans` is decided once the other casts have let the engine infer its type. */
 async function prepareWithCasts(
   session: Pick<SqlSession, 'prepare'>,
   text: StatementText,

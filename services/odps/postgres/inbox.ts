@@ -4,7 +4,7 @@ import { type Frame, MessageFrames } from './message-frames.ts';
 /** Most bytes buffered while a query runs. Reading continues up to this limit, because only reading detects a disconnect. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 
-/** The queue of messages received from a client. */
+/** The queue of messages received from a Postgres client. */
 export class Inbox {
   readonly #socket: Socket;
   readonly #frames = new MessageFrames();
@@ -17,7 +17,7 @@ export class Inbox {
     socket.on('close', this.#onClose);
   }
 
-  /** Returns the next message, or undefined once the connection has closed. */
+  /** Returns the next message, or undefined once the connection has closed. Only startup messages lack a type byte. */
   async next(typed: boolean, bytesMax: number): Promise<Frame | undefined> {
     for (;;) {
       const frame = this.#frames.next(typed, bytesMax);

@@ -1,4 +1,4 @@
-/** The settings visible to clients. Each accepts only values for which the server really behaves like Postgres. */
+/** The settings that Postgres clients can `set` and `show`. Each accepts only values for which the server really behaves like Postgres. */
 import { DEFAULT_GROUP } from '../../fuxi/groups-contract.ts';
 
 /** Clients choose their catalogue queries by this version. Queries for later versions need more than the engine supports. */
@@ -16,7 +16,6 @@ export interface Values {
 }
 
 export interface Setting {
-  /** The name as reported to clients. */
   readonly name: string;
   readonly value: string;
   /** Each change is sent to the client as ParameterStatus. */

@@ -6,7 +6,7 @@ export interface Frame {
   readonly body: Buffer;
 }
 
-/** Splits the client's byte stream into messages. */
+/** Splits a Postgres client's byte stream into messages. */
 export class MessageFrames {
   #chunks: Buffer[] = [];
   #bytes = 0;

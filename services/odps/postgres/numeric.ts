@@ -3,8 +3,8 @@ import type { ByteWriter } from './byte-writer.ts';
 import { PostgresError } from './postgres-error.ts';
 
 /**
- * The binary format of numeric: base-10,000 digits, the weight (`power`) of the first digit, a sign, and the display scale. `-12345.6` has the digits
- * 1, 2345 and 6000, the weight 1, the sign `NEGATIVE` and the scale 1.
+ * The binary format of Postgres' `numeric`: base-10,000 digits, the weight (`power`) of the first digit, a sign, and the display scale. `-12345.6`
+ * has the digits 1, 2345 and 6000, the weight 1, the sign `NEGATIVE` and the scale 1.
  */
 const NEGATIVE = 0x4000;
 const SPECIAL: Readonly<Record<string, number>> = { NaN: 0xc000, Infinity: 0xd000, '-Infinity': 0xf000 };

@@ -4,7 +4,7 @@ import { ByteWriter } from './byte-writer.ts';
 /** Large enough to keep system calls few, and small enough for many connections. */
 const FLUSH_BYTES = 64 * 1024;
 
-/** Buffers messages to a client, and sends them in batches with backpressure. */
+/** Buffers messages to a Postgres client, and sends them in batches with backpressure. */
 export class Outbox extends ByteWriter {
   readonly #socket: Socket;
 

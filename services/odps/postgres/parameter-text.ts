@@ -6,7 +6,7 @@ import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, typeByOid } from './postgres-types.ts';
 import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTimestamp, parseTime } from './time-text.ts';
 
-/** Converts a parameter to the engine's text format. Binary values become text too, so that only the engine interprets values. */
+/** Converts a Postgres client's parameter to the SQL engine's (DuckDB's) text format. Binary values too, so that only the engine interprets them. */
 export function parameterText(bytes: Buffer, type: PostgresType, binary: boolean): string {
   if (!binary) {
     const text = bytes.toString('utf8');

@@ -3,7 +3,7 @@ import { parameterText } from './parameter-text.ts';
 import { PostgresError } from './postgres-error.ts';
 import { type PostgresType, postgresType, postgresTypeOf } from './postgres-types.ts';
 
-/** How a parameter's value is decoded and passed to the engine. */
+/** How the value of a Postgres client's parameter, such as `$1`, is decoded and passed to the SQL engine. */
 export interface Parameter {
   /** The type described to the client, and used to decode binary values. */
   readonly type: PostgresType;

@@ -6,7 +6,7 @@ import { PostgresError } from './postgres-error.ts';
 /** An undefined value resets the setting to its initial value. */
 export type Assignment = readonly [name: string, value: string | undefined];
 
-/** A statement that the protocol server handles itself, or `engine` for all others. */
+/** A Postgres client's statement that the protocol server handles itself, or `engine` for all others, which go to the SQL engine. */
 export type Command =
   | { readonly kind: 'engine' }
   | { readonly kind: 'begin'; readonly modes: readonly Assignment[]; readonly tag: 'BEGIN' | 'START TRANSACTION' }
@@ -28,7 +28,6 @@ export type Command =
 type Parse = (reader: TokenReader) => Command;
 const ENGINE: Command = { kind: 'engine' };
 
-/** Parsers by the statement's first keyword. */
 const PARSERS: Readonly<Record<string, Parse>> = {
   begin: (reader) => {
     if (!reader.accept('work')) reader.accept('transaction');
@@ -97,7 +96,6 @@ const MODES: Readonly<Record<string, Assignment>> = {
   'not deferrable': ['transaction_deferrable', 'off'],
 };
 
-/** Parses modes up to the end of the statement. */
 function transactionModes(reader: TokenReader): Assignment[] {
   const modes: Assignment[] = [];
   while (reader.next) {

@@ -42,7 +42,7 @@ export interface ErrorFields {
   readonly routine?: string | undefined;
 }
 
-/** An error in the form sent to clients. */
+/** An error in the form sent to Postgres clients. */
 export class PostgresError extends Error implements ErrorFields {
   readonly sqlState: string;
   readonly position: number | undefined;

@@ -5,11 +5,10 @@ export interface PostgresType {
   readonly oid: number;
   /** Size of a value; -1 if variable. */
   readonly bytes: number;
-  /** Oid of the corresponding array type. */
   readonly arrayOid: number;
   /** `typcategory` in `pg_type`. */
   readonly category: string;
-  /** The same type in the engine's SQL. */
+  /** The same type in the SQL engine (DuckDB). */
   readonly sql: string;
   /** The element type, if this is an array. */
   readonly item?: PostgresType;

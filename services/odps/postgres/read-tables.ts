@@ -14,9 +14,9 @@ export interface ListedTable {
 }
 
 type Engine = Pick<SqlSession, 'prepare'>;
-/** Returns a row's value by column name. */
 type Row = (column: string) => DuckDBValue;
 
+/** Lists the user's tables through the SQL engine, to fill the emulated `pg_catalog`. */
 export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(engine, 'show all tables', listedTable);
 
 export const readSchemas = (engine: Engine): Promise<{ name: string; owner: string | null }[]> =>

@@ -18,7 +18,7 @@ import { modifierOf, type PostgresType, postgresTypeOf } from './postgres-types.
 import type { DescribedColumn } from './server-messages.ts';
 import { DAYS_MAX, EPOCH_DAYS, EPOCH_MICROS, formatDate, formatInterval, formatTime, formatTimestamp } from './time-text.ts';
 
-/** A result column, with encoders for its non-null values. */
+/** A result column, with encoders of its non-null DuckDB values into Postgres' text and binary formats. */
 export interface OutputColumn extends DescribedColumn {
   text(value: DuckDBValue): string;
   binary(value: DuckDBValue, to: ByteWriter): void;

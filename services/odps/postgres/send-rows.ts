@@ -5,10 +5,9 @@ import type { Outbox } from './outbox.ts';
 import { writeValue } from './result-values.ts';
 import { formatOf, writeComplete, writeCopyDone, writeCopyOut, writeMessage, writeSuspended } from './server-messages.ts';
 
-/** Rows fetched from the engine at a time. */
 const BATCH_ROWS = 2_048;
 
-/** Sends at most `rowsMax` rows of an answer. @returns false if rows may remain */
+/** Sends at most `rowsMax` rows of a statement's result to a Postgres client. @returns false if rows may remain */
 export async function sendRows(to: Outbox, answer: Answer, formats: Formats, rowsMax: number): Promise<boolean> {
   const { columns, rows } = answer;
   const writers = columns.map(({ text, binary }, i) =>

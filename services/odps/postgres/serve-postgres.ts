@@ -15,7 +15,7 @@ import { PostgresError } from './postgres-error.ts';
 import { writeCancelKey, writeError, writeNegotiation } from './server-messages.ts';
 import { readStartMessage, type StartMessage } from './start-messages.ts';
 
-/** The same limit as in Postgres. */
+/** Size limit of the startup message, as in Postgres. */
 const START_BYTES_MAX = 10_000;
 const START_MS_MAX = 60_000;
 /** Grace period for running statements at shutdown. The process has 10 s to stop all its roles. */
@@ -29,7 +29,7 @@ export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint'
   findUser: FindUser;
   measure: MeasureQuery;
   log: Logger;
-  /** See `RoleConfig`. */
+  /** Called if the port is taken; see `RoleConfig`. */
   onPortTaken?: (() => void) | undefined;
   /** @default 200 */
   connectionsMax?: number;
@@ -40,7 +40,6 @@ export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint'
 export interface PostgresServer {
   /** The address for clients, as `host:port`. */
   readonly address: string;
-  /** Current and maximum number of connections. */
   readonly clients: { readonly connected: number; readonly max: number };
   /** Stops accepting connections, and gives running statements a few seconds to finish. */
   stop(): Promise<void>;
@@ -81,7 +80,6 @@ export async function servePostgres(options: PostgresServerOptions): Promise<Pos
 interface ClientOptions extends PostgresServerOptions {
   readonly secure: SecureContext | undefined;
   readonly byKey: Map<string, Connection>;
-  /** The connection limit has been reached. */
   readonly isFull: boolean;
 }
 

@@ -21,7 +21,7 @@ const OWN_TABLE = /^own_(tables|columns|schemas)$/;
 
 type Facts = Omit<CatalogueFacts, 'settings'>;
 
-/** Answers catalogue queries from a small DuckDB, opened on first use. It has the metadata of the engine's tables, but none of their rows. */
+/** Emulates `pg_catalog` for one client in a small DuckDB, opened on first use. It has the metadata of the SQL engine's tables, but no rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #engine: SqlSession;
   readonly #facts: Facts;

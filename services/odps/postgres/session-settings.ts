@@ -4,7 +4,7 @@ import { PostgresError } from './postgres-error.ts';
 type Values = ReadonlyMap<string, string>;
 type Timeout = 'statement_timeout' | 'idle_in_transaction_session_timeout' | 'idle_session_timeout';
 
-/** The settings of one connection, by lowercase name. The maps are copy-on-write, so that a rollback can restore earlier ones. */
+/** The settings of one Postgres connection, by lowercase name. The maps are copy-on-write, so that a rollback can restore earlier ones. */
 export class SessionSettings {
   /** The values that `reset` restores. */
   readonly #atStart = new Map<string, string>();
@@ -90,7 +90,7 @@ export class SessionSettings {
     };
   }
 
-  /** Settings to report to the client: all reported ones at first, then those that changed. */
+  /** The settings to send as ParameterStatus: at first all that are marked `reported`, then those that changed. */
   takeReports(): [name: string, value: string][] {
     const reported = SETTINGS.filter(({ reported }) => reported).map(({ name }) => this.#entry(name));
     const changed = reported.filter(([name, value]) => this.#reported.get(name) !== value);

@@ -1,7 +1,7 @@
 import { ByteReader } from './byte-reader.ts';
 import { PostgresError } from './postgres-error.ts';
 
-/** A client's first message, which has no type byte. */
+/** A Postgres client's first message, which has no type byte. */
 export type StartMessage =
   | { readonly kind: 'tls' | 'gss' }
   | { readonly kind: 'cancel'; readonly key: string }

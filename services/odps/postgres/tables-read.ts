@@ -1,4 +1,4 @@
-/** Finds a query's tables from its tokens. DuckDB's parser can't be used, because it rejects many of the catalogue queries that clients send. */
+/** Finds a query's tables from its tokens. DuckDB's parser can't be used, because it rejects many `pg_catalog` queries that clients send. */
 import { READERS } from '../core/read-file-options.ts';
 import { closing } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';

@@ -1,6 +1,6 @@
 import { DuckDBDateValue, type DuckDBIntervalValue, DuckDBTimestampValue } from '@duckdb/node-api';
 
-/** Postgres counts days and microseconds from 2000-01-01, the engine from 1970-01-01. */
+/** Postgres counts days and microseconds from 2000-01-01, the engine (DuckDB) from 1970-01-01. */
 export const EPOCH_DAYS = 10_957;
 export const EPOCH_MICROS = 946_684_800_000_000n;
 

@@ -32,7 +32,7 @@ export interface BlockOptions {
 export class TransactionBlock {
   readonly #options: BlockOptions;
   #state: State = 'none';
-  /** The engine's transaction. It starts with the first query, because the isolation level can change until then. */
+  /** The SQL engine's transaction, which covers the tables. It starts with the first query, because the isolation level can change until then. */
   #tables: { transaction: SqlTransaction; restore: () => void } | undefined;
   #restoreSettings = (): void => {};
   #savepoints: Savepoint[] = [];

@@ -16,9 +16,9 @@ export interface Rewrite {
   readonly note?: string | undefined;
 }
 
-/** DuckDB has no numeric without a scale, and a product's scale is the sum of its factors'. With ten, three factors still fit in 38 digits. */
+/** Scale for a `numeric` without one, which DuckDB lacks. A product's scale is the sum of its factors'; with ten, three factors fit in 38 digits. */
 const FACTOR_SCALE = 10;
-/** Holds every digit of a double of at least 0.01. */
+/** Scale for a cast to such a `numeric`. It holds every digit of a double of at least 0.01. */
 const CAST_SCALE = 18;
 const NUMERIC_NAMES: readonly string[] = ['numeric', 'decimal', 'dec'];
 

@@ -1,4 +1,7 @@
-/** Splits the SQL of a job's task into stages, like a large query. It runs in the worker that plans the job, so it needs no `odps` role. */
+/**
+ * Splits the SQL of a job's task into stages (tasks joined by shuffles), like a large query. It runs in the worker that plans the job, so it needs no
+ * `odps` role.
+ */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 import { quantity } from '../../base/units.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 
-/** One line for each stage: how many instances run it, and what they read. */
+/** For `explain`, one line for each stage of a large query: how many instances run it, and what they read. */
 export const describeStages = ({ stages, partitions }: QueryPlan): string[] =>
   stages.map(({ name, instances, reads }) => {
     const sources = new Set(Object.values(reads).map((read) => ('stage' in read ? read.stage : read.table)));

@@ -30,7 +30,6 @@ export interface StageServices {
 }
 
 export interface QueryRequest {
-  /** The query as the user wrote it. */
   text: string;
   values: readonly DuckDBValue[];
   user: string;
@@ -40,7 +39,7 @@ export interface QueryRequest {
 export type OnStageProgress = (stages: StageProgress[]) => void;
 
 export interface StageRunner {
-  /** Runs the query as a job, and exposes its result as RESULT, like `runQuery`. Errors: FuxiError. */
+  /** Runs the query as a job, and exposes its result as RESULT_TABLE, like `runQuery`. Errors: FuxiError. */
   run(query: OpenQuery, request: QueryRequest, signal: AbortSignal): Promise<void>;
   /** @param id the id of the workflow that will run the query */
   plan(query: OpenQuery, id: string, wanted: QueryDocument): Promise<PlannedQuery>;
@@ -56,7 +55,7 @@ interface JobOptions {
   isReadHere?: true;
 }
 
-/** A query with user-defined functions may really be small. Any other small query is here because it needs much memory. */
+/** Instances per stage. A query with user-defined functions may really be small; any other small one is here because it needs much memory. */
 async function partitionsOf(query: OpenQuery): Promise<number> {
   if (query.functions.length > 0) return partitionsFor(await query.bytes());
   return (await query.size()) === 'middle' ? 1 : partitionsFor(await query.bytes(), LARGE_PARTITIONS_MIN);

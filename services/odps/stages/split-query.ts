@@ -14,7 +14,7 @@ export interface StagedQuery {
   columns: ResultColumn[];
 }
 
-/** Splits a query into stages and assigns its tables' data to their instances. @param hasOneEnd a single instance produces the result */
+/** Splits a query into stages of up to `partitions` instances, and assigns them its tables' data. `hasOneEnd`: one instance produces the result. */
 export async function splitQuery(
   { sql, views, tables, functions, needed, planner }: Pick<OpenQuery, 'sql' | 'views' | 'tables' | 'functions' | 'needed' | 'planner'>,
   partitions: number,

@@ -1,4 +1,4 @@
-/** A table's assignment to the instances of a query's stages. */
+/** Decides which files, byte ranges or row groups of each table the instances of a large query's stages read. */
 import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import { assignPieces, type Piece } from '../core/assign-pieces.ts';
@@ -7,7 +7,6 @@ import { bytesOf, type QueryTable, type TableSource } from '../engine/open-sourc
 
 export interface AssignedTable {
   plan: QueryTablePlan;
-  /** Estimated row count. */
   rows: number;
 }
 

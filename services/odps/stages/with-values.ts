@@ -6,7 +6,7 @@ import { typesOfValues } from '../engine/types-of-values.ts';
 const PARAMETER = /\{"class":"PARAMETER","type":"VALUE_PARAMETER","alias":"(?:[^"\\]|\\.)*","query_location":\d+,"identifier":"(\d+)"\}/g;
 const PARAMETER_LIST = /"named_param_map":\[[^\]]*\]/g;
 
-/** Inlines the values of parameters such as `$1`. DuckDB itself parses and regenerates the SQL. */
+/** Inlines the values of parameters such as `$1`, for a query that runs as a job. DuckDB itself parses and regenerates the SQL. */
 export async function withValues(
   connection: DuckDBConnection,
   sql: string,

@@ -11,7 +11,7 @@ import type { TableRow } from './stored-table.ts';
 
 type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 
-/** Changes a table's columns, creating a new version. Errors: UnknownTable, and those of the alteration. */
+/** Changes a table's columns in the catalogue, creating a new version. The old columns stay in `pastColumns`. Errors: UnknownTable, and `alter`'s. */
 export async function alterTable(tx: Queryable, id: string, alter: Alteration): Promise<void> {
   const { version, columns, pastColumns } = await lock(tx, id);
   const next = alter(

@@ -1,6 +1,6 @@
 /**
- * Publishes a transaction's changes in one Postgres transaction. It locks the rows that they depend on, checks that these are unchanged, and writes
- * the net changes. So each table gets at most one new version, and no intermediate state is ever visible.
+ * Publishes a SQL client's transaction (`pending`) in one Postgres transaction. It locks the catalogue rows that the changes depend on, checks that
+ * these are unchanged, and writes the net changes. So each table gets at most one new version, and no intermediate state is ever visible.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { sql } from 'drizzle-orm';

@@ -7,7 +7,7 @@ import type { StoredTable } from './stored-table.ts';
 
 export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'>;
 
-/** Creates a table with its first version. Errors: TableExists. */
+/** Adds a table to the catalogue, with its first version. Its files are already in Pangu. Errors: TableExists. */
 export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
   await holdSchemaOf(tx, name);
   const inserted = await rows(

@@ -1,4 +1,4 @@
-/** A user-defined function in the catalogue. */
+/** The user-defined functions of SQL, stored in the catalogue in Postgres. */
 
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
@@ -12,7 +12,6 @@ export interface StoredFunction extends SqlFunction {
 }
 
 export interface FunctionStore {
-  /** Sorted by name. */
   list(): Promise<StoredFunction[]>;
   /** Unknown names are skipped. */
   read(names: readonly string[]): Promise<StoredFunction[]>;

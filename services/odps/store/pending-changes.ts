@@ -14,7 +14,6 @@ export type RowEdits<Row> = ReadonlyMap<string, RowEdit<Row>>;
 
 /** The net change of the files of one table. */
 export interface FileChanges {
-  /** The table's name, for error messages. */
   readonly name: string;
   /** The kind of change recorded in the table's history. */
   readonly change: Publication['change'];
@@ -28,7 +27,7 @@ export interface FileChanges {
   readonly columnIds: readonly number[];
 }
 
-/** Keyed like `Snapshot`. */
+/** All net changes, keyed like the transaction's `Snapshot`: tables and files by table id, the others by name. */
 export interface PendingChanges {
   readonly tables: RowEdits<TableRow>;
   readonly schemas: RowEdits<SchemaRow>;
@@ -59,7 +58,7 @@ export function withEdit<Row>(
   return next;
 }
 
-/** Merges a publication into a table's pending changes. @param isExclusive it conflicts with any concurrent change of the table */
+/** Merges a statement's added and removed files into a table's pending changes. @param isExclusive it conflicts with any concurrent change */
 export function withPublication(
   earlier: FileChanges | undefined,
   { name, version, columnIds }: Pick<TableRow, 'name' | 'version'> & Pick<FileChanges, 'columnIds'>,

@@ -1,6 +1,7 @@
 /**
- * Tracks files that are stored but not yet published. Each has a row with a lease that its writer renews, so a dead process's files are soon deleted.
- * Publishing deletes the rows in the same transaction, so a file is either published or abandoned, even if its process only seemed dead.
+ * Tracks data files that are in Pangu but not yet published in a table version. Each has a row with a lease that its writer renews, so a dead
+ * process's files are soon deleted. Publishing deletes the rows in the same transaction, so a file is either published or abandoned, even if its
+ * process only seemed dead.
  */
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';

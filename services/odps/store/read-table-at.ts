@@ -10,13 +10,12 @@ const RETENTION = sql`interval '24 hours'`;
 export interface TableState {
   version: number;
   atMs: number;
-  /** The kind of change, such as `insert`. */
   change: string;
   /** The version is still readable. */
   isKept: boolean;
 }
 
-/** Reads a current or past version of a table. Errors: UnknownTable, UnknownState. */
+/** Reads a current or past version of a table, which errors and `table_states` call a *state*. Errors: UnknownTable, UnknownState. */
 export async function readTableAt(db: Queryable, name: string, choice: StateChoice): Promise<StoredTable> {
   const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);

@@ -1,4 +1,4 @@
-/** Garbage collection: deletes expired table versions with their files, and files that were never published. */
+/** Garbage collection for ODPS's tables: deletes expired versions with their files, and uploaded files that never became part of a version. */
 
 import { sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';

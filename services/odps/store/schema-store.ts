@@ -4,7 +4,7 @@ import { SqlError } from '../contract.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
 
 export interface SchemaStore {
-  /** The default schema comes first and has no owner. */
+  /** The default SQL schema comes first and has no owner. */
   list(): Promise<{ name: string; owner: string | null }[]>;
   /** @returns false if it already existed */
   create(name: string, owner: string): Promise<boolean>;

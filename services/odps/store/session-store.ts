@@ -1,6 +1,6 @@
 /**
- * The tables as one session sees them: through its transaction if one is open, or else directly. It also deletes the files that the session stored
- * but did not publish.
+ * The tables as one SQL session sees them: through its transaction if one is open, or else directly. It also deletes the files that the session
+ * uploaded (`store`) but did not publish in a table version.
  */
 import { assertInvariant } from '../../base/assert.ts';
 import { SqlError } from '../contract.ts';

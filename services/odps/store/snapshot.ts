@@ -9,13 +9,11 @@ export interface SchemaRow {
   owner: string;
 }
 
-/** The catalogue at one point in time. A table's files follow from its id and version, so they are read only when a query needs them. */
+/** The catalogue as a transaction sees it. A table's files follow from its id and version, so they are read only when a query needs them. */
 export interface Snapshot {
-  /** By id. */
   readonly tables: ReadonlyMap<string, TableRow>;
-  /** By name, without the default schema. */
+  /** Schemas and functions are keyed by name, tables by id. The default schema is omitted. */
   readonly schemas: ReadonlyMap<string, SchemaRow>;
-  /** By name. */
   readonly functions: ReadonlyMap<string, StoredFunction>;
 }
 

@@ -9,7 +9,7 @@ import type { TableFile } from './stored-table.ts';
 export const TABLES_DIRECTORY = '/.odps/tables';
 const FILES_AT_ONCE = 4;
 
-/** Uploads local Parquet files to a table's directory. They are invisible until published. */
+/** Uploads local Parquet files to a table's directory in Pangu. They are invisible until a table version publishes them. */
 export async function storeFiles(
   { pangu, pending }: { pangu: Pick<PanguClient, 'createWriteStream'>; pending: PendingFiles },
   tableId: string,

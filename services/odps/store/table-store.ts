@@ -56,7 +56,7 @@ export interface TableStore extends Catalogue {
   store(id: string, files: readonly TableFile[], signal: AbortSignal): Promise<TableFile[]>;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
-  /** See `PendingFiles.sweep`. */
+  /** Renews this process's leases on unpublished files, and deletes the files of dead processes. */
   sweep(): Promise<void>;
   /** Runs `work` under a cluster-wide lock on the path. */
   withPathLock<T>(path: string, work: () => Promise<T>): Promise<T>;
