@@ -1,7 +1,4 @@
-/**
- * Logs of service instances. Processes write directly to their log file, so they never depend on Dayu's agent. The agent limits the size of the file
- * and reads it.
- */
+/** Limits and reads the logs of service instances. Processes write directly to their log file, so they never depend on Dayu's agent. */
 import { copyFile, open, stat, truncate } from 'node:fs/promises';
 
 /** Bytes of the log that an error message includes. */

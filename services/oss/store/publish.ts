@@ -31,10 +31,7 @@ export interface ObjectPublication {
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/**
- * A *publication* moves Pangu files, such as a job's output, into objects atomically; idempotent by `id`. Errors: BucketNotEmpty, if objects exist
- * that may not be replaced.
- */
+/** A publication atomically moves Pangu files (a job's output) into objects; idempotent by `id`. Errors: BucketNotEmpty, if some exist. */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;

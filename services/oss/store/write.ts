@@ -14,10 +14,7 @@ export interface WriteContext {
   recent: RecentBytes;
 }
 
-/**
- * Stores a small object in a pack (a shared log file), others in their own file. Upload parts always get a file, so an object has at most one pack
- * range.
- */
+/** Stores a small object in a pack (a shared log file), others in their own file. Parts always get one, so an object has at most one pack range. */
 export async function write(
   { db, pangu, packs, recent }: WriteContext,
   source: AsyncIterable<Uint8Array>,

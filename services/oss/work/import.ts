@@ -31,9 +31,8 @@ interface Cursor {
 }
 
 /**
- * One step of `ossImport`, limited in time and rate by `pace`: copies objects from another S3 service, except those that exist with the same size and
- * ETag. An object that can't be copied doesn't stop the others, but the work ends as failed and lists it, so that the copy is not mistaken for
- * complete.
+ * One step of `ossImport`, limited by `pace`: copies objects from another S3 service, except those present with the same size and ETag. A failed
+ * object doesn't stop the others, but the work ends as failed and lists it, so that the copy is not mistaken for complete.
  */
 export const importObjects: WorkStepRunner = async (context, work, pace, cursor) => {
   const from = work.from!;

@@ -7,10 +7,7 @@ import type { Following } from './follow-services.ts';
 
 const namesSchema = z.array(z.string());
 
-/**
- * Mirrors the routing settings that Dayu's master keeps in Nuwa (traffic shares of versions, autoscaled roles, TCP ports, custom domains) into
- * `services`, until the signal aborts. Resolves after the first snapshot.
- */
+/** Mirrors Dayu's routing settings (traffic shares, ports, domains) from Nuwa until the signal aborts. Resolves after the first snapshot. */
 export async function followRoutes(
   nuwa: Pick<NuwaClient, 'follow'>,
   { services, onChange, signal, log }: Following,

@@ -10,10 +10,7 @@ import { writeReport } from './write-report.ts';
 
 const KEPT_MS = 3_000;
 
-/**
- * Publishes each instance's errors and latency in Nuwa while a rollout's gate (its check of new instances) asks. Empty reports too, because a gate
- * waits for every router.
- */
+/** Publishes each instance's errors and latency in Nuwa while a rollout asks. Empty reports too, because it waits for every router. */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
   { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },

@@ -21,10 +21,7 @@ export interface EndOptions {
 
 const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
 
-/**
- * A loop that marks Shennong's stored alerts ("anomalies") as resolved if Prometheus no longer has them. A restarted Alertmanager forgets alerts and
- * never reports their end.
- */
+/** A loop that resolves stored alerts ("anomalies") that Prometheus no longer has: a restarted Alertmanager never reports their end. */
 export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
   let absentSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {
