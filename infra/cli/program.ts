@@ -5,7 +5,7 @@ import { COMMANDS } from './groups.ts';
 /** Global options, which may also come before the command: `feitian --dir x status`, `feitian fs --json ls`. */
 const GLOBAL_OPTIONS = ['dir', 'json'] as const;
 
-/** The `feitian` command with the commands that `register` adds. */
+/** Builds the `feitian` command from the subcommands that `register` adds, with grouped help and the global options. */
 export function createProgram(register: readonly ((program: Command) => void)[]): Command {
   const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(VERSION);
   for (const each of register) each(program);

@@ -1,3 +1,4 @@
+/** Tab completion in the SQL shell: classifies the word before the cursor, and completes keywords, tables and columns. */
 import { quotedName } from '../../../services/base/sql-quote.ts';
 import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
 import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
@@ -29,7 +30,6 @@ export interface KnownTable {
   columns: readonly string[];
 }
 
-/** The SQL keywords, schemas, tables and columns that begin with the typed text. */
 export function completeNames({ kind, text, table }: PartialWord, tables: readonly KnownTable[]): string[] {
   const parts = tables.map(({ name }) => partsOf(name));
   const before = table?.toLowerCase();

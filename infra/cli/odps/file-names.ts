@@ -1,3 +1,4 @@
+/** Finds local files used as tables in SQL, as in `from 'sales.csv'` or `from read_csv('sales.csv')`, so that `feitian sql` can upload them. */
 import { READERS } from '../../../services/odps/core/read-file-options.ts';
 import { sqlTokens, type Token } from '../../../services/odps/core/sql-tokens.ts';
 import { is, isDistinctFrom } from '../../../services/odps/core/token-reader.ts';
@@ -9,7 +10,6 @@ const QUERIES: readonly string[] = ['select', 'from', 'with', 'describe', 'summa
 /** Keywords that end a list of tables. */
 const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
 
-/** Finds local file names used as tables, as in `from 'sales.csv'` and `from read_csv('sales.csv')`. Names with `://` are not local. */
 export function fileNames(sql: string): Token[] {
   const found: Token[] = [];
   /** State per open parenthesis: whether a table comes next, and whether a comma leads to another table. */

@@ -25,7 +25,7 @@ export class FittingTable {
     this.#table = new GrowingTable(columns, write);
   }
 
-  /** @returns false when the reader has closed the pipe */
+  /** @returns false when stdout was closed, as by `| head` */
   async add(row: string[]): Promise<boolean> {
     if (!this.#first) return this.#isTable ? this.#table.add(row) : this.#record(row);
     this.#first.push(row);

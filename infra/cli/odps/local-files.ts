@@ -17,6 +17,7 @@ interface LocalFile {
   modifiedAtMs: number;
 }
 
+/** One upload. The ODPS server keeps its files while the `lend` call stays open; `end` cancels that call. */
 interface Loan {
   /** The paths, sizes and modification times of the files, so that the same files are not sent twice. */
   key: string;
@@ -43,7 +44,6 @@ export class LocalFiles {
   readonly #tell: (text: string) => void;
   readonly #loans: Loan[] = [];
 
-  /** @param notify receives a message for each upload */
   constructor(odps: Odps, notify: (text: string) => void) {
     this.#odps = odps;
     this.#tell = notify;

@@ -8,7 +8,7 @@ import { completePaths } from './paths.ts';
 import { type Odps, printAnswer, type SqlSession } from './print-answer.ts';
 import { sqlShell } from './shell.ts';
 
-/** Runs the SQL shell on this terminal until the user quits. */
+/** Connects the interactive SQL shell to the cluster (queries, and completion of tables and paths), and runs it until the user quits. */
 export async function openShell(member: Membership, session: SqlSession): Promise<void> {
   const { cluster, kuafu, nuwa } = member;
   let pangu: PanguClient | undefined;

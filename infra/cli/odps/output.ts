@@ -9,7 +9,7 @@ import { FittingTable } from './fitting-table.ts';
 
 export type SqlFormat = 'table' | 'csv' | 'json';
 
-/** Both methods return false when the reader has closed the pipe. */
+/** Both methods return false when stdout was closed, as by `| head`. */
 export interface SqlOutput {
   add(row: readonly QueryValue[]): Promise<boolean>;
   end(): Promise<boolean>;

@@ -8,10 +8,9 @@ export interface PathServices {
   buckets(): Promise<readonly string[]>;
 }
 
-/** Maximum number of completions. A longer list would be useless. */
 const PATHS_MAX = 200;
 
-/** Completes a local or cluster path. Directories end with a slash. */
+/** Tab completion in the SQL shell: completes a local, `pangu://` or `oss://` path. Directories end with a slash. */
 export async function completePaths(text: string, { cluster, pangu, buckets }: PathServices): Promise<string[]> {
   const directory = text.slice(0, text.lastIndexOf('/') + 1);
   const names: string[] = [];

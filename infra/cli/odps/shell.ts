@@ -26,7 +26,7 @@ export interface SqlShell {
   complete(before: string): Promise<[found: string[], text: string]>;
 }
 
-/** Reads statements from a terminal, each up to its semicolon, and runs them. Ctrl-C ends a query that runs, or else drops what was typed; Ctrl-D leaves. */
+/** The interactive loop of `feitian sql`: runs each statement at its semicolon. Ctrl-C cancels a running query or drops the input; Ctrl-D quits. */
 export async function sqlShell({ input, output, history, run, complete }: SqlShell): Promise<void> {
   const past = [...history.statements];
   let typed = '';

@@ -7,7 +7,7 @@ export interface StagesDisplay {
   stop(): void;
 }
 
-/** Draws the stages of a large query on a terminal, while it runs. */
+/** For `feitian sql`: draws a progress bar for each stage of a large query while it runs. Does nothing without a terminal. */
 export function createStagesDisplay(stream: NodeJS.WriteStream = process.stderr): StagesDisplay {
   if (!stream.isTTY) return { show: () => {}, stop: () => {} };
   const startedAtMs = Date.now();

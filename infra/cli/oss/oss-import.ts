@@ -20,6 +20,7 @@ interface ImportOptions extends VerbOptions {
   wait?: boolean;
 }
 
+/** `feitian oss import`: starts a workflow that copies a bucket from another S3 service. */
 export function registerImport(oss: Command): void {
   verb(
     oss,

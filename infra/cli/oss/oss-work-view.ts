@@ -1,3 +1,4 @@
+/** Formats the progress of a long-running workflow on a bucket, such as importing or emptying it. */
 import type { OssWorkProgress } from '../../../services/oss/work-contract.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 

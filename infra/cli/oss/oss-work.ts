@@ -8,7 +8,7 @@ import { LineDisplay } from '../../terminal/progress-display.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { ossWorkLine } from './oss-work-view.ts';
 
-/** Starts long work on a bucket as a workflow. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running. */
+/** Starts a workflow that imports or empties a bucket. With `wait`, shows its progress until it has ended; Ctrl-C then leaves it running. */
 export async function runOssWork(
   kind: OssWorkKind,
   document: OssWorkDocument & { bucket: string },

@@ -1,4 +1,4 @@
-/** DynamoDB's table descriptions, and their display as text. */
+/** Fetches table descriptions from OTS, in DynamoDB's format, and displays them for `feitian ots ls` and `describe`. */
 import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
 import type { Ots } from '../../connect/ots.ts';
 import { UsageError } from '../../terminal/action.ts';

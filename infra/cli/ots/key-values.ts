@@ -1,4 +1,4 @@
-/** Parses key values by the types in the table's schema. Names and values go into placeholders, never into an expression's text. */
+/** Turns command-line arguments into DynamoDB keys and key conditions. Names and values go into placeholders, never into an expression's text. */
 import type { Item, Value } from '../../../services/ots/contract.ts';
 import type { KeyAttribute, KeySchema } from '../../../services/ots/core/table.ts';
 import { UsageError } from '../../terminal/action.ts';

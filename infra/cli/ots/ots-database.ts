@@ -18,7 +18,7 @@ import { followOtsWork } from './ots-work.ts';
 /** Timeout for switching OTS to another database, which waits for both databases and for any concurrent switch. */
 const SWITCH_MS_MAX = 120_000;
 
-/** `feitian ots restore` and `feitian ots use`. */
+/** `feitian ots restore` (point-in-time recovery of a table) and `ots use` (chooses the Postgres database that stores all tables, the `place`). */
 export function registerDatabase(ots: Command): void {
   verb(
     ots,

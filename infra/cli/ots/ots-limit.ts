@@ -13,6 +13,7 @@ type LimitOptions = VerbOptions & { key?: string; reads?: PerSecond; writes?: Pe
 /** Timeout for listing the access keys. OSS serves that list, and a cluster may run without OSS. */
 const KEYS_MS_MAX = 3_000;
 
+/** `feitian ots limit`: shows and sets rate limits for a table or an access key. Each OTS server (frontend) enforces them separately. */
 export function registerLimit(ots: Command): void {
   verb(
     ots,

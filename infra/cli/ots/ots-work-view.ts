@@ -2,7 +2,7 @@ import type { OtsWorkProgress } from '../../../services/ots/work-contract.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 
-/** Progress of a table operation in one line, with only the first line of its message. */
+/** Progress of a table's export, import or restore in one line, with only the first line of its message. */
 export const otsWorkLine = ({ phase, items, bytes, message }: OtsWorkProgress): string =>
   `${phase}: ${quantity(items, 'item')}, ${formatBytes(bytes)}${message ? `; ${sanitizeText(message.split('\n')[0]!)}` : ''}`;
 

@@ -9,7 +9,7 @@ import { say } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { otsWorkLine } from './ots-work-view.ts';
 
-/** An OTS frontend starts the workflow at once. If that frontend has died, another one starts it within a minute. */
+/** The OTS server (frontend) that took the request starts the workflow at once. If it has died, another one starts it within a minute. */
 const [QUIET_MS, START_MS_MAX] = [5_000, 90_000];
 
 /**

@@ -3,7 +3,7 @@ import { assertUniqueKeys } from '../../../services/base/unique-keys.ts';
 import type { Item, Value } from '../../../services/ots/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
-/** JSON in which every name and string begins with `S`, and every number is a string that begins with `N`. */
+/** JSON with a type tag: every name and string is prefixed with `S`, and every number is a string that is prefixed with `N`. */
 type Marked = string | boolean | null | Marked[] | { [name: string]: Marked };
 
 const STRING_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;

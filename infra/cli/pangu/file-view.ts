@@ -1,10 +1,11 @@
+/** Formats Pangu files for `feitian fs stat`, `cat --json` and `attr`: metadata, chunk locations and extended attributes. */
 import type { FileStat, PanguClient } from '../../../services/pangu/contract.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/units.ts';
 import { asText } from '../shared/as-text.ts';
 
-/** The value of an attribute. Binary values are shown as `0s` and base64, as getfattr does. */
+/** Binary values are shown as `0s` and base64, as getfattr does. */
 export function shownValue([name, value]: [string, Uint8Array]): [string, string] {
   const bytes = Buffer.from(value);
   return [name, asText(bytes) ?? `0s${bytes.toString('base64')}`];
@@ -40,7 +41,6 @@ export function describeFile(file: Described): string {
   return lines.join('\n');
 }
 
-/** `nodes`: the text to print for each node. */
 export function describeChunks(chunks: readonly { offset: number; length: number; chunk: string; nodes: readonly string[] }[]): string {
   const columns = [right('offset'), right('length'), 'chunk', 'nodes'] as const;
   const rows = chunks.map(({ offset, length, chunk, nodes }) => [formatCount(offset), formatCount(length), chunk, nodes.join(', ')]);

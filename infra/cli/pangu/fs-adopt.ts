@@ -21,7 +21,7 @@ interface AdoptOptions extends VerbOptions {
 /** Print at most this many skipped chunk files one by one, then only their count. */
 const SKIPPED_SHOWN_MAX = 20;
 
-/** `feitian fs adopt`: finds files whose chunks are on the disks of chunk servers but not in the database, and restores them. */
+/** `feitian fs adopt`: after a database loss, finds "stray" files, whose chunks are on the disks but not in the database, and restores them. */
 export function registerAdopt(fs: Command): void {
   verb(
     fs,
@@ -63,7 +63,7 @@ async function wantedFiles(patterns: readonly string[], { cluster }: Membership)
   return { isWanted: (file) => matches(pathOf(file)) };
 }
 
-/** The path to show for a lost file. A chunk that does not record its file's name is shown by its id. */
+/** The path to show for a lost file, as recorded in its chunks (`isPathCut`: only in part). A chunk without a path is shown by its id. */
 const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 

@@ -27,7 +27,7 @@ const RESUME_HELP = `
 An interrupted copy continues when you run the same command again: finished files (same length, same CRC32C, unchanged in Pangu
 since then) are not copied again. A file appears under its name only when it is complete.`;
 
-/** `feitian fs put|get|cp`. */
+/** `feitian fs put`, `get` and `cp`. The array `command` identifies a copy, so that running it again finds its journal and continues. */
 export function registerCopy(fs: Command): void {
   withSkipSame(
     verb(

@@ -9,7 +9,7 @@ import { duration, wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { describeChunks } from './file-view.ts';
 
-/** `feitian fs fsck`, `locate` and `ledger`: check files, show where their chunks are, and list lost and restored replicas. They change nothing. */
+/** `feitian fs fsck`, `locate` and `ledger`: check files, show their chunks, and print the ledger (Pangu's history of lost and restored replicas). */
 export function registerFsck(fs: Command): void {
   verb(
     fs,

@@ -13,7 +13,7 @@ interface RemoveOptions {
   skipTrash?: boolean;
 }
 
-/** `feitian fs mkdir`, `mv`, `clone` and `rm`. */
+/** `feitian fs mkdir`, `mv`, `clone` and `rm`: the commands that change the namespace. A file "of kind random" is a random-access file. */
 export function registerNames(fs: Command): void {
   verb(fs, 'mkdir <paths...>', 'make directories', 'feitian fs mkdir -p /data/2026/11')
     .option('-p, --parents', 'also create missing parents; no error if a directory exists')

@@ -14,7 +14,7 @@ import { duration } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { expand, panguStat } from './pangu-paths.ts';
 
-/** `feitian fs trash …`: removed files, which can be restored until their retention ends. */
+/** `feitian fs trash …`: removed files, which can be restored until their retention ends. They are grouped by user and by time `bucket`. */
 export function registerTrash(fs: Command): void {
   const trash = fs
     .command('trash')

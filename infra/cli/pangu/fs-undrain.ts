@@ -9,14 +9,14 @@ import { OPEN } from '../../temporal/running-workflows.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
-/** Limits how long a stopped worker delays the command. */
+/** Timeout for asking a workflow which nodes it drains. A query hangs while no worker runs. */
 const QUERY_TIMEOUT_MS = 3_000;
 
 const UNDRAIN_HELP = `
 A drained node takes no new data, even after a restart, because it may be about to be switched off. Use this command for a node
 that stays. Data that was copied elsewhere stays there; feitian fs balance fills the node again.`;
 
-/** `feitian fs undrain`: reverts a drain, whether it still runs or has ended. */
+/** `feitian fs undrain`: reverts a drain, which moves all replicas off a node and blocks new ones. The drain may still run or have ended. */
 export function registerUndrain(fs: Command): void {
   verb(
     fs,

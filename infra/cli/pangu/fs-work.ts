@@ -15,7 +15,7 @@ const HEALING = Object.keys(HEALING_DEFAULTS) as (keyof Healing)[];
 
 type WorkOptions = StartOptions & { user: string; rate?: number };
 
-/** `feitian fs balance`, `drain` and `repair`, and the settings for automatic repairs. */
+/** `feitian fs balance`, `drain` and `repair`, which each start a workflow, and `healing`, the settings for automatic repairs. */
 export function registerWork(fs: Command): void {
   workVerb(fs, 'balance', 'move replicas until all nodes are equally full in percent', 'feitian fs balance --rate 50MiB --watch').answer(
     (options: WorkOptions) => run('balance', shortId('balance'), [], options),

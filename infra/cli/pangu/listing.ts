@@ -4,12 +4,11 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
 
-/** Number of names per write. */
 const NAMES = 1_000;
 
 const COLUMNS = ['type', 'owner', right('replicas'), right('size'), 'modified', 'name'] as const;
 
-/** The output of `ls`, written as entries arrive: names only, or a table. */
+/** The output of `feitian fs ls`, written as entries arrive: names only, or a table. */
 export class Listing {
   readonly #table: GrowingTable | undefined;
   readonly #nameOf: (entry: FileStat) => string;
@@ -22,7 +21,7 @@ export class Listing {
     this.#write = write;
   }
 
-  /** @returns false when the reader has closed the pipe */
+  /** @returns false when stdout was closed, as by `| head` */
   async add(entry: FileStat): Promise<boolean> {
     const name = `${sanitizeLine(this.#nameOf(entry))}${entry.type === 'directory' ? '/' : ''}`;
     if (this.#table) return this.#table.add(longRow(entry, name));

@@ -1,3 +1,4 @@
+/** Path helpers for the `feitian fs` commands: expands globs and walks directories in Pangu. */
 import { unless } from '../../../services/base/errors.ts';
 import { type FileStat, type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { TRASH_PATH } from '../../../services/pangu/core/trash.ts';
@@ -7,10 +8,7 @@ export const childPath = (directory: string, name: string): string => `${directo
 
 const isPattern = (path: string): boolean => /[*?[\]{}\\]/.test(path);
 
-/**
- * Files that a path or pattern matches. An exact name match wins over the pattern, so that names printed by `ls` can be used unescaped. As in `glob`,
- * wildcards do not match the trash.
- */
+/** The files that a path or glob matches. An exact name wins, so that names printed by `ls` need no escaping. Wildcards do not match the trash. */
 export async function expand(pangu: PanguClient, pattern: string): Promise<FileStat[]> {
   if (!isPattern(pattern)) return [await pangu.stat(pattern)];
   const named = await panguStat(pangu, pattern);

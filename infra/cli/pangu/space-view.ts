@@ -1,3 +1,4 @@
+/** Sums up and formats the disk space of the nodes for `feitian fs df`. Nodes of a local cluster can share a disk, which counts once. */
 import { statSync } from 'node:fs';
 import type { NodeSpace } from '../../../services/pangu/contract.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -34,7 +35,7 @@ export function sumSpace(nodes: NodeSpace[], devicesOf = ({ node }: NodeSpace): 
   };
 }
 
-/** The table of `fs df`. Its `full` column also counts files that are not Pangu's. */
+/** The `full` column also counts files that are not Pangu's. */
 export function describeSpace({ totalBytes, panguBytes, freeBytes, nodes }: Space): string {
   const share = (total: number, free: number): string => (total > 0 ? `${Math.round((100 * (total - free)) / total)}%` : '');
   const rows = nodes.map(({ node, rack, up, draining, bytes, freeBytes: free, totalBytes: total }) => [

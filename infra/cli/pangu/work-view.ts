@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, quantity, rateLines } from '../../terminal/units.ts';
 
-/** Progress of a repair, balance or drain. */
+/** Formats the progress of a workflow that copies Pangu replicas: a repair, balance or drain. Its `plan` has each node's target size. */
 export function describeWork(progress: WorkProgress, plan: WorkPlan | undefined, nowMs = Date.now()): string {
   const { kind, phase, message, startedAtMs, finishedAtMs, bytesPerSecond } = progress;
   const lines = plan && plan.nodes.length > 0 && finishedAtMs === undefined ? [planTable(plan), ''] : [];

@@ -1,3 +1,4 @@
+/** Builds the connection URLs and password files of an RDS database. Clients connect through the router. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { passwordOf, Records, readKey } from '../../../services/rds/client.ts';
@@ -39,7 +40,7 @@ export interface Address {
   passwordFile: string;
 }
 
-/** @param dir the cluster's directory */
+/** `dir` is the cluster's directory. */
 export const passwordsDirectory = (dir: string, database: string): string => resolve(dir, 'keys', 'databases', database);
 export const passwordPath = (dir: string, database: string, user: string): string =>
   join(passwordsDirectory(dir, database), `${user}.password`);

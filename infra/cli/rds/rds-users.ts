@@ -10,7 +10,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { type Address, addressOf, loginOf, passwordPath } from './address.ts';
 import { runWork } from './work.ts';
 
-/** `feitian rds user …` */
+/** `feitian rds user …`: manages the Postgres users of a database. Each change is a workflow, which the command waits for. */
 export function registerUsers(rds: Command): void {
   const users = rds.command('user').description('the users of a database, and their passwords');
 

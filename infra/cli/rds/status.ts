@@ -129,6 +129,7 @@ export function statusText({ name, state, address, readAddress, work, problems, 
   );
 }
 
+/** The time ranges (`moments`) that point-in-time recovery can reach. */
 function restorable(primary: DatabaseInstance | undefined): string {
   const ranges = primary?.backups?.moments;
   if (!ranges) return 'unknown';

@@ -4,7 +4,7 @@ import { runSteps } from '../shared/run-steps.ts';
 
 const FIELDS = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
 
-/** Runs a workflow on a database, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
+/** Runs a workflow that changes an RDS database, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
 export function runWork<Schema extends z.ZodType<{ database: string }>>(
   dir: string,
   type: string,

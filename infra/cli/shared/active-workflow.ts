@@ -9,7 +9,7 @@ export interface ActiveWorkflow {
   step: string | undefined;
 }
 
-/** The workflow that holds this lock and its current step, if it still runs. */
+/** The workflow that is changing a database or guest, with its current step. It is the holder of that resource's lock in Nuwa, if it still runs. */
 export async function activeWorkflow({ nuwa }: Membership, lockPath: string, dir: string): Promise<ActiveWorkflow | undefined> {
   const lock = await nuwa.get(lockPath).catch(unless('NoNode'));
   if (!lock) return undefined;

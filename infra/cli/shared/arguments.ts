@@ -15,12 +15,10 @@ export function positiveNumber(text: string): number {
   return wholeNumber(text) || refuse('not a whole number above 0.');
 }
 
-/** Parses a number of CPU cores, which may be fractional. */
 export function cores(text: string): number {
   return Number(text) > 0 ? Number(text) : refuse('not a number above 0.');
 }
 
-/** The number of replicas. */
 export function copies(text: string): number {
   const number = Number(text);
   if (!Number.isInteger(number) || number < 1 || number > REPLICAS_MAX) refuse(`not a whole number from 1 to ${REPLICAS_MAX}.`);

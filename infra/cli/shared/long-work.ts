@@ -1,6 +1,6 @@
 /**
- * How to display the progress and result of each kind of long-running workflow. A command that starts one uses its kind directly. Commands that take
- * a workflow id look the kind up in `LONG_WORK`.
+ * How to display the progress and result of each kind of long-running maintenance workflow, such as a repair or a backup. A command that starts one
+ * uses its kind directly. Commands that take a workflow id look the kind up in `LONG_WORK`. `picture` creates the live progress display.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowHandle } from '@temporalio/client';
@@ -93,7 +93,7 @@ export const LONG_WORK: ReadonlyMap<string, LongWorkKind> = new Map([
   ...Object.values(OTS_WORKFLOWS).map((type) => [type, OTS_WORK] as const),
 ]);
 
-/** Waits for the plan, and returns whether it was refused, for example because a node does not exist or cannot be spared. */
+/** Waits until the workflow has a plan, and returns whether it failed instead, for example because a node does not exist or cannot be spared. */
 async function isRefused(handle: WorkflowHandle): Promise<boolean> {
   for (const untilMs = performance.now() + PLAN_MS_MAX; performance.now() < untilMs; await delay(100)) {
     if (await handle.query('plan').catch(() => null)) return false;

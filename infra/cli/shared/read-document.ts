@@ -9,7 +9,7 @@ export interface ReadDocument {
   document: unknown;
 }
 
-/** Reads a document from a file, or from standard input for `-`. `advice` is added to the error when the file does not exist. */
+/** Reads a JSON or YAML document from a file, or from standard input for `-`. `advice` is added to the error when the file does not exist. */
 export async function readDocument(file: string, advice = ''): Promise<ReadDocument> {
   const name = inputName(file);
   const text = await readTextInput(file).catch((error: Error) => {

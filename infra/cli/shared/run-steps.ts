@@ -1,4 +1,4 @@
-/** A workflow that changes one database or ECS guest, and reports its steps. */
+/** Starts a workflow that changes one RDS database or ECS guest, prints its steps, and waits for its result. One runs per target at a time. */
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
@@ -29,7 +29,7 @@ export interface SteppedWork {
   cancels?: boolean;
 }
 
-/** Runs the workflow and prints its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
+/** @returns undefined after Ctrl-C, which does not stop the workflow */
 export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<Result | undefined> {
   const { workflowId, status } = work;
   const document = checkedDocument(work);

@@ -3,7 +3,7 @@ import type { Step } from '../../cluster/events.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { formatMs } from '../../terminal/units.ts';
 
-/** The progress line of a finished or skipped step of a start, upgrade or restore. */
+/** The progress line for one step of a cluster's start, upgrade or restore. `leftOut` marks a step that was skipped. */
 export function stepLine({ step, ms, detail, leftOut }: Omit<Step, 'kind'>): string {
   if (leftOut) return `  ${pc.yellow('–')} ${step.padEnd(18)} ${''.padStart(7)}  ${pc.dim(detail ?? '')}`;
   return `  ${pc.green('✓')} ${step.padEnd(18)} ${formatMs(ms).padStart(7)}${detail ? `  ${pc.dim(detail)}` : ''}`;

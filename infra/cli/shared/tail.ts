@@ -1,3 +1,4 @@
+/** Finds where the last lines of a file begin, for `feitian fs tail` and the `logs` commands. */
 import type { PanguFile } from '../../../services/pangu/contract.ts';
 
 const STEP_BYTES = 64 * 1024;

@@ -1,16 +1,16 @@
+/** Defines the subcommands ("verbs") of `feitian` on top of commander, with the options `--dir` and `--json`. */
 import { Command, Option } from 'commander';
 import { findCluster } from '../../connect/find-cluster.ts';
 import { type AnswerOn, type ArgsAfter, answer, type Run, type RunOn, type Show } from '../../terminal/answer.ts';
 
 export const DIRECTORY_DEFAULT = '.feitian';
 
-/** The options that all commands have. */
 export interface VerbOptions {
   dir: string;
   json?: boolean;
 }
 
-/** A command whose handler is a plain function that returns data (infra/terminal/answer.ts). */
+/** A subcommand whose handler returns data. `--json` prints that data; otherwise the first function of `show` formats it as text. */
 export class Verb extends Command {
   answer<F extends Run>(run: F, ...show: Show<ReturnType<F>, Parameters<F>>): this {
     return this.action(answer(run, ...show));

@@ -1,3 +1,4 @@
+/** The copy loop that `feitian fs put`, `get` and `cp` share. A journal records finished files, so that an interrupted copy can continue. */
 import { setMaxListeners } from 'node:events';
 import { inParallel } from '../../../../services/base/in-parallel.ts';
 import { Slots } from '../../../../services/base/slots.ts';
@@ -7,12 +8,9 @@ import { quantity } from '../../../terminal/units.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
 import { checkPlan, type Failed, type FileCopy, isPerFileError, type Plan } from './plan.ts';
 
-/** Number of small files copied at once. Enough to hide the round trips of create, write and commit. */
+/** Concurrency limit; a small file takes one slot. Enough to hide the round trips of create, write and commit. */
 const SLOTS = 32;
-/**
- * A file of this size or more takes `LARGE_SLOTS` slots: its stream has several writes in flight, so a few streams already use the full speed of
- * disks and network.
- */
+/** A file of this size takes `LARGE_SLOTS` slots: its stream has several writes in flight, so a few streams already saturate disks and network. */
 const LARGE_BYTES = 4 * 1024 * 1024;
 const LARGE_SLOTS = 8;
 const DIRECTORIES_AT_ONCE = 16;

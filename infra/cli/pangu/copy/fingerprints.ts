@@ -1,8 +1,8 @@
+/** Fingerprints of files, with which `feitian fs put`, `get` and `cp` detect that a file is unchanged and need not be copied again. */
 import { type FileHandle, open } from 'node:fs/promises';
 import type { FileStat, PanguClient } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 
-/** Bytes per read of a local file. */
 export const PIECE_BYTES = 1024 * 1024;
 
 /** Fingerprint of a file's contents: length and CRC32C. Different fingerprints mean different contents. */

@@ -11,12 +11,12 @@ import { contentFingerprint, localChecksum, localFingerprint, panguFingerprint, 
 import type { CopyJournal, DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
 
-/** Record progress in the journal at this interval, which limits what an interrupted copy has to fetch again. */
+/** The journal, which lets an interrupted copy continue, records progress at this interval. That limits what has to be fetched again. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024;
 
 type PlannedGet = Map<string, FileStat>;
 
-/** Copies from Pangu to this host. A file is written under a temporary name and renamed when it is complete. */
+/** `feitian fs get`: copies from Pangu to this host. Each file is written to a temporary "part" file, which is renamed when it is complete. */
 export async function get(
   pangu: PanguClient,
   sources: readonly string[],
@@ -104,7 +104,7 @@ async function getFile(
     } finally {
       await part.close();
     }
-    // The part from the earlier run belongs to the old file. If the file was replaced meanwhile, old and new bytes must not be mixed.
+    // A resumed part file has bytes of the old source. If the source was replaced meanwhile, old and new bytes must not be mixed.
     const now = resumed && (await panguStat(pangu, from));
     if (resumed && (!now || statFingerprint(now) !== source)) throw new FileCopyError('it was changed since the copy started');
     await rename(unfinished, resolved.path);
@@ -115,10 +115,7 @@ async function getFile(
   return { bytes: offset - (resumed?.length ?? 0), source, target: contentFingerprint(offset, sum) };
 }
 
-/**
- * Resolves the target as `cp` does: follows symbolic links, and flags devices and pipes (`isSpecial`), which are written directly. Errors:
- * FileCopyError for a dangling link.
- */
+/** Like `cp`, follows symbolic links, and flags devices and pipes (`isSpecial`), which are written directly. A dangling link is a FileCopyError. */
 async function resolveTarget(to: string): Promise<{ path: string; isSpecial: boolean }> {
   const path = await realpath(to).catch(() => to);
   if ((await lstat(path).catch(() => undefined))?.isSymbolicLink()) throw new FileCopyError('it is a symbolic link to nothing');

@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, mkdir, open, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
+/** The fingerprints of a finished file. */
 export interface DoneEntry {
   source: string;
   target: string;
@@ -21,10 +22,7 @@ export interface PartEntry {
   crc: number;
 }
 
-/**
- * First line: whether sources are copied into the destination directory or become the destination. This must be recorded, because by the second
- * run the destination exists in both cases.
- */
+/** First line: whether sources go into the destination directory or become it. A second run cannot tell, since by then it exists in both cases. */
 interface BeginEntry {
   into: boolean;
 }

@@ -1,9 +1,8 @@
 import { PanguError } from '../../../../services/pangu/contract.ts';
 
 /**
- * The files and directories to copy. The plan is made first, so that mistakes show before anything is copied and progress can be measured. The
- * rules are those of `cp -r`: a directory is copied into an existing destination, or becomes a new one; several sources are all copied into the
- * destination.
+ * The files and directories that `feitian fs put`, `get` or `cp` will copy. Planning first reveals mistakes early and lets progress be measured. As
+ * with `cp -r`, a directory is copied into an existing destination, or becomes a new one; several sources are all copied into the destination.
  */
 export interface Plan {
   files: FileCopy[];
@@ -38,7 +37,7 @@ export function checkPlan({ files }: Plan): void {
   }
 }
 
-/** Fails one file and is reported at the end, while the others are still copied. Any other error (no space, no server) stops the copy. */
+/** An error that fails only one file, and is reported at the end. Any other error (no space, no server) stops the whole copy. */
 export class FileCopyError extends Error {}
 
 const PER_FILE_CODES: ReadonlySet<unknown> = new Set([

@@ -18,7 +18,7 @@ import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } fr
 
 const TRIES = 5;
 
-/** Copies from this host into Pangu. Each file appears when it is complete, and replaces an existing one. */
+/** `feitian fs put`: copies from this host into Pangu. Each file appears when it is complete, and replaces an existing one. */
 export async function put(
   pangu: PanguClient,
   sources: readonly string[],
@@ -96,7 +96,7 @@ function putStrategy(pangu: PanguClient, options: WriteOptions, signal: AbortSig
   };
 }
 
-/** Retries on ESTALE, which means that the master took this writer for dead after a long pause and removed its unfinished file. */
+/** Retries on ESTALE, which means that the master considered this writer dead after a long pause and removed its unfinished file. */
 async function putWithRetries(...[pangu, file, options, onBytes, signal]: Parameters<typeof putFile>): ReturnType<typeof putFile> {
   for (let tries = 1; ; tries++) {
     let sent = 0;

@@ -8,7 +8,7 @@ import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.
 import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
 
-/** Copies within Pangu; the data passes through this host. A copy has the same chunk size and number of replicas as its source. */
+/** `feitian fs cp`: copies within Pangu; the data passes through this host. A copy has the same chunk size and replica count as its source. */
 export async function copyWithin(
   pangu: PanguClient,
   sources: readonly string[],
