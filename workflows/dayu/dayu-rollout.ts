@@ -100,6 +100,7 @@ class RolloutRun {
   readonly state: RolloutState;
   readonly #rollout: Rollout;
   readonly #self = { workflowId: workflowInfo().workflowId, runId: workflowInfo().runId };
+  /** The plan's input, read under the application's lock: the nodes, what each ran before, and the new deployment. */
   #facts: PlanFacts | undefined;
   /** Every interruption cancels `#interruptible`. Only a rollback cancels `#deploying`: an abort must not leave a node half deployed. */
   #interruptible!: CancellationScope;
@@ -198,6 +199,7 @@ class RolloutRun {
     const { state } = this;
     const started: Promise<void>[] = [];
     for (;;) {
+      // A wave is settled when none of its nodes is being deployed, and none will start by itself.
       await condition(() => state.next(wave) !== undefined || state.settled(wave));
       const node = state.next(wave);
       if (node === undefined) break;
@@ -372,6 +374,7 @@ class RolloutRun {
     return deployment && placement?.instances ? { ...deployment, instances: placement.instances } : deployment;
   }
 
+  /** Records at the master what a node should run. `settled`: its instances are already healthy. */
   async #place(node: string, deployment: Deployment | undefined, why: string, { settled } = { settled: true }): Promise<void> {
     const { application } = this.#rollout;
     const version = deployment?.release.version;

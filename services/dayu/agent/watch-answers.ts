@@ -75,7 +75,7 @@ export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], opt
       await pause(ANSWERS_EVERY_MS, isLast ? signal : baked);
     }
   } finally {
-    await wanted?.unregister().catch(() => {});
+    await wanted?.unregister().catch(() => {}); // the next gate replaces it
   }
 }
 

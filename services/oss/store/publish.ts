@@ -31,7 +31,7 @@ export interface ObjectPublication {
   readonly files: readonly { readonly from: string; readonly name: string }[];
 }
 
-/** A publication atomically moves Pangu files (a job's output) into objects; idempotent by `id`. Errors: BucketNotEmpty, if some exist. */
+/** A publication atomically moves Pangu files (a job's output) into objects; idempotent by `id`. Errors: BucketNotEmpty, on a conflict. */
 export async function publishFiles(context: PublishContext, publication: ObjectPublication): Promise<void> {
   const { db, shard } = context;
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;

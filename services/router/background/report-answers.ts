@@ -36,7 +36,7 @@ export async function reportAnswers(
     },
   });
   const presence = await nuwa.present(`${ROUTERS_PATH}/${router}`, new Uint8Array());
-  const withdraw = (): Promise<void> => presence.unregister().catch(() => {});
+  const withdraw = (): Promise<void> => presence.unregister().catch(() => {}); // it also ends with the session
   void loop.ended.then(withdraw);
   return { ended: Promise.all([loop.ended, following.ended]) };
 }
