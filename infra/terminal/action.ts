@@ -1,7 +1,4 @@
-/**
- * Shared by all commands: results go to standard output, errors to standard error as one sentence with a hint. Exit code 0 is success, 1 failure,
- * 2 wrong usage.
- */
+/** Output and errors of all commands: results go to stdout, errors to stderr with a hint. Exit code 0 is success, 1 failure, 2 wrong usage. */
 import { FeitianError, messageOf } from '../../services/base/errors.ts';
 import { sanitizeText } from './sanitize.ts';
 
@@ -11,6 +8,7 @@ export class UsageError extends Error {}
 /** The failure has already been printed. Only sets exit code 1. */
 export class SilentFailure extends Error {}
 
+/** Advice that is appended to an error message, by error code. */
 const HINTS: Readonly<Record<string, string>> = {
   ENOENT: 'see what is there with: feitian fs ls',
   EEXIST: 'remove it first, or choose another name',

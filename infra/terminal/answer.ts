@@ -1,6 +1,6 @@
 /**
  * Separates a command's logic from its output. The handler is a plain function that returns data: `--json` prints that data, and a `text` function
- * formats it for people. Each subsystem defines once how its commands connect (see `onPangu`).
+ * formats it for people. With `answerOn`, each subsystem defines once how its commands connect; `onPangu`, for example, passes them a Pangu client.
  */
 
 import type { VerbOptions } from '../cli/shared/verb.ts';

@@ -1,7 +1,7 @@
+/** Progress bars for transfers. They go to standard error, so that results can be piped, and are off when standard error is not a terminal. */
 import cliProgress from 'cli-progress';
 import { formatBytes, formatCount, formatMs } from './units.ts';
 
-/** A progress bar for a transfer. Bars go to standard error, so that results can be piped, and are off when standard error is not a terminal. */
 export interface BytesBar {
   add(bytes: number): void;
   stop(): void;
@@ -73,10 +73,7 @@ interface Progress {
   skippedBytes: number;
 }
 
-/**
- * Creating, syncing and committing a small file takes about as long as transferring this many bytes of a large one. Used for the bar and the
- * remaining time.
- */
+/** Creating, syncing and committing a small file takes about as long as transferring this many bytes. It weights the bar and the time estimate. */
 const FILE_AS_BYTES = 256 * 1024;
 
 /** `███░ 1.0 GiB of 4.0 GiB, 12 of 100 files, 80 MiB/s, 35.0 s left`. */

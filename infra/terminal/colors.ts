@@ -1,6 +1,6 @@
+/** Uses colours only on a terminal, or when FORCE_COLOR is set. picocolors alone would also use them in CI, where output goes to a file. */
 import picocolors from 'picocolors';
 
-/** Uses colours only on a terminal, or when FORCE_COLOR is set. The library alone would also use colours in CI, where output goes to a file. */
 const { FORCE_COLOR } = process.env;
 const forced = FORCE_COLOR !== undefined && FORCE_COLOR !== '' && FORCE_COLOR !== '0';
 

@@ -4,7 +4,7 @@ import { type Column, columnOf, renderTable } from './table.ts';
 /** Rows per batch. Columns never get narrower, so that the batches of a long list stay aligned. */
 const ROWS = 1_000;
 
-/** A table of any length, written in batches of a thousand rows. */
+/** A table that is printed while its rows arrive, in batches, so that a long list is never held in memory. */
 export class GrowingTable {
   readonly #columns: readonly Column[];
   readonly #write: (text: string) => Promise<boolean>;
@@ -18,7 +18,7 @@ export class GrowingTable {
     this.#widths = this.#columns.map(({ title }) => title.length);
   }
 
-  /** @returns false when the reader has closed the pipe */
+  /** @returns false when stdout was closed, as by `| head` */
   async add(row: string[]): Promise<boolean> {
     this.#rows.push(row);
     return this.#rows.length < ROWS || this.#flush();

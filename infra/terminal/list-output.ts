@@ -4,7 +4,7 @@ import { writeOut } from './stdio.ts';
 export class JsonList {
   #count = 0;
 
-  /** @returns false when the reader has closed the pipe */
+  /** @returns false when stdout was closed, as by `| head` */
   add(value: unknown): Promise<boolean> {
     const text = JSON.stringify(value, null, 2).replaceAll('\n', '\n  ');
     return writeOut(`${this.#count++ === 0 ? '[\n' : ',\n'}  ${text}`);

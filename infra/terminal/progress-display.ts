@@ -2,7 +2,7 @@ import cliProgress from 'cli-progress';
 import { drawBar } from './bars.ts';
 import { formatMs } from './units.ts';
 
-/** A live display of a workflow's progress. */
+/** A live display of a workflow's progress: bars on a terminal, lines elsewhere. Commands call `show` with each polled state. */
 export interface ProgressDisplay<Progress> {
   show(progress: Progress): void;
   /** Prints a message on its own line. */

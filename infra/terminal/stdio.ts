@@ -3,7 +3,7 @@ import { type Readable, Transform } from 'node:stream';
 /** The file name that means stdin or stdout. */
 export const STDIO_NAME = '-';
 
-/** Writes to standard output. A reader that closes the pipe early (`| head`) is not an error. @returns false when the pipe is closed */
+/** Pipes a stream to stdout. A consumer that closes the pipe early (`| head`) is not an error. @returns false when the pipe is closed */
 export async function toStandardOutput(source: Readable): Promise<boolean> {
   for await (const piece of source) if (!(await writeOut(piece as Buffer))) return false;
   return true;

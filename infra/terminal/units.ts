@@ -21,7 +21,7 @@ export function formatMs(ms: number): string {
   return `${Math.floor(minutes / 60)} h ${String(minutes % 60).padStart(2, '0')} min`;
 }
 
-/** Describes a rate limit in one line, or in none if there is no limit. */
+/** Describes a rate limit as an array of one line, which is empty if there is no limit. */
 export const rateLines = (bytesPerSecond: number | null | undefined): string[] =>
   typeof bytesPerSecond === 'number' ? [`at up to ${formatBytes(bytesPerSecond)} per second`] : [];
 

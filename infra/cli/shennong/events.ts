@@ -24,7 +24,7 @@ interface EventsOptions extends VerbOptions, SmtpOptions {
 
 const REASON_LENGTH_MAX = 100;
 
-/** `feitian events`: lists past and current alerts, approves remedies, and sets who is notified of alerts. */
+/** `feitian events`: lists alerts (`Anomaly`) and failed jobs, approves remedies (automatic responses to alerts), and sets who is notified. */
 export function register(program: Command): void {
   const events = verb(
     program,
@@ -77,7 +77,7 @@ async function list({
   return await inCluster(dir, async (member) => {
     const shennong = shennongOf(member);
     const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
-      // An older cluster does not have this method.
+      // An older cluster does not have this method. It lists failed and late jobs; `isMended` marks one that has succeeded since.
       if (hasCode(error, 'Unimplemented')) return { jobs: [] };
       throw error;
     });

@@ -1,4 +1,4 @@
-/** A problem that `feitian health` reports. Causes are listed before their effects, and a check that fails is a problem too. */
+/** The checks of `feitian health`. Causes are listed before their effects, and a check that cannot run is reported as a problem too. */
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
 import { childrenOf } from '../../../services/dayu/client.ts';
@@ -126,7 +126,7 @@ async function checkReplicas(member: Membership): Promise<HealthProblem[]> {
   const master = panguMasterOf(member);
   const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
   const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, CALL_OPTIONS);
-  // Only the newest entry of each chunk counts.
+  // The ledger is Pangu's history of lost and restored replicas. Only the newest entry of each chunk counts.
   const lost = [...new Map(entries.toReversed().map(({ chunk, kind }) => [chunk, kind])).values()].filter(
     (kind) => kind !== 'chunkAvailable',
   );
@@ -170,7 +170,7 @@ async function checkAlertsAndJobs(member: Membership): Promise<HealthProblem[]> 
           `job status ${shellWords([workflowId])}`,
         ),
       ),
-    // Skip the JobFailing alert, because its jobs are already listed above.
+    // Jobs that have succeeded since (`isMended`) are skipped above. Skip the JobFailing alert, because its jobs are already listed.
     ...events
       .filter(({ state, alert }) => state === 'firing' && alert !== 'JobFailing')
       .map(({ alert, summary }) => problemWithCommand(`the alert ${alert} fires: ${summary}`, 'events')),

@@ -1,3 +1,4 @@
+/** Notification recipients for `feitian events --notify` and `job notify`: parses the options, and updates Alertmanager's configuration. */
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
@@ -38,7 +39,6 @@ export function assertAllSent({ sent }: { sent: readonly Delivery[] }): true {
   return true;
 }
 
-/** Validates the notification targets and SMTP options. Errors: UsageError */
 export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile, smtpFrom }: SmtpOptions): Notify {
   const to = targets.filter((target) => target !== 'none');
   const problem = to.map((target) => targetProblem(target, smtp !== undefined)).find((each) => each !== undefined);

@@ -1,4 +1,4 @@
-/** A remedy (an automatic response to an alert) and its outcome, read from its workflow's memo. */
+/** Lists remedies for `feitian events`. A remedy is a workflow that responds to an alert automatically; its memo has its progress. */
 import { REMEDY_WORKFLOW_TYPE, type RemedyProgress } from '../../../services/shennong/remedy-contract.ts';
 import { clusterIn } from '../../connect/cluster.ts';
 import { temporalConfig } from '../../connect/temporal.ts';

@@ -15,6 +15,7 @@ const SAMPLE_MS = { first: 1_000, next: 2_000 };
 const ROWS_MAX = 10;
 const CLEAR = '\x1b[H\x1b[2J';
 
+/** `feitian top`: shows the resources of nodes, jobs and services, and refreshes on a terminal. `silent` lists nodes that did not answer. */
 export function register(program: Command): void {
   verb(
     program,

@@ -5,7 +5,7 @@ import type { Capability } from '../../../services/zhongkui/contract.ts';
 /** These services run on the Nuwa servers or at a known address, so finding them needs no rights in Nuwa. */
 const FOUND_BY_ADDRESS = ['nuwa', 'zhongkui'];
 
-/** Returns a warning if a token cannot read the service registrations in Nuwa. Without that right it cannot find other services. */
+/** For `feitian key grant`: warns if a token cannot read the service registrations in Nuwa. Without that right it cannot find other services. */
 export function discoveryWarning(capabilities: readonly Capability[]): string | undefined {
   const named = capabilities.map(({ resource }) => parseResource(resource)).find(({ scheme }) => !FOUND_BY_ADDRESS.includes(scheme));
   if (!named) return undefined;

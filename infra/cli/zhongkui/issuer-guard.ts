@@ -1,13 +1,13 @@
 /**
- * Protects against revoking the issuer's key by mistake. Revoking it ends every token that it signed, so within half a minute all processes of
- * the cluster refuse each other. That can be right for a stolen key. So it is refused while tokens depend on the key, with the steps to replace
- * the key first.
+ * Protects `feitian key revoke` against revoking the issuer's key by mistake. That ends every token that it signed, so within half a minute all
+ * processes refuse each other. It is refused while tokens depend on the key, with the steps to replace it first. Also finds such lockouts for
+ * `status`.
  */
 import { hasCode } from '../../../services/base/errors.ts';
 import { type IssuedRecord, type KeyDirectory, keyDirectory, readTrustFile, type TrustedKey } from '../../../services/zhongkui/client.ts';
 import { keyViews } from './key-view.ts';
 
-/** Returns why revoking `of` would lock others out, or undefined if it would not. */
+/** Returns why revoking `of` (a key's fingerprint) would lock others out, or undefined. A trusted key with `untilMs` is a previous issuer key. */
 export async function issuerRevocationWarning(keys: KeyDirectory, of: string, nowMs: number): Promise<string | undefined> {
   const trusted = (await trustedKeys(keys)).find(({ fingerprint }) => fingerprint === of);
   if (!trusted) return undefined;

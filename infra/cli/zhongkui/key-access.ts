@@ -1,4 +1,4 @@
-/** The `list` and `revoke` subcommands that `key s3` and `key sql` share. */
+/** The `list` and `revoke` subcommands that `feitian key s3` and `key sql` share. Both manage access keys, which OSS stores. */
 import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
@@ -10,7 +10,7 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 /** Whether the key has rights only on OSS and OTS, which is all that S3 and DynamoDB clients can use. */
 export const isForAwsClients = ({ capabilities }: AccessKey): boolean => capabilities.every(({ resource }) => /^(oss|ots):/.test(resource));
 
-/** @param group the parent command, such as `feitian key s3`. @param isShown whether a key belongs to that command */
+/** `group` is the parent command, such as `feitian key s3`; `things` names its keys in help texts; `isShown` selects its keys. */
 export function registerList(parent: Command, group: string, things: string, isShown: (key: AccessKey) => boolean): void {
   verb(parent, 'list', `list the ${things} that you may manage, and their rights`, `${group} list`, `${group} list --all`)
     .option('--all', 'also those that were revoked')

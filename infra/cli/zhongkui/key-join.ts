@@ -20,7 +20,7 @@ import { formatMs } from '../../terminal/units.ts';
 import { collect, durationOption } from '../shared/arguments.ts';
 import { clusterCreatingVerb, type VerbOptions, verb } from '../shared/verb.ts';
 
-/** `feitian key join-token` and `join`: a one-time token is created on the host with the certificate authority, and redeemed on the new host. */
+/** `feitian key join-token` and `join`: a one-time token, made on the certificate authority's host, gets a new host (`machine`) its certificate. */
 export function registerJoin(key: Command): void {
   verb(
     key,
@@ -95,7 +95,7 @@ async function makeToken({ dir, json, machine, address, ttl, authority: given }:
   feitian key join --server ${server} --machine ${machine ?? '<name>'}${(address ?? ['<ip>']).map((each) => ` --address ${each}`).join('')}\n`);
 }
 
-/** The address of role zhongkui, if a local cluster is running. */
+/** The address of the certificate authority (the role `zhongkui`), if a local cluster is running. */
 async function zhongkuiOf(dir: string): Promise<string | undefined> {
   try {
     const { attachCluster } = await import('../../cluster/launch.ts');

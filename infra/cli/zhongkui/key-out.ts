@@ -6,10 +6,7 @@ export const FORCE_OPTION = ['--force', 'overwrite the file of --out if it exist
 
 export const isStdout = (out: string): boolean => out === '-';
 
-/**
- * Writes a command's result to `--out`. By default it does not overwrite a file, which could be the only copy of a key. Errors: KeyExists; KeyUnsafe
- * (not a regular file).
- */
+/** Writes a key or token to `--out`. By default it overwrites no file, which could be a key's only copy. Errors: KeyExists, KeyUnsafe (not a file). */
 export async function writeOut(out: string, content: string, force = false): Promise<void> {
   if (isStdout(out)) return void process.stdout.write(content);
   await writePrivateFile(out, content, { fresh: !force }).catch((error: unknown) => {

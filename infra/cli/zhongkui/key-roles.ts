@@ -6,7 +6,7 @@ import { renderTable } from '../../terminal/table.ts';
 import { durationOption, list } from '../shared/arguments.ts';
 import { clusterCreatingVerb, type VerbOptions } from '../shared/verb.ts';
 
-/** `feitian key roles`: makes the keys of all processes of a deployment at once. */
+/** `feitian key roles`: creates the keys and tokens for all processes of a multi-host cluster at once. */
 export function registerRoles(key: Command): void {
   clusterCreatingVerb(
     key,

@@ -9,7 +9,7 @@ import { isForAwsClients, registerList, registerRevoke } from './key-access.ts';
 
 type Rights = AccessKey['capabilities'];
 
-/** `feitian key sql …`: passwords for SQL clients. */
+/** `feitian key sql …`: logins for SQL clients. Each is an access key: its id is the user name, and its secret the password. */
 export function registerSql(key: Command): void {
   const sql = key.command('sql').description('passwords for SQL clients, such as psql and DBeaver');
 

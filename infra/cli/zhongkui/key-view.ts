@@ -1,4 +1,4 @@
-/** Formats keys and tokens for display. Never shows a private key or a complete token. */
+/** Formats keys and tokens for `feitian key`. Never shows a private key or a complete token. `revoked.of` is the revoked key or token id. */
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import {
   decodeToken,
@@ -41,7 +41,7 @@ export interface KeyView {
   problem?: string;
 }
 
-/** `trusted`: the issuer keys that servers accept, if known. */
+/** `issued`: the issuer's records of tokens and revocations. `trusted`: the issuer keys that servers accept, if known. */
 export function tokenViewOf(token: string, issued: readonly IssuedRecord[], trusted: readonly TrustedKey[] = []): TokenView {
   const { grant, cluster, links } = decodeToken(token);
   return {

@@ -45,7 +45,7 @@ import { lockoutWarning } from './own-key-guard.ts';
 const DAY_MS = 86_400_000;
 const OVERLAP_MS = 3_600_000;
 
-/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations (by `revoke` or `rotate`) contact the cluster. */
+/** `feitian key …`: manages the key files in `<dir>/keys`. Only revocations contact the cluster; their `of` is a fingerprint or a token id. */
 export function register(program: Command): void {
   const key = program.command('key').description('keys of users and services, and their rights');
   registerJoin(key);

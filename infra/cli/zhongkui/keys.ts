@@ -1,4 +1,4 @@
-/** How the `feitian key` commands resolve names, files, fingerprints and token ids. */
+/** Resolves the `<who>` argument of the `feitian key` commands, which may be a name, a file, a key's fingerprint or a token id. */
 import { hasCode } from '../../../services/base/errors.ts';
 import {
   type KeyDirectory,

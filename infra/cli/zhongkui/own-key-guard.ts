@@ -6,7 +6,7 @@ import { ADMIN, decodeToken } from '../../../services/zhongkui/client.ts';
 import { clusterIn } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 
-/** Returns why revoking `of` would lock the caller out, or undefined if it would not. */
+/** Returns why revoking `of` (a key's fingerprint or a token id) would lock the caller out, or undefined if it would not. */
 export async function lockoutWarning(dir: string, of: string): Promise<string | undefined> {
   const own = await commandIdentity(await clusterIn(dir).catch(() => undefined));
   if (!own?.grant.revocableBy.includes(of)) return undefined;
