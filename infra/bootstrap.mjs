@@ -24,7 +24,7 @@ const COMMANDS = {
   'test:clusters': [...RUNNER, 'clusters'],
 };
 
-/** Exit code for the signal that stopped us, if any. */
+/** Exit code for the signal that stopped this process; 0 if there was none. */
 let stoppedBy = 0;
 
 async function main([name, ...args]) {
@@ -42,8 +42,8 @@ async function main([name, ...args]) {
     ...(installMs > 0 ? { FEITIAN_INSTALL_MS: String(installMs) } : {}),
     ...(compiled ? { FEITIAN_BUILD: dirname(compiled) } : {}),
   };
-  // Without this, each Node process reads all certificates of that file at its start, which takes longer than the rest of the start. They are only
-  // needed for external servers, or for jobs that a user may run later.
+  // With this variable, each Node process reads all certificates of the file that it names, which takes longer than the rest of its start. They are
+  // only needed for external servers, or for jobs that a user may run later.
   if (!env.TEMPORAL_ADDRESS && !env.FEITIAN_DATABASE_URL && !args.includes('--keep')) delete env.NODE_EXTRA_CA_CERTS;
   process.exit(await run(process.execPath, [...COMMANDS[name], ...args], { cwd: ROOT, env }));
 }

@@ -25,11 +25,11 @@ export declare function withCluster<T>(use: (cluster: Cluster) => Promise<T>, op
 /** Paths are `/a/b` or `pangu://<cluster>/a/b`. */
 export interface Pangu {
   /**
-   * `r`: read. `w`: write a new file, which appears at `close` and replaces the one there. `wx`: write a new file, visible at once. `a`: add to the end,
-   * or create. `r+`: read and write an existing `random` file.
+   * `r`: read. `w`: write a new file, which appears at `close` and replaces the one there. `wx`: write a new file, visible at once. `a`: add to the
+   * end, or create. `r+`: read and write an existing random-access file (`kind: 'random'`).
    */
   open(path: string, mode: 'r' | 'w' | 'wx' | 'a' | 'r+', options?: WriteOptions): Promise<PanguFile>;
-  /** Creates the log if it does not exist. */
+  /** Opens a file to which many writers can append records. Creates it if it does not exist. */
   openLog(path: string, options?: WriteOptions): Promise<PanguLog>;
   /** Bytes `start` to `end`, both inclusive. `follow` waits for more, until `signal` aborts. */
   createReadStream(path: string, range?: { start?: number; end?: number; follow?: boolean; signal?: AbortSignal }): Readable;
@@ -42,7 +42,7 @@ export interface Pangu {
   /** Files that match a pattern such as `/books/*.txt`. */
   glob(pattern: string, options?: { directories?: boolean }): Promise<FileStat[]>;
   mkdir(path: string, options?: { recursive?: boolean }): Promise<void>;
-  /** Copies a `random` file without copying its data. `from` is the path of a closed file, or the handle of its writer. */
+  /** Copies a random-access file without copying its data. `from` is the path of a closed file, or the handle of its writer. */
   clone(from: string | PanguFile, to: string, options?: { parents?: boolean }): Promise<FileStat>;
   /** Replaces an existing file. */
   rename(from: string, to: string): Promise<void>;
@@ -80,11 +80,11 @@ export interface PanguFile {
   read(position: number, length: number): Promise<Buffer>;
   /** Adds to the end. Returns when the data is in the send buffer. */
   write(bytes: Uint8Array): Promise<void>;
-  /** Writes anywhere in a `random` file. Returns when all replicas have the data on disk. */
+  /** Writes anywhere in a random-access file. Returns when all replicas have the data on disk. */
   pwrite(position: number, bytes: Uint8Array): Promise<void>;
-  /** Sets the length of a `random` file. */
+  /** Sets the length of a random-access file. */
   truncate(length: number): Promise<void>;
-  /** Frees the chunks of a `random` file that lie wholly within the range. They read as zeros; all other bytes and the length stay. */
+  /** Frees the chunks of a random-access file that lie wholly within the range. They read as zeros; all other bytes and the length stay. */
   discard(position: number, length: number): Promise<void>;
   /** Returns when all live replicas have everything, perhaps only in memory. */
   flush(): Promise<void>;
@@ -122,7 +122,7 @@ export interface Publication {
   overwrite?: boolean;
 }
 
-// ---- coordination ----
+// ---- coordination: a tree of small values, called nodes as in ZooKeeper ----
 
 export interface Nuwa {
   readonly session: NuwaSession;

@@ -13,7 +13,7 @@ import { type Environment, temporalFromEnvironment } from './temporal-config.ts'
  * that a role either starts with everything that it needs or reports all problems at once.
  */
 
-/** Flag values, keyed as commander names them: `nuwaId` for `--nuwa-id`. */
+/** Flag values, keyed as the `commander` package names them: `nuwaId` for `--nuwa-id`. */
 export type RoleFlags = Readonly<Record<string, string | boolean | undefined>>;
 
 type Settings = SettingsOf<typeof COMMON_SETTINGS>;
@@ -34,7 +34,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
   if (problems.length > 0) throw badConfig(problems);
 
   const { cluster, node, rack, machine, database, metrics, httpToken, proxy, cpu, memory, virtual, labels, insecure } = common;
-  // Insecure roles do not use a certificate either.
+  // With --insecure, roles do not use a certificate either.
   const scheme = common.tlsCertificate !== undefined && !insecure ? 'tls' : 'tcp';
   const withScheme = (address: string): string => (address.includes('://') ? address : `${scheme}://${address}`);
   const nuwa = common.nuwa.map(withScheme);

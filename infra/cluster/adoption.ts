@@ -15,7 +15,7 @@ type Ready = NonNullable<LauncherRecord['ready']>;
 
 const isSetting = (name: string): boolean => /^(FEITIAN|TEMPORAL)_/.test(name);
 
-/** The variables that decide what a launcher starts. The others are not written to the disk, because they may be secrets of the user. */
+/** The variables that decide what a launcher starts. Only these go into its record on disk, because others may be secrets of the user. */
 export const settingsOf = (env: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(env).filter(([name]) => isSetting(name)));
 
@@ -29,7 +29,7 @@ export class Adoption {
     this.#unadopted = new Map(running.map((each) => [each.name, each]));
   }
 
-  /** Undefined if the cluster needs a fresh start: nothing runs, it was starting or stopping, or it runs another build. */
+  /** Undefined if the cluster needs a fresh start: nothing runs, it was starting or stopping, or it runs another build of Feitian. */
   static async find(record: LauncherRecord | undefined, own: Pick<Ready, 'dir' | 'build'>): Promise<Adoption | undefined> {
     const ready = record?.ready;
     if (!ready || ready.dir !== own.dir || ready.build !== own.build) return undefined;

@@ -1,3 +1,8 @@
+/**
+ * Checks at each start that the parts of a cluster (database, Nuwa, Temporal, disks) belong together. Each keeps a storage mark: the storage's id,
+ * and a generation that rises over time. The first check runs before anything is started, so that a missing database is not silently replaced by an
+ * empty one. The second runs when the database, Nuwa and Temporal answer, before any role that would change them. judge-parts.ts has the rules.
+ */
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
@@ -29,22 +34,13 @@ import { finishRestore } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { removeTree } from './remove-tree.ts';
 
-/**
- * Checks at each start that the parts of a cluster (database, Nuwa, Temporal, disks) belong together; judge-parts.ts has the rules. The first check
- * runs before anything is started, so that a missing database is not silently replaced by an empty one. The second runs when the database, Nuwa and
- * Temporal answer, before any role that would change them.
- */
 const SAMPLE_CHUNKS_MAX = 1_000;
 
-/** The parts that a user has accepted despite a mismatch, with `feitian up --accept` or by restoring a backup. */
+/** The parts that a user has accepted despite a mismatch, with `feitian up --accept` or by restoring a backup. `newStorage`: take a new storage id. */
 const acceptedSchema = z.object({ parts: z.array(z.enum(PARTS)), newStorage: z.boolean().default(false) });
 type Accepted = z.infer<typeof acceptedSchema>;
 
-/**
- * Makes the next `up` accept parts that were replaced on purpose. If all parts are accepted, the storage gets a new id.
- *
- * @default all parts
- */
+/** Makes the next `up` accept parts (by default all) that were replaced on purpose. If all are accepted, the storage gets a new id. */
 export function acceptParts({ acceptFile }: Pick<Layout, 'acceptFile'>, parts: readonly PartName[] = PARTS): void {
   const accepted: Accepted = { parts: [...parts], newStorage: parts.length === PARTS.length };
   writePrivateFile(acceptFile, `${JSON.stringify(accepted)}\n`);
@@ -56,7 +52,7 @@ export async function readAccepted({ acceptFile }: Layout, { accept = [] }: Clus
   return { ...written, parts: [...written.parts, ...accept] };
 }
 
-/** Errors: PartsDiffer, if the disks have chunks but the database or the data of Nuwa is missing. */
+/** The first check. Errors: PartsDiffer, if the disks have chunks but the database or the data of Nuwa is missing. */
 export async function checkNothingLost(layout: Layout, shape: ClusterShape): Promise<void> {
   await finishRestore(layout.dir);
   const { parts: accepted } = await readAccepted(layout, shape);
@@ -84,7 +80,7 @@ export interface ConnectedParts {
   temporal?: { mark: StorageMark | undefined };
 }
 
-/** Errors: PartsDiffer, unless the parts match or were accepted. */
+/** The second check. Errors: PartsDiffer, unless the parts match or were accepted. */
 export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa, temporal }: ConnectedParts): Promise<void> {
   const accepted = await readAccepted(layout, shape);
   const disks = await findDisks(layout, shape);
@@ -176,8 +172,8 @@ async function accept(db: Database, { database, nuwa, temporal, disks }: FoundPa
         insert into pangu.parts (name, storage, generation) values ('database', ${id}, ${generation})
         on conflict (name) do update set storage = excluded.storage, generation = excluded.generation, at = now()`);
     }
-    // The garbage list of this database may come from another history. So a chunk that the database still knows is only deleted after another replica
-    // was read back completely. All others become unknown chunks, which are left alone or moved to quarantine.
+    // This database's list of chunks to delete may come from another history. So a chunk that it still knows is only deleted after another replica
+    // was read back completely (`spare`). All others become unknown chunks, which are left alone or moved to quarantine.
     if (parts.includes('postgres') || parts.includes('disks')) {
       await tx.execute(sql`delete from pangu.garbage g where not exists (select from pangu.chunks c where c.id = g.chunk)`);
       await tx.execute(sql`update pangu.garbage set spare = true`);

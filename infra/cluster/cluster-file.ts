@@ -54,7 +54,7 @@ const knownSchema = z.object({
   sharedDirectories: z.array(z.string()).optional(),
 });
 export type ClusterInfo = z.infer<typeof knownSchema>;
-/** Roles add entries of their own (`shown` in services/roles/contract.ts). */
+/** Allows unknown keys, because each role may add an entry for its endpoint. */
 export const clusterInfoSchema = knownSchema.loose();
 
 /**

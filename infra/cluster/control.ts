@@ -13,7 +13,7 @@ import { type ClusterCode, ClusterError } from '../errors.ts';
 import { layoutOf } from './layout.ts';
 import { isWrittenByHand } from './written-by-hand.ts';
 
-/** `of`: the node, or the instance of a role that has several. */
+/** Selects a process. `of`: its node, or its instance name, such as `nuwa-1`, if the role has several processes. */
 const target = { role: z.string(), of: z.string().optional() };
 
 const nodeName = z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/, 'must be lower-case letters, digits and dashes');

@@ -12,8 +12,8 @@ import { removeLinkedData } from './postgres-data-directory.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
- * Deletes the data of a stopped cluster, including disks outside its directory. Also deletes the directory, unless it is a mount point or has other
- * files, such as those of a project. @returns the names of these other files. Errors: Leftovers; NotRunning (there never was a cluster).
+ * For `feitian down --delete-data`: deletes the data of a stopped cluster, including disks outside its directory. Also deletes the directory, unless
+ * it is a mount point or has foreign files. @returns their names. Errors: Leftovers (it is running); NotRunning (there never was one).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
   const layout = layoutOf(clusterDirectory(given));
@@ -38,7 +38,7 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
   return others;
 }
 
-/** Entries that a chunk server writes to a disk. The identity file is deleted last, so that an interrupted deletion can be repeated. */
+/** Entries that a chunk server writes to a disk. The file with the disk's id goes last, so that an interrupted deletion can be repeated. */
 const ON_DISK = ['chunks', 'moving', 'quarantine', 'probe', STORAGE_FILE, IDENTITY_FILE];
 
 /** Deletes everything of one node. Its disks can be outside the cluster's directory (`--disks`). */

@@ -1,4 +1,4 @@
-/** The entries of a directory, by whether they belong to a cluster. Commands check this before they change anything in it. */
+/** Sorts the entries of a directory by whether they belong to a local cluster. Commands check this before they change anything in it. */
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -50,7 +50,7 @@ export async function checkUsable(dir: string): Promise<DirectoryContents> {
   throw new ClusterError('BadConfig', `${dir} has other files, such as ${other}; choose another directory with --dir`);
 }
 
-/** Whether other commands may have created this entry before the first `up`. A `keys` directory with an issuer's key belongs to another cluster. */
+/** Whether other commands may have created this entry before the first `up`. `keys` with a token issuer's key belongs to another cluster. */
 const mayPredateCluster = (dir: string, name: string): boolean =>
   name === 'copies' || (name === 'keys' && !existsSync(join(dir, name, 'issuer.pem')));
 

@@ -7,21 +7,24 @@ import { originalOf } from './home-file.ts';
 import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 
-/** A storage mark older than this means that no cluster uses the database: the leading Pangu master rewrites it once a minute. */
+/**
+ * The leading Pangu master rewrites the storage mark (the id and generation of the storage) once a minute. An older one means no cluster uses the
+ * database.
+ */
 const MARK_MS_MAX = 3 * 60_000;
 /** Time for sessions of commands that have just ended, such as `feitian restore`, to disappear. */
 const SESSIONS_MS_MAX = 1_000;
 const OWN_SERVER_HINT = 'unset FEITIAN_DATABASE_URL to start a cluster with a Postgres of its own, or name an empty database';
 
 /**
- * Refuses the database of another cluster, before anything in it is changed. This usually happens when FEITIAN_DATABASE_URL was exported for another
- * command, or when a directory was copied. Errors: BadConfig.
+ * At a start with FEITIAN_DATABASE_URL, refuses the database of another cluster, before anything in it is changed. This usually happens when the
+ * variable was exported for another command, or when a cluster's directory was copied. Errors: BadConfig.
  */
 export async function checkExistingDatabase(url: string, layout: Layout, shape: ClusterShape): Promise<void> {
   const used = await readDatabaseUse(url);
   if (!used) return;
   const marks = (await findDisks(layout, shape)).flatMap(({ mark }) => mark ?? []);
-  // The disks get their storage marks within a minute after the first start.
+  // Ours if a disk has the same storage id. The disks get theirs within a minute after the first start; until then, any earlier start counts.
   const isOurs = marks.length > 0 ? marks.some(({ id }) => id === used.storage) : existsSync(layout.homeFile);
   const original = originalOf(layout);
   if (isOurs && original === undefined) return;
@@ -32,7 +35,7 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
     const whose = original === undefined ? 'another cluster' : `the cluster in ${original}, of which ${layout.dir} is a copy,`;
     throw new ClusterError('BadConfig', `${whose} is using ${database}. Nothing was changed; ${OWN_SERVER_HINT}`);
   }
-  // An accepted part, or a restore, has assigned the database to this directory.
+  // `feitian up --accept`, or a restore, has assigned the database to this directory.
   if (isOurs || (await readAccepted(layout, shape)).parts.length > 0) return;
   throw new ClusterError(
     'BadConfig',
@@ -41,9 +44,7 @@ export async function checkExistingDatabase(url: string, layout: Layout, shape: 
 }
 
 interface DatabaseUse {
-  /** Storage id in the database's mark. */
   storage: string;
-  /** Whether a cluster is using the database right now. */
   isInUse: boolean;
 }
 

@@ -13,13 +13,11 @@ const OWN_SERVER_HINT = 'unset TEMPORAL_ADDRESS, TEMPORAL_PROFILE and TEMPORAL_C
 const POLL_AGE_MS_MAX = 90_000;
 
 /**
- * Refuses a Temporal namespace that another cluster uses. Otherwise the two clusters would take each other's jobs, without having the data for them.
- * This usually happens when TEMPORAL_ADDRESS was exported for another command.
+ * At a start with an external Temporal server, refuses a namespace that another cluster uses. Otherwise the two clusters would take each other's
+ * jobs, without having the data for them. This usually happens when TEMPORAL_ADDRESS was exported for another command.
  *
- * Workers are identified as `<pid>@<host>`, so local ones can be checked for liveness. Workers on other hosts count only when a directory uses this
- * server for the first time: later, they can be the cluster's own, from before its container got a new host name.
- *
- * Errors: BadConfig, also when the server does not answer.
+ * Workers are identified as `<pid>@<host>`, so local ones can be checked for liveness. Workers on other hosts count only when a cluster uses this
+ * server for the first time: later, they can be its own, from before its container got a new host name. Errors: BadConfig, also if nothing answers.
  */
 export async function checkExistingTemporal(config: TemporalConfig, { isFirstUse = false } = {}): Promise<void> {
   const { address, namespace } = config;

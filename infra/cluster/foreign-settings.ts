@@ -7,11 +7,7 @@ type Variables = Record<string, string | undefined>;
 const PROXY = /^(all|http|https|grpc)_proxy$/i;
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
-/**
- * Adds these hosts and localhost to `no_proxy`, for this process and its children. Does nothing if no proxy is set.
- *
- * @param addresses such as `host:port` or `http://host:port`
- */
+/** Adds the hosts of `addresses` (`host:port` or URLs) and localhost to `no_proxy`, for this process and its children, if a proxy is set. */
 export function bypassProxyFor(addresses: readonly string[], env: Variables = process.env): void {
   if (!Object.entries(env).some(([name, value]) => PROXY.test(name) && value)) return;
   const listed = ['no_proxy', 'NO_PROXY', 'no_grpc_proxy'].flatMap((name) => env[name]?.split(',') ?? []);

@@ -1,4 +1,4 @@
-/** The state that a launcher hands to its successor during an upgrade. The two can be of different versions, so fields may only be added. */
+/** The state that a local cluster's launcher hands to its successor in an upgrade. Their versions can differ, so fields may only be added. */
 import { z } from 'zod';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, sendSignal, waitForExit } from '../../services/base/process.ts';
@@ -45,11 +45,7 @@ const handOverSchema = z.object({
 export type HandOver = z.output<typeof handOverSchema>;
 type HandedOver = HandOver['processes'][number];
 
-/**
- * Takes the cluster over from its current launcher. Uses SIGKILL, because a killed launcher leaves its processes running.
- *
- * Errors: NotRunning, Leftovers.
- */
+/** Takes the cluster over from its current launcher, with SIGKILL, which leaves its processes running. Errors: NotRunning, Leftovers. */
 export async function takeOver({ controlSocket, lockFile, dir }: Layout): Promise<HandOver> {
   const handOver = handOverSchema.parse(await askControl(controlSocket, { method: 'handOver' }));
   const { launcher } = handOver;

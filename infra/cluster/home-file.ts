@@ -6,8 +6,8 @@ import type { Layout } from './layout.ts';
 import { writePrivateFile } from './private-file.ts';
 
 /**
- * Records the path of a cluster's directory in the directory itself. If the current path differs, the directory was moved. If a cluster with the
- * same id also exists at the recorded path, this directory is a copy, and becomes a separate cluster.
+ * `home.json` records the path of a cluster's directory in the directory itself. If the current path differs, the directory was moved. If a cluster
+ * with the same id also exists at the recorded path, this directory is a copy, and becomes a separate cluster.
  */
 const homeSchema = z.object({ id: z.string(), path: z.string() });
 

@@ -4,16 +4,16 @@ import type { RoleName } from '../roles/all.ts';
 import { withKeysLock } from '../security/keys-lock.ts';
 import { adminGrants, grantsOfAll } from '../security/role-grants.ts';
 
-/**
- * The keys of a local cluster: an issuer that all processes trust, and a key pair with a token for each process and for the administrator. They are
- * made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match the rights of its
- * role, is replaced in its file, and its process reloads it. A revoked key is replaced too, and reported.
- */
 const TOKEN_TTL_MS = 30 * 86_400_000;
 
 /** Called with the name of the identity whose key was replaced, and the fingerprint of the revoked key. */
 export type OnReplaced = (name: string, revoked: string) => void;
 
+/**
+ * The keys of a local cluster: an issuer that all processes trust, and a key pair with a token for each process and for the administrator. They are
+ * made at the first start and checked regularly. A token that is past half of its lifetime, is not valid yet, or does not match the rights of its
+ * role, is replaced in its file, and its process reloads it. A revoked key is replaced too, and reported.
+ */
 export class Identities {
   readonly #keys: KeyDirectory;
   #issuer: Issuer;
@@ -26,7 +26,7 @@ export class Identities {
     this.#onReplaced = onReplaced;
   }
 
-  /** With `upgrades`, the administrator's token is unchanged until `ensureAdmin`, because processes of the previous version may not know new rights. */
+  /** With `upgrades`, the administrator's token stays unchanged until `ensureAdmin`, because the previous version may not know new rights. */
   static async open(directory: string, cluster: string, onReplaced: OnReplaced, { upgrades = false } = {}): Promise<Identities> {
     const keys = keyDirectory(directory);
     const issuer = await withKeysLock(directory, () => ensureIssuer(keys, cluster));

@@ -2,7 +2,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unlessErrno } from '../../services/base/errno.ts';
 
-/** Keeps the cluster's directory, which contains keys, out of the git repository around it. */
+/** The `.gitignore` that keeps a local cluster's directory, which contains keys, out of the git repository around it. */
 const CONTENT = '# Written by feitian: this directory has keys and data of a cluster.\n*\n';
 
 export const IGNORE_FILE = '.gitignore';

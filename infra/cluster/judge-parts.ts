@@ -1,10 +1,10 @@
+/**
+ * Decides whether the four parts of a cluster (database, Nuwa, Temporal, disks) belong together, by comparing their storage marks: a storage id and a
+ * generation number, which each part keeps. A pure function of what was found at a start. Each part may have been lost, restored from an older copy,
+ * or taken from another cluster. Starting anyway would mix files, locks or jobs of two histories.
+ */
 import { markStatusOf, type StorageMark } from '../../services/pangu/core/storage-mark.ts';
 
-/**
- * Decides whether the database, Nuwa, Temporal and the disks of a cluster belong together, by comparing their storage marks (a storage id and a
- * generation number). A pure function of what was found at a start. Each part may have been lost, restored from an older copy, or taken from another
- * cluster. Starting anyway would mix files, locks or jobs of two histories.
- */
 export const PARTS = ['postgres', 'nuwa', 'temporal', 'disks'] as const;
 export type PartName = (typeof PARTS)[number];
 
@@ -13,18 +13,18 @@ export interface FoundDisk {
   node: string;
   path: string;
   mark: StorageMark | undefined;
-  /** Ids of some of its chunks, if it has chunks but no mark. */
+  /** Ids of some of its chunks, if it has chunks but no storage mark. */
   sample: readonly string[];
 }
 
 export interface FoundParts {
   database: {
     mark: StorageMark | undefined;
-    /** The last generation that each part confirmed. */
+    /** The last generation that each part confirmed to the database, by name: `nuwa`, `temporal` or `disk/<id>`. */
     confirmed: ReadonlyMap<string, { node: string | null; generation: number }>;
     /** Whether the database knows any chunks. */
     hasChunks: boolean;
-    /** How many chunks of all samples the database knows. */
+    /** How many chunks of all disks' samples the database knows. */
     knownOfSamples: number;
   };
   nuwa: StorageMark | undefined;

@@ -51,10 +51,7 @@ export interface ClusterHandle {
   refresh(): Promise<ClusterInfo>;
   /** This and all following methods can fail with NotRunning and LauncherHangs. */
   status(): Promise<ClusterStatus>;
-  /**
-   * Kills a process with SIGKILL; the launcher restarts it. Resolves when it is dead. @param of its node or instance @returns the pid it had, if
-   * it was running
-   */
+  /** Kills a process of a role with SIGKILL; the launcher restarts it. `of` is its node or instance. @returns its pid, if it was running */
   kill(role: string, of?: string): Promise<{ pid?: number }>;
   /** Resolves when the process is ready with a pid other than `pid`. */
   awaitRestart(role: string, of: string | undefined, pid: number): Promise<ProcessStatus>;
@@ -246,7 +243,7 @@ async function diedAtStart(dir: string, code: number | null): Promise<ClusterErr
   return startFailed({ kind: 'failed', step: 'launcher', reason: `it exited (${code ?? 'killed'})`, log, tail });
 }
 
-/** Upper bound for a launcher's shutdown: four stop tiers of ten seconds each, plus the final checks. */
+/** Upper bound for a launcher's shutdown: four groups of processes with ten seconds each, plus the final checks. */
 const STOP_MS_MAX = 60_000;
 
 /**

@@ -5,7 +5,7 @@ import { askControl } from './control.ts';
 import type { ClusterStatus, ProcessStatus } from './events.ts';
 import { layoutOf } from './layout.ts';
 
-/** Lets remedies find and kill the local cluster's processes. Kills go through the launcher, which alone knows that a pid was not reused. */
+/** Lets remedies (workflows that alerts start) find and kill local processes. Kills go through the launcher, which knows if a pid was reused. */
 export function launcherProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {
     if (dir === undefined) return undefined;

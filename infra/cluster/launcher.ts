@@ -1,6 +1,7 @@
 /**
  * The launcher: the background process behind `feitian up`. It starts a cluster, restarts processes that crash, and answers on the control socket. It
- * stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies.
+ * stops everything on request, on a signal, when the start fails, or when the process that it is attached to dies. `layout` has the cluster's paths,
+ * `shape` its resolved options, and the record (`launcher.json`) lists its processes for a later launcher.
  *
  *     starting ──► ready ──► stopping ──► gone
  *         └───────────────────►┘            a step failed, or the process that waits for the start is gone
@@ -57,11 +58,11 @@ const RENEW_MS = 60_000;
 /** How often to check the host certificate, which is valid for one day. Short, so that a host that was suspended for longer soon gets a new one. */
 const CERTIFICATE_CHECK_MS = 60_000;
 
-/** How often to write the storage's current generation into Temporal. */
+/** How often to write the storage mark (id and generation of Pangu's storage) into Temporal, so that a stale copy of it is recognised. */
 const MARK_MS = 60_000;
 
 const PROGRAM = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
-/** Differs between versions, and after each change of the sources; see bin/feitian.mjs. */
+/** The directory of the compiled program. It differs between versions, and after each change of the sources. */
 const BUILD = process.env.FEITIAN_BUILD;
 
 export type LaunchRequest = { dir: string } & ({ shape: ClusterShape } | /** Upgrade the cluster that runs there. */ { upgrade: true });
@@ -278,7 +279,7 @@ class Launcher {
     notifyParent({ kind: 'step', step: 'new key', ms: 0, detail: `${name}: its key ${revoked} was revoked` });
   }
 
-  /** Renews tokens, which last a month, and the certificate, which lasts a day. Processes reload them from their files. */
+  /** Repeats `work` until the cluster stops, and logs its failures as `event`. Processes reload renewed tokens and certificates from their files. */
   #keepRenewing(event: string, everyMs: number, work: () => Promise<void>): void {
     const renew = (): void => void work().catch((error) => this.#log.error({ error }, event));
     const timer = setInterval(renew, everyMs).unref();

@@ -19,9 +19,9 @@ export interface Layout {
   readonly nuwaFile: string;
   /** The ports of the other servers at the last start. */
   readonly portsFile: string;
-  /** Parts that the next start accepts, even if they do not match the others. */
+  /** Lists the parts (database, Nuwa, Temporal, disks) that the next start accepts, even if they do not belong to the others. */
   readonly acceptFile: string;
-  /** The path of this directory at the last start. */
+  /** Records the path of this directory at the last start, to detect that it was moved or copied. */
   readonly homeFile: string;
   /** Certificate and key of this host, in a cluster with TLS. */
   readonly machine: { readonly certificateFile: string; readonly keyFile: string };
@@ -33,7 +33,7 @@ export interface Layout {
   /** The administrator's password for SQL clients, and the access key that it belongs to. */
   readonly sqlPasswordFile: string;
   readonly sqlKeyFile: string;
-  /** Exists once these two access keys have been given their rights on tables. */
+  /** A marker file. Exists once these two access keys have been given their rights on OTS tables. */
   readonly tableRightsMark: string;
   /** Token for HTTP requests, used by Prometheus, Alertmanager and people. */
   readonly httpTokenFile: string;
@@ -88,7 +88,7 @@ const TEMPORARY_SUFFIX = /\.[0-9a-f]{8}$/;
 /** Each new ext4 file system has this directory. It belongs to the file system. */
 export const LOST_AND_FOUND = 'lost+found';
 
-/** Classifies the entries of a directory. `begun`: a cluster was started there; `others`: files that do not belong to a cluster. */
+/** Classifies the entries of a directory. `begun`: a cluster was started there; `own`: the cluster's files; `others`: all the rest. */
 export function classifyEntries(names: readonly string[]): { begun: boolean; own: string[]; others: string[] } {
   const isOwn = (name: string): boolean =>
     isClusterMarker(name) || name.startsWith('postgres.before-') || OWN_ENTRIES.has(name.replace(TEMPORARY_SUFFIX, ''));

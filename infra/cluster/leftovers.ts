@@ -1,9 +1,9 @@
 /**
  * Cleans up processes that a cluster left running when its launcher died, and checks after every stop that nothing is left.
  *
- * Processes are found in three ways, because each finds some that the others miss: the launcher's record of the processes it started; the pid
- * files of Tubo's containers and Dayu's services, which have their own process groups; and on Linux the environment, which shows all descendants
- * that kept the launch id, and everything that programs of jobs started, in any process group.
+ * Processes are found in three ways, because each finds some that the others miss: the launcher's record of the processes it started; the pid files
+ * of Tubo's containers and Dayu's services, which have their own process groups; and on Linux a marker variable in the environment (`killMarked`),
+ * which shows all descendants that kept the launcher's id, and everything that programs of jobs started, in any process group.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ export const GRACE_MS = 10_000;
 
 export const LAUNCH_ID_VARIABLE = 'FEITIAN_LAUNCH_ID';
 
-/** Stops the processes of a dead launcher, in the usual order. Errors: Leftovers. */
+/** Stops the processes of a dead launcher, lowest `stopTier` first. Errors: Leftovers. */
 export async function clearLeftovers(layout: Layout, record: LauncherRecord): Promise<void> {
   await endProcesses(record.processes);
   await killContainers(layout);

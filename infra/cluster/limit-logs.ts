@@ -54,7 +54,7 @@ export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX):
 /** Clearing a shorter log frees nothing, because the placeholder line takes one disk block too. */
 const BLOCK_BYTES = 4_096;
 
-/** Frees space on one node: removes attempt logs and rotated service logs that were last changed before `beforeMs`. @returns the bytes freed */
+/** Frees space in one Tubo's data directory: removes attempt logs and rotated service logs last changed before `beforeMs`. @returns bytes freed */
 export async function clearOldLogs(tubo: string, beforeMs: number): Promise<number> {
   const services = servicesDirectory(tubo);
   const serviceLogs = await filesIn((await namesIn(services)).map((application) => applicationPaths(services, application).logs));

@@ -31,7 +31,10 @@ const ADVICE: Record<PartName, Advice> = {
   },
 };
 
-/** Explains what was found, how to fix it, and what is lost by continuing without a fix. */
+/**
+ * The error of `feitian up` when the database, Nuwa, Temporal and the disks do not belong together: the findings, the fix, and the cost of ignoring
+ * it.
+ */
 export function mismatchMessage(mismatches: readonly PartMismatch[], layout: Layout): string {
   const parts = mismatches.map(({ part }) => part);
   return [

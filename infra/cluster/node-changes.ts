@@ -22,8 +22,8 @@ export interface NodeChangesOptions {
 }
 
 /**
- * Adds nodes to a running cluster and removes them, one at a time. The new list of nodes is stored first, so that the next launcher starts the
- * same nodes. The caller takes care of the data on the nodes.
+ * The launcher's handler for adding nodes to a running local cluster and removing them, one at a time. The new list of nodes is stored first, so that
+ * the next launcher starts the same nodes. The caller takes care of the data on the nodes.
  */
 export class NodeChanges {
   readonly #options: NodeChangesOptions;

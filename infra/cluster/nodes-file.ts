@@ -9,7 +9,7 @@ export function writeNodes(path: string, nodes: ClusterNodes): void {
   writePrivateFile(path, `${JSON.stringify(nodes, undefined, 2)}\n`);
 }
 
-/** Undefined if the cluster was never started. */
+/** Reads `nodes.json`, the list of a local cluster's nodes. Undefined if the cluster was never started. */
 export async function readNodes(path: string): Promise<ClusterNodes | undefined> {
   const text = await readFile(path, 'utf8').catch(() => undefined);
   return text === undefined ? undefined : nodesSchema.parse(JSON.parse(text));

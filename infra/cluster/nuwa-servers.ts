@@ -1,9 +1,9 @@
 /**
  * The Nuwa servers of a local cluster and their addresses.
  *
- * The members of a group and their addresses are part of the group's log (Ongaro, section 4.1). So they are chosen at the first `up`, stored in
- * the cluster's directory and kept. If another program uses the port of a server, the server moves to a new port and tells the group. That works
- * as long as most servers keep their addresses.
+ * The members of a Raft group and their addresses are part of its log (Ongaro, section 4.1). So they are chosen at the first `up`, stored in the
+ * cluster's directory and kept. If another program uses the port of a server, the server moves to a new port and tells the group. That works as long
+ * as most servers keep their addresses.
  */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
@@ -13,7 +13,6 @@ import { writePrivateFile } from './private-file.ts';
 const port = z.number().int().min(1).max(65_535);
 const serversSchema = z.array(z.object({ id: z.string(), port, zookeeperPort: port })).min(1);
 
-/** One server. Its ports are on 127.0.0.1. */
 export interface NuwaServer {
   /** Name of the server in the group. */
   id: string;

@@ -4,9 +4,9 @@ import { ClusterError } from '../errors.ts';
 import { SHOWN_ENDPOINTS } from '../settings.ts';
 import { PARTS, type PartName } from './judge-parts.ts';
 
-/** The options of a local cluster. The launcher gets them with all defaults filled in. */
 const port = z.number().int().min(1).max(65_535).optional();
 
+/** The options of a local cluster, as `feitian up` and tests give them. The launcher gets them with all defaults filled in. */
 export const clusterOptionsSchema = z.object({
   name: z
     .string()
@@ -53,7 +53,7 @@ export const clusterOptionsSchema = z.object({
   ecsBridge: z.boolean().default(false),
   /** Absolute paths of directories whose files jobs may use. @default none */
   sharedDirectories: z.array(z.string().regex(/^\/[^,]*$/, 'must be an absolute path without a comma')).default([]),
-  /** Parts to accept as they are, although they do not match the others. @default none */
+  /** Parts of the cluster's data (database, Nuwa, Temporal, disks) to accept although they do not match the others. @default none */
   accept: z.array(z.enum(PARTS)).default([]),
   /** Stop the cluster when the process that started it dies. */
   attached: z.boolean().default(false),

@@ -1,4 +1,4 @@
-/** Inputs of the pure functions that decide how each process of a local cluster is started. The launcher then starts them. */
+/** Pure functions that plan a local cluster: which processes it has, and the command and environment of each. The launcher starts them. */
 
 import type { RoleNeeds } from '../../services/roles/contract.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
@@ -34,10 +34,10 @@ export interface PlanInput {
   prometheus?: string;
 }
 
-/** The key in `ports` of the port for a role's clients. */
+/** The key in `PlanInput.ports` of the port at which a role serves external clients. */
 export const endpointPort = (role: RoleName): string => `${role}-endpoint`;
 
-/** Processes are stopped in this order, lowest first, so that each stops before the services that it uses. */
+/** Stop order, lowest first, so that each process stops before those that it uses. `watching` is monitoring, `engines` Postgres and Temporal. */
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
 
 /** One process of a cluster and its roles. */
@@ -144,11 +144,11 @@ function common({ entry }: PlanInput, name: string, roles: readonly RoleName[]) 
     command: entry.command,
     args: [...entry.args, 'run', ...roles],
     ready: 'message' as const,
-    // At SIGTERM, Tubo leaves its services running.
+    // At SIGTERM, Tubo leaves the deployed services running, so a full stop needs SIGINT.
     stopSignal: roles.includes('tubo') ? ('SIGINT' as const) : ('SIGTERM' as const),
     restartSignal: 'SIGTERM' as const,
     startsBeside: roles.length === 1 && roleOf(roles[0]!).endpoint?.tls === true,
-    // Roles of a process stop in reverse order of the list of roles, which has those that use others last.
+    // A shared process stops in the latest tier of its roles. Within it, roles stop in reverse list order: users first, then what they use.
     stopTier: Math.max(...roles.map((role) => STOP_TIERS[roleOf(role).stops])),
   };
 }

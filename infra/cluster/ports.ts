@@ -1,15 +1,15 @@
-import { createServer } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
-import { ClusterError } from '../errors.ts';
-
 /**
- * Chooses ports for servers, below the ephemeral range (from 32768 on Linux, 49152 on macOS). An ephemeral port could be taken by any outgoing
- * connection while its server restarts, and a client that connects to a closed port there may even connect to itself.
+ * Chooses ports for a local cluster's servers, below the ephemeral range (from 32768 on Linux, 49152 on macOS). An ephemeral port could be taken by
+ * any outgoing connection while its server restarts, and a client that connects to a closed port there may even connect to itself.
  *
  * Ports are allocated in blocks. A port is chosen seconds before its process listens on it, and is unused each time that process restarts. To reserve
  * it, each allocating process keeps the first port of its block open as long as it runs, and other Feitian processes skip that block. Instances of
  * services get ports below this range (services/dayu/agent/ports.ts).
  */
+import { createServer } from 'node:net';
+import { setTimeout as delay } from 'node:timers/promises';
+import { ClusterError } from '../errors.ts';
+
 const FIRST = 24_000;
 const LAST = 32_000;
 const BLOCK_PORTS = 48;

@@ -1,8 +1,8 @@
 /**
- * Decides where Postgres's data is stored: normally in the cluster's directory. If the launcher runs as root, Postgres runs as another user, because
- * it refuses to be root. If that user can't reach the directory, for example below /root, the data lives in a public directory while the cluster
- * runs, behind a symbolic link. When the cluster stops, the data is moved back, so the directory of a stopped cluster can be moved or copied as a
- * whole.
+ * Decides where a local cluster's Postgres stores its data: normally in `postgres` of the cluster's directory. If the launcher runs as root, Postgres
+ * runs as another user (`runAs`), because it refuses to be root. If that user can't reach the directory, for example below /root, the data lives in a
+ * public directory (one that other users can enter) while the cluster runs, behind a symbolic link. When the cluster stops, the data is moved back,
+ * so the directory of a stopped cluster can be moved or copied as a whole.
  *
  * The link remains after a crash, or if the public directory is on another file system. Then a file next to the data records its owner: the path and
  * the inode number of the cluster's directory. A moved directory keeps its inode number, a copy gets a new one. A copy of the directory gets a copy
@@ -68,7 +68,7 @@ export async function resolveDataDirectory(path: string, runAs: UserIds | undefi
   return target;
 }
 
-/** Moves new data to the path from `resolveDataDirectory`. A mount point's old contents are kept, like the old database of a restore. */
+/** Moves the new data directory `created` to the path from `resolveDataDirectory`. A mount point's old contents are kept, as in a restore. */
 export async function installData(made: string, path: string): Promise<void> {
   if (!(await isMountPoint(path))) return await rename(made, path);
   const copy = join(path, 'postgres.new');

@@ -1,3 +1,4 @@
+/** Creates, configures and waits for the Postgres of a local cluster, which stores its metadata. */
 import { chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -94,11 +95,7 @@ function explainInitdb(cause: Error): never {
   throw new ClusterError('NoPostgres', `${why}. Add a line for it to /etc/passwd, or set FEITIAN_DATABASE_URL.`, { cause });
 }
 
-/**
- * The command line of a server. Stop it with SIGINT, which disconnects clients; SIGTERM would wait for them.
- *
- * @param more settings that override ours, such as those for archiving
- */
+/** The command line of a server; `overrides` replace our settings. Stop it with SIGINT, which disconnects clients; SIGTERM would wait for them. */
 export function postgresCommand(
   { programs, dataDir }: PostgresHome,
   port: number,

@@ -1,3 +1,4 @@
+/** Spawns one process of a local cluster for the launcher, and follows its readiness and its exit. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -5,7 +6,6 @@ import { messageOf } from '../../services/base/errors.ts';
 import { isSameProcess, killProcessGroup, type ProcessIdentity, processStartTime, sendSignal } from '../../services/base/process.ts';
 import type { UserIds } from '../setup/postgres-user.ts';
 
-/** How the launcher runs one process of the cluster. */
 export interface ProcessSpec {
   role: string;
   node?: string;
@@ -38,7 +38,7 @@ export function processName(role: string, of: string | undefined): string {
 /** IPC messages from a role's process to the launcher; see cli/cluster/run-roles.ts. */
 export type ProcessMessage =
   | { kind: 'ready'; address?: string }
-  /** The process is only waiting for its predecessor to release the port. */
+  /** The process is only waiting for the one that it replaces to release the port. */
   | { kind: 'waiting' }
   /** The process was told to stop, and is draining its work. */
   | { kind: 'leaving' };

@@ -1,4 +1,4 @@
-/** Reads the logs of a local cluster's processes, merged by time. */
+/** For `feitian logs`: reads the logs of a local cluster's processes, merged by time. */
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';

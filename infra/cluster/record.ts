@@ -4,8 +4,8 @@ import type { ClusterShape } from './options.ts';
 import { writePrivateFile } from './private-file.ts';
 
 /**
- * The launcher's record of its processes, used by the next `up` or `down` if the launcher was killed. A pid and a start time together identify a
- * process uniquely. The record is written at every start of a process, before anything waits for it.
+ * `launcher.json`, the launcher's record of its processes, used by the next `up` or `down` if the launcher was killed. A pid and a start time
+ * together identify a process uniquely. The record is written at every start of a process, before anything waits for it.
  */
 const recordSchema = z.object({
   /** All descendants of this launcher have this id in their environment. */

@@ -1,4 +1,4 @@
-/** A process as registered in Nuwa, through its metrics endpoint. A process that has died or hangs disappears after 5 s. */
+/** Lists a cluster's processes from the entries that they register in Nuwa for their metrics. One that dies or hangs disappears after 5 s. */
 import { unless } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../services/nuwa/contract.ts';
@@ -19,7 +19,7 @@ export interface RegisteredProcess {
 
 const ADDRESS_PREFIX = 'at.';
 
-/** The attributes that become `addresses`. A port that the system chose is left out, because it changes with each start. */
+/** The attributes that a process registers for its `addresses`. A port that the system chose is left out: it changes with each start. */
 export function clientAddresses(roles: readonly string[], configs: readonly RoleConfig[]): Record<string, string> {
   const attributes: Record<string, string> = {};
   const add = (name: string, listen: string | undefined, hasTls = false): void => {

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { inParallel } from '../../services/base/in-parallel.ts';
 import { LOST_AND_FOUND } from './layout.ts';
 
-/** How many files of a directory are removed concurrently. */
 const CONCURRENCY = 16;
 
 /** Retries, because a process that was just killed can still have created a file. */

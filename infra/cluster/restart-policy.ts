@@ -8,7 +8,7 @@ import type { Random } from '../../services/base/random.ts';
 const RESTART: Required<Pick<BackoffOptions, 'firstMs' | 'maxMs'>> = { firstMs: 200, maxMs: 5_000 };
 const STABLE_MS = 10_000;
 
-/** @param upMs how long it was ready before it died; 0 if it never was */
+/** Returns the new count of consecutive failures and the restart delay. `upMs`: how long the process was ready before it died, or 0. */
 export function afterDeath(failures: number, upMs: number, random: Random): { failures: number; delayMs: number } {
   const counted = upMs >= STABLE_MS ? 1 : failures + 1;
   return { failures: counted, delayMs: backoffMs(counted, random, RESTART) };

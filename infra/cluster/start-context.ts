@@ -4,7 +4,7 @@ import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 import type { ProcessSpec } from './process-run.ts';
 
-/** The launcher's state and callbacks for starting a cluster. */
+/** What the launcher gives to each step of a local cluster's start. `layout` has the cluster's paths, and `shape` its resolved options. */
 export interface StartContext {
   layout: Layout;
   shape: ClusterShape;
@@ -17,7 +17,7 @@ export interface StartContext {
   step<T>(name: string, work: () => Promise<T>, detail?: (result: T) => string | undefined): Promise<T>;
   /** Reports that something optional is missing, and how to get it. */
   note(name: string, detail: string): void;
-  /** The cluster is running already, so its parts are known to belong together. */
+  /** The cluster is running already, so its database, Nuwa, Temporal and disks are known to belong together. */
   isRunning: boolean;
   /** Whether `start` replaces running processes. They then start one at a time, dependencies first. */
   upgrades: boolean;

@@ -1,12 +1,13 @@
 /**
- * The complete start of a cluster: what has to wait for what, and what can run in parallel.
+ * The launcher's start of a local cluster: what has to wait for what, and what can run in parallel.
  *
  *     postgres ──► tables ──► pangu-master, dayu-master, shennong, oss, ots   all roles except nuwa wait for nuwa;
  *     temporal ─────────────► fuxi-master, worker, ots                        these, dayu-master, shennong and tubo wait for temporal
  *     nuwa ─────────────────► tubo, pangu-chunk, zhongkui
  *     workflows compiled ───► worker
  *
- * Prometheus, Alertmanager and Grafana wait for nothing; they only need the addresses.
+ * Prometheus, Alertmanager and Grafana wait for nothing; they only need the addresses. Before other roles start, the "parts" (database, Nuwa,
+ * Temporal, disks) must prove to belong together, by their storage marks: the id and generation of the storage, which each part keeps.
  */
 
 import { existsSync } from 'node:fs';
@@ -80,14 +81,13 @@ const ENTRY = fileURLToPath(new URL('../bin/feitian.mjs', import.meta.url));
 /** Compiling normally takes seconds. */
 const COMPILE_MS_MAX = 5 * 60_000;
 
-/** The started cluster, with the functions that change it later. */
 export interface StartedCluster {
   info: Omit<ClusterInfo, 'processes'>;
   /** Starts all processes of an additional node. */
   startNode(node: ClusterNode): Promise<void>;
   /** Ports of a node's processes, whether they are running or not. */
   portsOf(node: string): number[];
-  /** Writes the storage's current generation into Temporal. Call this every minute. */
+  /** Writes the current storage mark into Temporal. Call this every minute. */
   markTemporal(): Promise<void>;
   /** Starts the archiver if the cluster's directory says that archiving is on. Absent if the cluster uses an external database. */
   startArchiver?: () => Promise<void>;
@@ -310,7 +310,7 @@ interface StartedTemporal {
   env: Environment;
   /** Address of the server's own metrics, for Prometheus; empty for an external server. */
   scrape: string;
-  /** Only for the cluster's own server. */
+  /** Read and write Temporal's storage mark. Only for the cluster's own server. */
   readMark?: () => Promise<StorageMark | undefined>;
   writeMark?: (mark: StorageMark) => Promise<void>;
 }

@@ -1,5 +1,5 @@
 /**
- * One supervised process of the cluster, which is restarted when it dies.
+ * One process of a local cluster, which the launcher restarts when it dies. A run is one life of it, from start to exit.
  *
  *     waiting ──► starting ──► ready ──► backing-off ──► starting …     it died, and is restarted
  *                    any of them ──► held ──► starting                  its node is "lost" until it is released
@@ -33,7 +33,7 @@ export class SupervisedProcess {
   readonly #onChange: () => void;
   readonly #waiters = new Set<() => void>();
   #wanted: 'up' | 'held' | 'down' = 'up';
-  /** The successor of the current run, if it has already been started. */
+  /** The successor of the current run, if it has already been started: with `startsBeside`, it starts before the current run exits. */
   #next: Promise<ProcessRun> | undefined;
   /** The run that was last told to stop. */
   #leaving: ProcessRun | undefined;

@@ -14,7 +14,7 @@ import { SupervisedProcess } from './supervised-process.ts';
 /** How often to check the log sizes. A process that writes 10 MB a second exceeds the limit by 300 MB. */
 const LOGS_MS = 30_000;
 
-/** All supervised processes of one cluster. Finds them by role and node, stops them in order, and keeps the cluster's logs below their limit. */
+/** The launcher's list of a cluster's processes. Finds them by role and node, stops them in order, and keeps their logs below the size limit. */
 export class Supervisor {
   readonly #processes: SupervisedProcess[] = [];
   readonly #log: Logger;
@@ -95,7 +95,7 @@ export class Supervisor {
     throw new ClusterError('UnknownNode', `this cluster has no node "${node}"; it has ${[...nodes].join(', ')}`);
   }
 
-  /** Processes for cluster.json: all except those of a held node. A process that is being restarted keeps its last pid until it has a new one. */
+  /** Processes for cluster.json: all except those of a node that is held down. One that is restarting keeps its last pid until it has a new one. */
   running(): ClusterInfo['processes'] {
     const up = this.#processes.filter(({ run, state }) => run && state !== 'held');
     return up.map(({ spec: { role, node, instance, log }, run }) => ({

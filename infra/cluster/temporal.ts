@@ -65,7 +65,7 @@ export async function temporalCommand(
 
 const CLI_TYPE = { KEYWORD: 'Keyword', INT: 'Int' } as const;
 
-/** A cluster keeps its first namespace, which has its jobs: a later TEMPORAL_NAMESPACE can be meant for another server. */
+/** Stores the first namespace in `file` and returns it ever after. It has the jobs; a later TEMPORAL_NAMESPACE can be meant for another server. */
 export function stableNamespace(file: string, wanted: string | undefined): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const namespace = wanted || 'default';
@@ -87,13 +87,12 @@ export async function awaitTemporal({ http }: TemporalPorts, namespace: string, 
   }
 }
 
-/** Key of the storage mark in the namespace's custom data. */
+/** Key of the storage mark in the namespace's custom data. The mark (id and generation) says which Pangu storage this history belongs to. */
 const MARK_KEY = 'feitian-storage';
 
 /** Retention of the histories of closed workflows. The development server's default is one day. */
 const RETENTION = `${30 * 86_400}s`;
 
-/** Reads the mark of the storage that the server's history belongs to (services/pangu/core/storage-mark.ts). */
 export async function readTemporalMark({ http }: Pick<TemporalPorts, 'http'>, namespace: string): Promise<StorageMark | undefined> {
   const reply = await fetch(`http://127.0.0.1:${http}/cluster/namespaces/${encodeURIComponent(namespace)}`);
   const { namespaceInfo } = (await reply.json()) as { namespaceInfo: { data?: Record<string, string> } };

@@ -9,7 +9,7 @@ import { ClusterError } from '../errors.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { commandIdentity } from './identity.ts';
 
-/** Reads `cluster.json`. */
+/** Reads `cluster.json` in a cluster's directory, with advice if it is damaged. */
 export async function clusterIn(dir: string): Promise<ClusterInfo> {
   try {
     return await readClusterInfo(dir);
@@ -50,7 +50,6 @@ export function withPangu<T>(dir: string, use: (pangu: PanguClient) => Promise<T
   return inCluster(dir, (member) => usePangu(member, use));
 }
 
-/** Opens a client of Pangu, runs `use`, and closes the client. */
 export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
   const { createPangu } = await import('../../services/pangu/client.ts');
   const pangu = createPangu({ cluster: cluster.name, kuafu, nuwa, log: silentLogger });
@@ -61,8 +60,8 @@ export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pa
   }
 }
 
-/** Wraps a command that needs a connection to the cluster. */
+/** Wraps the handler of a `feitian` command, so that it is called with an open connection to the cluster. */
 export const onCluster = answerOn<Membership>(({ dir }, use) => inCluster(dir, use));
 
-/** Wraps a command that needs a Pangu client. */
+/** Wraps the handler of a `feitian` command, so that it is called with a Pangu client. */
 export const onPangu = answerOn<PanguClient>(({ dir }, use) => withPangu(dir, use));

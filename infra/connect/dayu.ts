@@ -18,7 +18,7 @@ export function dayuMasterOf({ cluster, kuafu }: Membership): ServiceClient<type
   return kuafu.service(dayuMasterService, `nuwa://${cluster.name}/${DAYU_MASTER_SERVICE}/`);
 }
 
-/** Wraps a command that needs a client of Dayu's master. */
+/** Wraps the handler of a `feitian` command, so that it is called with a client of Dayu's master. */
 export const onDayu = answerOn<ServiceClient<typeof dayuMasterService>>(({ dir }, use) =>
   inCluster(dir, (member) => use(dayuMasterOf(member))),
 );
@@ -27,7 +27,7 @@ export function dayuAgentOf({ cluster, kuafu }: Membership, node: string): Servi
   return kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${node}`);
 }
 
-/** Limits how long a node that is down delays the command. */
+/** Timeout of a call to Dayu's agent, which runs the service instances on a node. Limits how long a node that is down delays the command. */
 export const AGENT_TIMEOUT_MS = 3_000;
 
 /** Instances of an application (or of all), as reported by the registered agents. `silent` lists the nodes that did not answer. */

@@ -1,4 +1,4 @@
-/** Collects the state of a Nuwa group. Each server reports its own status; the leader's view is used only for servers that do not answer. */
+/** Collects and formats the state of Nuwa's Raft group, for commands. Each server reports its own status; the leader's view fills the gaps. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import type { KuafuClient, ServiceClient } from '../../services/kuafu/contract.ts';

@@ -12,5 +12,5 @@ export const ossOf = ({ cluster, kuafu }: Pick<Membership, 'kuafu'> & { cluster:
 export const withOss = <T>(dir: string, use: (oss: Oss, cluster: string) => Promise<T>): Promise<T> =>
   inCluster(dir, (member) => use(ossOf(member), member.cluster.name));
 
-/** Wraps a command that needs the OSS admin service. */
+/** Wraps the handler of a `feitian` command, so that it is called with a client of the OSS admin service. */
 export const onOss = answerOn<Oss>(({ dir }, use) => withOss(dir, use));

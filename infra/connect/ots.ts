@@ -18,5 +18,5 @@ export function withOts<T>(dir: string, use: (ots: Ots, cluster: string) => Prom
   });
 }
 
-/** Wraps a command that needs an OTS client. */
+/** Wraps the handler of a `feitian` command, so that it is called with an OTS client. */
 export const onOts = answerOn<Ots>(({ dir }, use) => withOts(dir, use));

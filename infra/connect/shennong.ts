@@ -8,5 +8,5 @@ export type Shennong = ServiceClient<typeof shennongService>;
 export const shennongOf = ({ cluster, kuafu }: Membership): Shennong =>
   kuafu.service(shennongService, `nuwa://${cluster.name}/${SHENNONG_SERVICE}/`);
 
-/** Wraps a command that needs a Shennong client. */
+/** Wraps the handler of a `feitian` command, so that it is called with a Shennong client. */
 export const onShennong = answerOn<Shennong>(({ dir }, use) => inCluster(dir, (member) => use(shennongOf(member))));

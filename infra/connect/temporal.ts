@@ -42,5 +42,5 @@ export interface Temporal {
   cluster: ClusterInfo;
 }
 
-/** Wraps a command that needs a Temporal client. */
+/** Wraps the handler of a `feitian` command, so that it is called with a Temporal client. */
 export const onTemporal = answerOn<Temporal>(({ dir }, use) => withTemporal(dir, (client, cluster) => use({ client, cluster })));

@@ -21,7 +21,7 @@ export interface CountWordsOptions {
   picture: JobDisplay;
 }
 
-/** Submits the word count through a plain Temporal client, and watches it until it ends. */
+/** For the demo: submits the word count through a plain Temporal client, and shows its progress in `picture` until it ends. */
 export async function countWords({ client, signal, onStart, onProgress, picture }: CountWordsOptions): Promise<CountedWords> {
   const document = JSON.parse(await readFile(DOCUMENT, 'utf8'));
   const id = newJobId(document);

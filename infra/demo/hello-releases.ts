@@ -9,7 +9,10 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../examples/hello-service', import.meta.url));
 
-/** Makes a release of the example service: a copy of its directory with another version, with environment variables that make it work or fail, and with other settings of its role. */
+/**
+ * For the demo and tests: makes a release of the example service, from a copy of its directory with another version, with environment variables that
+ * make it work or fail, and with other settings of its role `web`.
+ */
 export async function releaseHello(
   to: { pangu: PanguClient; dayuMaster: ServiceClient<typeof dayuMasterService> },
   version: string,

@@ -16,6 +16,7 @@ export interface LoseNodeOptions {
   onLost: (node: string, progress: JobProgress) => void;
 }
 
+/** For `npm run demo -- --kill-node`: kills a node while the word count runs, to show that the job survives. */
 export function loseNodeInMidJob({ fuxiMaster, hold, onLost }: LoseNodeOptions): NodeLoser {
   let losing: Promise<string> | undefined;
   const lose = async (progress: JobProgress): Promise<string> => {

@@ -13,6 +13,7 @@ export interface PutTexts {
 /** Cuts 100 MB into about 25 chunks, so that the job has enough instances to show progress and to lose some. */
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
+/** Copies the input files of the demo's word count to a directory in Pangu, and counts their words on the way. */
 export async function putTexts(pangu: PanguClient, directory: string, texts: Texts, signal: AbortSignal): Promise<PutTexts> {
   const tally = new WordTally();
   const put: PutTexts = { files: 0, bytes: 0, words: 0 };

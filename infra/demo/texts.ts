@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { access, constants, readdir, readFile, stat } from 'node:fs/promises';
 import { basename, extname } from 'node:path';
 
-/** The files to copy, one after the other. Each is read while it is copied. */
+/** The input of the demo's word count: the files to copy to Pangu, one after the other. Each is read while it is copied. */
 export interface Texts {
   /** Total size, for a progress bar. */
   bytes: number;

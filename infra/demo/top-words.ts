@@ -13,7 +13,7 @@ export interface Counted {
 const NEWLINE = 0x0a;
 const TAB = 0x09;
 
-/** Reads the job's output from Pangu: lines of `word\tcount`. */
+/** Reads the output of the demo's word count from Pangu, lines of `word\tcount`, and keeps the `topCount` most frequent words. */
 export async function readCounts(pangu: PanguClient, directory: string, most: number): Promise<Counted> {
   const counted: Counted = { words: 0, distinct: 0, top: [], files: 0, bytes: 0 };
   for await (const { path, size } of pangu.readdir(directory)) {

@@ -36,7 +36,7 @@ export interface TourContext {
 
 const APPLICATION = 'hello';
 const NODES_MAX = 3;
-/** Shorter than for a real service, to keep the tour short. */
+/** The rollout's health gate. Its times are shorter than for a real service, to keep the tour short. */
 const GATE = { healthyWithinMs: 20_000, bakeMs: 1_500 };
 
 /** Web UI addresses to open after the tour, by title. */

@@ -1,4 +1,4 @@
-/** Does nothing, to measure the overhead of an instance. */
+/** A job program that does nothing, to measure the overhead of an instance. */
 import type { SourceProgram } from 'feitian/sdk';
 
 export const noop: SourceProgram = { run() {} };

@@ -1,4 +1,4 @@
-/** Turns a source of any format into a raw disk, and stores that as an image. */
+/** For `feitian ecs image`: turns a source of any format into a raw disk, and stores that in Pangu as an image for ECS guests. */
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode, unless } from '../../services/base/errors.ts';
@@ -38,7 +38,7 @@ export async function addDebian(pangu: PanguClient, name: string, options: Debia
   return inWorkspace(async (workspace) => store(pangu, name, await buildDebian(options, workspace), workspace));
 }
 
-/** True for the disks and snapshots of guests, and for other images. */
+/** True for a random-access file with the layout of a guest's disk: the disks and snapshots of guests, and other images. */
 async function canBeCloned(pangu: PanguClient, path: string): Promise<boolean> {
   const { kind, chunkBytes, size } = await pangu.stat(path);
   if (kind !== 'random' || chunkBytes !== DISK_CHUNK_BYTES || size % MIB !== 0 || size > DISK_BYTES_MAX) return false;

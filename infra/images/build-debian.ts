@@ -1,4 +1,4 @@
-/** Builds one Debian disk that boots as a virtual machine, and whose partition runs as a container. Nothing is mounted for the disk. */
+/** Builds a Debian image for ECS: one disk that boots as a virtual machine, and whose partition runs as a container. The disk is never mounted. */
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { shellWords } from '../../services/base/shell-words.ts';

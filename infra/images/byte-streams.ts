@@ -25,7 +25,7 @@ export async function peek(bytes: Bytes, count: number): Promise<{ head: Buffer;
   return { head: ahead.subarray(0, count), all: all() };
 }
 
-/** Pipes `bytes` through the decompression program, which `signal` kills. Errors: BadImage, ProgramMissing, and those of `bytes`. */
+/** Pipes a compressed disk image through its decompression program, which `signal` kills. Errors: BadImage, ProgramMissing, those of `bytes`. */
 export async function* decompress(compression: Compression, bytes: Bytes, signal: AbortSignal): Bytes {
   requirePrograms('read this image', [compression]);
   // By default, zstd refuses the large windows with which disks are often compressed.

@@ -1,4 +1,4 @@
-/** Packages and setup scripts of the Debian image. The scripts run inside the new system. */
+/** Packages and setup scripts of the Debian image for ECS guests. The scripts run inside the new system. */
 import { ROOT_LABEL } from './make-ext4.ts';
 
 export const SYSTEM_PACKAGES = [

@@ -1,4 +1,4 @@
-/** The format of a file is detected from its magic bytes, never from its name. */
+/** Detects the format of a disk image for ECS from its magic bytes, never from its name. */
 import { EcsError } from '../../services/ecs/contract.ts';
 import { beginsLikeDisk } from '../../services/ecs/core/disk-layout.ts';
 

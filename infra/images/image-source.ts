@@ -1,4 +1,4 @@
-/** Clients of the cluster's stores from which an image can be read. */
+/** Opens the source of a new ECS disk image: a local file, a URL, a Pangu file or an OSS object. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -26,7 +26,6 @@ export interface Source {
 
 export const isInPangu = (source: string): boolean => source.startsWith('pangu://');
 
-/** `signal` closes the source. */
 export async function openSource({ pangu, objects }: Stores, source: string, signal: AbortSignal): Promise<Source> {
   if (/^https?:\/\//i.test(source)) return openUrl(source, signal);
   if (isInPangu(source)) return openPanguFile(pangu, source, signal);

@@ -1,4 +1,4 @@
-/** Makes a small ext4 file system from a directory, without mounting. A guest grows it to the size of its disk. */
+/** Makes a small ext4 file system for an ECS image from a directory, without mounting. A guest grows it to the size of its disk. */
 import { lstatSync, readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The Debian package of each program that makes or converts images. */
+/** Finds and runs the external programs that make or convert disk images for ECS. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants } from 'node:fs';
@@ -84,7 +84,7 @@ export async function run(program: string, args: readonly string[], { signal, en
     try {
       process.kill(-child.pid!, 'SIGINT');
     } catch {
-      // It has just ended.
+      // The program has just ended.
     }
   };
   signal?.addEventListener('abort', stop);

@@ -1,4 +1,4 @@
-/** The child process of tar-to-ext4.ts. It runs as root or under fakeroot. */
+/** The child process of tar-to-ext4.ts: unpacks a root file system, checks it, and writes it as ext4. It runs as root or under fakeroot. */
 import { lstat, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { hasErrno } from '../../services/base/errno.ts';
