@@ -126,8 +126,8 @@ export class LongWork<Phase extends string> {
   }
 
   /**
-   * Runs one step. `count` gets its result, even if it was cancelled. @returns undefined if a pause or a new rate cancelled it before it began; the
-   * caller should then run it again
+   * Runs one step. `onResult` gets its result, even if it was cancelled. @returns undefined if a pause or a new rate cancelled it before it began;
+   * the caller should then run it again
    */
   async step<T>(run: () => Promise<T>, count: (done: T) => void): Promise<T | undefined> {
     const scope = new CancellationScope();
@@ -158,7 +158,7 @@ export class LongWork<Phase extends string> {
     }
   }
 
-  /** Runs other long work as a child that follows this one's pauses and rate. `seen` gets the child's progress after each step. */
+  /** Runs other long work as a child that follows this one's pauses and rate. `onProgress` gets the child's progress after each step. */
   async child<Progress>(
     type: string,
     options: ChildWorkflowOptions & { args: [unknown] },
@@ -174,7 +174,7 @@ export class LongWork<Phase extends string> {
     const child = await startChild(type, { ...options, parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL });
     this.#child = child;
     try {
-      // The pace may have changed while the child was being started.
+      // The pause state or the rate may have changed while the child was being started.
       if (this.#state.paused || this.#state.rate !== rate) this.#signalChild();
       await child.result();
     } finally {

@@ -1,9 +1,12 @@
-/** Drives long-running work that a service does in steps, each resuming from the previous step's cursor. */
+/**
+ * The workflow loop for long work that a service does in steps, such as emptying a bucket or exporting a table. Each step is one activity that
+ * processes objects (or items) for a few seconds, from the previous step's cursor.
+ */
 import { ActivityCancellationType, allHandlersFinished, condition, continueAsNew, sleep, workflowInfo } from '@temporalio/workflow';
 import type { SteppedState, WorkStep } from '../services/base/stepped-state.ts';
 import type { LongWork } from './long-work.ts';
 
-/** A cancelled step returns what it has done before it ends, so wait for it. */
+/** Activity options for steps. A cancelled step returns what it has done before it ends, so wait for it. */
 export const STEP_OPTIONS = {
   startToCloseTimeout: '1 day',
   heartbeatTimeout: '15 seconds',
@@ -14,18 +17,18 @@ export const STEP_OPTIONS = {
 /** The first steps are short, so that progress is visible soon. */
 const FIRST_STEPS = 5;
 const [FIRST_MS, STEP_MS] = [2_000, 15_000];
-/** Backoff after a step that was blocked by an obstacle. It doubles with each consecutive one. */
+/** Backoff after a step that reports an `obstacle`: a reason why the work has to wait. It doubles with each consecutive one. */
 const [WAIT_MS, WAIT_MS_MAX] = [2_000, 30_000];
 
 export interface Steps {
   /** Whether an earlier run has begun the work. */
   isContinued: boolean;
   step(summary: string, request: { stepMs: number; cursor?: string; objectsPerSecond?: number }): Promise<WorkStep>;
-  /** The argument for continue-as-new, when the history has grown long. */
+  /** The workflow's input for continue-as-new, when the history has grown long. */
   nextDocument(): object;
 }
 
-/** Runs steps until the work is done. */
+/** Runs steps until the work is done. `work` handles pauses and shows progress (`record`); `state.stepped` adds a step's result to the totals. */
 export async function runSteps(long: LongWork<SteppedState['phase']>, state: SteppedState, steps: Steps): Promise<void> {
   let waitMs = WAIT_MS;
   for (let count = 1; ; count++) {

@@ -3,7 +3,7 @@ import { tryOr } from '../base/errors.ts';
 import type { NuwaNode } from '../nuwa/contract.ts';
 import { groupSettingsSchema } from './groups-contract.ts';
 
-/** A collection of operator settings in Nuwa: one child node per name, with its value as JSON. */
+/** A collection of FuxiMaster's settings in Nuwa: a directory with one entry (a Nuwa node) per name, whose value is JSON. */
 export class StoredSettings<T> {
   readonly path: string;
   readonly #schema: z.ZodType<T>;

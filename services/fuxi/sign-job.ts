@@ -5,8 +5,8 @@ import type { Job } from './core/job.ts';
 import { submissionText } from './core/submission.ts';
 
 /**
- * Represents a job as a challenge, so that its signature is made and checked by the same code as proofs to servers. A server can't obtain a job signature by
- * sending such a challenge: callers take the binding from their own end of the connection, and it never has this value.
+ * A job is signed as if it were an authentication challenge, so that the same code makes and checks both. A server can't obtain a job signature by
+ * sending such a challenge: callers take the channel binding from their own end of the connection, and it never has this value.
  */
 const BINDING = createHash('sha256').update('feitian job 1').digest();
 

@@ -19,7 +19,7 @@ export interface TaskQuery {
     files: { path: string; size: number; version?: string }[];
     reading: TableReading;
   }[];
-  /** Target number of input bytes per instance. */
+  /** Target number of input bytes per instance, if the query is cut into stages. */
   partBytes: number;
 }
 

@@ -38,8 +38,8 @@ export interface RunRoleOptions {
 }
 
 /**
- * Runs a role: joins the cluster, lets `prepare` open what the role needs, serves calls, and registers. Stopping, or a failure during the start,
- * undoes these steps in reverse order.
+ * Runs a role: joins the cluster, lets `prepare` open what the role needs, serves calls, and registers in Nuwa. Stopping, or a failure during the
+ * start, undoes these steps in reverse order.
  */
 export async function runRole<More extends object = object>(
   config: RoleConfig,

@@ -60,7 +60,7 @@ export interface RoleConfig {
   identity?: ProcessIdentity;
   /** The configuration from which `guard` and `identity` are created. Absent if the process was started without security. */
   security?: SecurityConfig;
-  /** Address of this process's metrics endpoint, `host:port`; port 0 chooses a free one. It is served by the code that starts the roles, not by the role. */
+  /** `host:port` of this process's metrics endpoint; port 0 chooses a free one. The code that starts the roles serves it, not the role. */
   metrics?: string;
   /** The listener for clients outside the cluster. */
   endpoint?: EndpointAddress;
@@ -68,7 +68,7 @@ export interface RoleConfig {
   settings?: Readonly<Record<string, unknown>>;
   /** Called when the role is ready but its port is still held by the process it replaces. If unset, a port in use fails the start. */
   onPortTaken?: () => void;
-  /** File with the token that HTTP clients must send, for `/metrics` and for Shennong's `/sd`, `/alerts` and `/events`. @default no token is required */
+  /** File with the token that HTTP clients must send, for `/metrics` and Shennong's `/sd`, `/alerts` and `/events`. @default none is required */
   httpTokenFile?: string;
   /** Whether jobs must be signed by their submitter, and may only use files that the submitter may access. @default false */
   requireSubmitter?: boolean;

@@ -1,4 +1,7 @@
-/** Schemas for long-running work that a role does in steps for a workflow. base/stepped-state.ts describes the fields. */
+/**
+ * Schemas for long work that a service does in steps, such as emptying a bucket: a step's result, and the progress that a workflow carries across
+ * continue-as-new. `cursor` is where the next step resumes, and `obstacle` why the work has to wait.
+ */
 import { z } from 'zod';
 
 export const workStepSchema = z.object({

@@ -1,4 +1,4 @@
-/** Runs one job for many dates, in their order and a few at a time. A job that fails does not stop the others, but the backfill fails at its end. */
+/** A backfill runs one job for many dates, in order and a few at a time. A failed job doesn't stop the others, but fails the backfill at its end. */
 import {
   ApplicationFailure,
   CancellationScope,
@@ -42,7 +42,7 @@ export async function fuxiBackfill(document: unknown): Promise<BackfillProgress>
       show();
       await executeChild('fuxiJob', {
         workflowId,
-        // Drop `due`: a deadline makes no sense for a past date.
+        // Drop the deadline (`due`), which makes no sense for a past date.
         args: [{ ...job, date, due: undefined }],
         memo: workflowInfo().memo ?? {},
         parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,

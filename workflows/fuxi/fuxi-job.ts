@@ -28,7 +28,7 @@ import { TaskMasters } from './task-masters.ts';
 /** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
 const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
 
-/** @param controls the pause and priority settings that carry over when the job restarts itself (continue-as-new) */
+/** @param given the job document @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
   beginCountingJob();
   const { document, problems, notes, repeats } = await startOf(given, controls !== undefined);
@@ -44,7 +44,7 @@ export async function fuxiJob(given: unknown, controls?: JobControls): Promise<J
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (repeats === undefined) return runJob(run, masters);
-  // Another run has the same date, so this one ends without work and without a record.
+  // The schedule started another run for the same local time, so this one ends without work and without a record in Shennong.
   run.state.startNotes = [`the clocks have gone back, and ${repeats} is the run for this time, so this run does nothing`];
   run.enter('done');
   return { outputs: [], tasks: {} };
@@ -69,7 +69,7 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.priority, value: priority },
     { key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'planning' },
   ]);
-  // Each patch marker adds two events, so the newest patch implies the earlier ones.
+  // Flags that let older histories replay (see `JobRun`). Each patch marker adds two events, so the newest patch implies the earlier ones.
   run.reportsLess = patched('fewer-reports');
   run.turns = run.reportsLess || patched('steps-take-turns') ? new Turns() : undefined;
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');
@@ -116,7 +116,7 @@ async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> 
   return run.state.result();
 }
 
-/** Plans the job, and plans again after a reset. The history of a reset run can contain the plans of several earlier runs. */
+/** Plans the job, and plans again if a user has reset the workflow in Temporal. Its history can then contain the plans of several earlier runs. */
 async function planForThisRun(run: JobRun): Promise<PlannedJob> {
   const { runId } = workflowInfo();
   for (let resets = 0; ; resets++) {
@@ -138,7 +138,7 @@ function plan(run: JobRun): Promise<PlannedJob> {
 function publish(run: JobRun, publications: ReturnType<JobState['publications']>): Promise<unknown> {
   const { runId } = workflowInfo();
   const summary = `publish ${publications.map(({ directory }) => directory).join(', ')}`;
-  // Never a short step: if the job is cancelled meanwhile, Temporal may drop the result of a short step, and a published job would end as cancelled.
+  // Never a local activity: if the job is cancelled meanwhile, Temporal may drop its result, and a published job would end as cancelled.
   const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');
   // Publishing can't be cancelled, because the output may already be visible.
   return CancellationScope.nonCancellable(() =>

@@ -1,4 +1,4 @@
-/** The TaskMaster of a large task, or of one shard, as a child workflow that keeps the job's history short. Small tasks run in the job. */
+/** A child workflow that runs the TaskMaster of a large task, or of one shard (part) of it, to keep the job's history short. */
 
 import { getExternalWorkflowHandle, setCurrentDetails, setHandler, workflowInfo } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';

@@ -1,4 +1,4 @@
-/** The end of a job: its failure, its restart with corrected types, and the clean-up. */
+/** How the workflow `fuxiJob` ends: its failure, its restart if column types of its input were inferred wrongly, and the clean-up. */
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
 import { withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
 import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
@@ -26,7 +26,7 @@ export function correctedDocument(run: JobRun, error: unknown): unknown {
   return task === undefined ? undefined : withTypesOf(run.document, task, rootCauseOf(error).message);
 }
 
-/** Records the outcome and deletes the job's private files. @param again the job is about to restart itself, so it does not count as failed */
+/** Records the outcome and deletes the job's private files. @param willRestart the job restarts itself, so it does not count as failed */
 export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, again: boolean): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
   if (!again) count('jobs', 1, { outcome });

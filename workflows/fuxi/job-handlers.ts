@@ -20,7 +20,7 @@ import {
 } from './messages.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-/** Sets the handlers of a job's queries, signals and updates. */
+/** Sets the handlers of a job's queries, signals and updates. `masters.inJob` are the TaskMasters that run in the job's own workflow. */
 export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(progressQuery, () => run.state.progress(), { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => run.state.plan ?? null, { description: DESCRIPTIONS.plan });

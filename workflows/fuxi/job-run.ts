@@ -24,7 +24,7 @@ export class JobRun {
   planned: PlannedJob | undefined;
   /** Queue of the shuffle outputs that readers have reported as lost. */
   readonly lostOutputs: Omit<ShuffleLostSignal, 'reader'>[] = [];
-  /** Number of times that lost outputs were reproduced, including by the run that this one retries. */
+  /** Number of times that instances were rerun because their output was lost, including by the run that this one retries. */
   repairs = 0;
   /** Start of the job's `timeout`, which excludes the wait for other jobs. */
   begunAtMs = workflowInfo().startTime.getTime();
@@ -36,7 +36,8 @@ export class JobRun {
   childSuffix = '';
   /** Whether the TaskMasters run inside this workflow instead of as children. */
   hasTasksInJob = false;
-  // The next four come from patch markers, and stay unset in runs that an older version started. See short-steps.ts.
+  // Patch flags, unset in runs that an older version started. In order: quick steps are local activities; no timer starts during one; fewer progress
+  // updates are written; local activities run one at a time. See short-steps.ts.
   shortSteps = false;
   timersWait = false;
   reportsLess = false;

@@ -1,4 +1,4 @@
-/** Determines a job's date before its document is parsed. It depends on the starter: a user, or a schedule of Feitian or a Temporal client. */
+/** Determines a job's date (the local time that it runs for) before its document is parsed, and checks how it was started: by hand or on a schedule. */
 import { defineSearchAttributeKey } from '@temporalio/common';
 import { patched, upsertMemo, workflowInfo } from '@temporalio/workflow';
 import type { Problem } from '../../services/base/problems.ts';

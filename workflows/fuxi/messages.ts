@@ -74,7 +74,7 @@ export interface ShuffleLostSignal {
   /** The task whose outputs are lost. */
   task: string;
   instances: number[];
-  /** The number of repairs that the reader knows of. Outputs that were repaired later are no longer lost. */
+  /** The number of repairs (reruns of lost outputs) that the reading task knows of. Outputs that were repaired later are no longer lost. */
   generation: number;
   reader: string;
 }

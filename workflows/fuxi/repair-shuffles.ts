@@ -6,8 +6,8 @@ import type { JobRun } from './job-run.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
- * When shuffle outputs of a finished task are lost, only those instances run again. Their readers wait and then continue. Runs until it is cancelled
- * or a repair fails. @param repairing receives the latest repair of each task
+ * Repairs lost shuffle outputs of finished tasks: only those instances run again, while the tasks that read them wait. Runs until it is cancelled or
+ * a repair fails. `generation` is the number of repairs that the reader knew of. @param repairing gets each task's latest repair
  */
 export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
   let failure: unknown;

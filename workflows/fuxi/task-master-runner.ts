@@ -1,7 +1,7 @@
 /**
- * Runs the instances of one task (or of one shard of it) in containers that FuxiMaster grants. The pure class `TaskMaster` in services/fuxi/core makes the
- * decisions, and this class carries them out: one activity per batch on the task queue of the node's Tubo, and an `exchange` activity when it needs other
- * containers. It is part of a job, or of a child workflow (see fuxi-task.ts).
+ * Runs the instances of one task (or of one shard, a part of it) in containers that FuxiMaster grants. The pure class `TaskMaster` decides, and this
+ * class acts: one activity per batch of attempts on the task queue of the node's Tubo, and an `exchange` activity, which tells FuxiMaster what the
+ * task wants and holds. It runs in the job's workflow, or in a child workflow (fuxi-task.ts).
  */
 import {
   ActivityCancellationType,
@@ -45,18 +45,18 @@ export interface TaskMasterRunnerInput {
   shard: number;
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
-  /** Instance numbers, with their facts in parallel arrays to keep the payload small. If `facts` is set, that file has the arrays. */
+  /** Instance numbers, with input sizes and preferred nodes in parallel arrays to keep the payload small. `facts`: a file with these arrays. */
   instances: InstanceFacts & { indexes: number[]; facts?: string };
   firstAttempt: number;
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
   paused: boolean;
-  /** See short-steps.ts. Not set by jobs that an older version started. */
+  /** Run quick steps as local activities (short-steps.ts). Not set by jobs that an older version started. */
   shortSteps?: boolean;
   /** Start no timer while an exchange is a local activity: see short-steps.ts. Not set by jobs that an older version started. */
   timersWait?: boolean;
-  /** See `Turns` in short-steps.ts. Not set by jobs that an older version started. */
+  /** Run local activities one at a time. Not set by jobs that an older version started. */
   stepsTakeTurns?: boolean;
 }
 

@@ -31,7 +31,7 @@ export class TaskMasters {
   count = 0;
   /** TaskMasters that are part of this workflow, by name. */
   readonly inJob = new Map<string, TaskMasterRunner>();
-  /** The exchanges that release containers. The job waits for them before it ends. */
+  /** Pending exchanges (messages to FuxiMaster about wanted and held containers) that release containers. The job waits for them before it ends. */
   readonly givingBack: Promise<void>[] = [];
   /** In-job TaskMasters that have ended. Each exchange lists them all, since an earlier exchange may have been cancelled. */
   readonly #ended: string[] = [];
@@ -41,7 +41,7 @@ export class TaskMasters {
     this.#run = run;
   }
 
-  /** Runs some instances of a task in one TaskMaster. */
+  /** Runs some instances of a task in one TaskMaster. `shard` is the number of this part of the task, and `suffix` makes its name unique. */
   async runInstances(
     task: Task,
     indexes: number[],

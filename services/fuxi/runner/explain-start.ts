@@ -1,4 +1,4 @@
-/** Explains why a command could not be started. The system reports "no such file" both for a missing script and for a missing interpreter. */
+/** Explains why a task's command did not start. The system says "no such file" both for a missing script and for a missing interpreter. */
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { FuxiError } from '../contract.ts';

@@ -36,7 +36,7 @@ function sourceLocationOf(error: unknown): string {
   return location ? ` (${location[1]}:${location[2]})` : '';
 }
 
-/** The message is `summary: last line`, followed by the whole tail if it has more than one line. */
+/** Builds a failure from `tail`, the end of a program's stderr. The message is `summary: last line`, then the whole tail if it is longer. */
 export function withStandardError(code: FuxiCode, summary: string, tail: string, details: Record<string, unknown> = {}): FuxiError {
   const text = tail.trimEnd();
   const lines = text.split('\n');

@@ -1,4 +1,4 @@
-/** Locates the part of a source instance's output file that one reader needs: a partition, or a range of keys. */
+/** Locates the part of an upstream instance's shuffle file that one reader needs: a partition, or a key range. A run is a sorted record list. */
 import type { FileStat, PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { KeyRange } from '../core/key-ranges.ts';

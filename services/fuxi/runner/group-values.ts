@@ -2,7 +2,7 @@ import { FuxiError } from '../contract.ts';
 import type { Groups } from '../core/groups.ts';
 import type { Values } from '../sdk.d.ts';
 
-/** The values of the current key, as a program sees them. */
+/** The `values` argument of a user's `reduce` or `combine` function: an iterator over the values of the current key. */
 export class GroupValues implements Values, Iterator<Buffer> {
   #open: Groups | undefined;
 

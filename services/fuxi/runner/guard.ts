@@ -1,10 +1,10 @@
-/** Ends a runner's process group as a whole, at the latest when Tubo ends. */
+/** Ensures that a runner (the process of a container) and all processes in its group end, at the latest when Tubo ends. */
 import { spawn } from 'node:child_process';
 
 /** File descriptor of a pipe whose other end only Tubo holds. */
 export const GUARD_FD = 4;
 
-/** The pids of this process and its helpers: the guard shell and the starter. */
+/** The pids of this process and its helpers: the guard shell, and the fork server that starts commands (starter.ts). */
 export const ownPids = new Set([process.pid]);
 
 /** Starts a shell that waits until the pipe closes, which happens when Tubo dies. The shell then kills this process group, including itself. */

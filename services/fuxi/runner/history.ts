@@ -3,17 +3,19 @@ import { GroupValues } from './group-values.ts';
 import { CutRecord } from './run-module.ts';
 import { forgetEarlierBytes, watchGlobals } from './shared-globals.ts';
 
-/** Thrown before any of the program has run if this runner must not run the attempt. Tubo then gives it to a new runner. */
+/** Thrown before any of the program has run, if this runner process must not run the attempt. Tubo then gives it to a new runner. */
 export class NeedsNewRunner extends Error {}
 
-/** Tracks what a runner process has run, which determines whether it can be reused for another task. See plain-module.ts. */
+/**
+ * Tracks what a runner (the process of a container) has run, to decide whether another task may reuse it. A user's JavaScript module needs its own
+ * runner, unless it is *plain*: it imports nothing and uses only built-in globals, which must stay unchanged.
+ */
 export class RunnerHistory {
   /** Whether the runner has run another task before the current one. */
   isUsed = false;
   /** Whether the runner must not be reused after the current task. */
   isSpent = false;
   #hasBegun = false;
-  /** Set once the runner has loaded a plain module. */
   #areGlobalsUnchanged: (() => boolean) | undefined;
 
   /** Errors: NeedsNewRunner. */

@@ -2,7 +2,7 @@ import type { Challenge, Credentials, Identity } from '../../kuafu/guard-contrac
 import { identityOf, parsePrivateKey } from '../../zhongkui/client.ts';
 import type { AttemptIdentity } from './messages.ts';
 
-/** The identity of the attempt that is running. Connections stay open between attempts, and present the new identity before the next call. */
+/** The key and token with which a runner calls Pangu: those of the running attempt. Open connections present a new one before their next call. */
 export class RunnerIdentity implements Identity {
   version = 0;
   #now: Identity | undefined;

@@ -3,8 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
- * Records the files of a container before its first attempt, so that each attempt starts with the same ones. The checks are synchronous, because
- * asynchronous I/O would take longer than a short attempt.
+ * Records the files in a container's working directory before its first attempt, so that each attempt starts with the same ones. The checks are
+ * synchronous, because asynchronous I/O would take longer than a short attempt.
  */
 export class InitialFiles {
   readonly #work: string;

@@ -1,6 +1,7 @@
 /**
- * Fetches the part of one instance from the winning attempts of all source tasks, and merges it. All runs are fetched first, into memory up to the memory share
- * and then onto the local disk. So the program never waits for the network between two values, and lost inputs are found before it starts.
+ * The read side of a shuffle: fetches this instance's run (its share of the records, sorted by key) from the output of every upstream instance, and
+ * merges the runs. All are fetched first, into memory up to `memoryBytes` and then onto the local disk. So the program never waits for the network
+ * between two values, and lost inputs are found before it starts.
  */
 
 import type { Cursor } from '../../datasets/core/cursor.ts';

@@ -1,4 +1,4 @@
-/** Loads a module program once for each task in a container. So the module's state is shared by the attempts of that task which run there. */
+/** Loads a user's JavaScript or TypeScript module, once per task and container. So the task's attempts in that container share its state. */
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../base/errors.ts';
 import { FuxiError, type TaskInput } from '../contract.ts';
@@ -45,11 +45,11 @@ export async function loadModule(
   const wanted = REQUIRED_FUNCTION[input];
   if (typeof (program as Record<string, unknown>)[wanted] !== 'function')
     throw new FuxiError('ProgramNotFound', `${module} has no function "${wanted}", which a task with ${INPUTS[input]} needs`);
-  // A plain module can't start asynchronous work, so it is spared the cost of tracking.
+  // A plain module (one without imports or I/O) can't start asynchronous work, so it is spared the cost of tracking.
   return plain ? (program as Partial<ModuleProgram>) : tracked(program as LoadedProgram);
 }
 
-/** The functions are looked up at each call, because `setup` may replace them. */
+/** Wraps a program to track the asynchronous work that it starts. Its functions are looked up at each call, because `setup` may replace them. */
 function tracked(program: LoadedProgram): LoadedProgram {
   return {
     ...(program.combine ? { combine: program.combine } : {}),

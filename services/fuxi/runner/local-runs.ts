@@ -1,7 +1,7 @@
 /**
- * Runs on the container's local disk: spills of a map, and inputs of a reduce that do not fit in memory. Each file is unlinked right after it is
- * opened, so it disappears with the process, however that ends. Reads and writes are synchronous, because programs emit records and read values
- * in synchronous code, and the local disk is fast.
+ * Temporary files on the container's disk for runs (records sorted by key) that do not fit in memory, on either side of a shuffle. Each file is
+ * unlinked right after it is opened, so it disappears with the process, however that ends. Reads and writes are synchronous, because programs emit
+ * records and read values in synchronous code, and the local disk is fast.
  */
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';

@@ -113,7 +113,7 @@ async function useIdentity(given: AttemptIdentity): Promise<void> {
   identity.take(given);
 }
 
-/** Enables TLS with the host's certificate. Tubo renews the certificate and replaces the files, and the keeper reloads them. */
+/** Enables TLS with the host's certificate. When Tubo renews the certificate and replaces its files, they are reloaded. */
 async function enableTls(files: NonNullable<RunnerEnvironment['tls']>): Promise<void> {
   if (certified) return;
   const [{ useHostTls }, { openCertificateKeeper }] = await Promise.all([

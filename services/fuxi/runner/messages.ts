@@ -1,8 +1,8 @@
-/** The messages between Tubo and the runner of a container, as JSON over the runner's IPC channel. */
+/** The messages between Tubo and the runner (the process that runs a container's attempts), as JSON over the runner's IPC channel. */
 import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest } from '../contract.ts';
 
-/** Tubo → runner. Only one at a time: the next order comes after the result of the previous one. */
+/** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
 export interface AttemptOrder
   extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables'> {
   instance: number;
@@ -57,9 +57,7 @@ export interface RunnerSandbox {
   hasNamespaces: boolean;
 }
 
-/**
- * The runner's configuration, passed as environment variables. Programs do not see it, except for `FEITIAN_PROGRAMS_DIR` and the variables of their attempt.
- */
+/** The runner's configuration, passed as environment variables. Programs see only `FEITIAN_PROGRAMS_DIR` and their attempt's variables. */
 export interface RunnerEnvironment {
   cluster: string;
   node: string;

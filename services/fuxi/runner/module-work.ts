@@ -1,6 +1,6 @@
 /**
- * Tracks the asynchronous work that a module has started: timers, sockets, processes, file operations and calls of native addons. Work is *pending*
- * if it would keep a standalone Node process from exiting. The async context distinguishes it from the runner's own I/O.
+ * Tracks the asynchronous work that a user's module has started (timers, sockets, processes, file operations, native addons), so that its attempt can
+ * wait for it. Work is *pending* if it would keep a Node process from exiting. The async context tells it from the runner's own I/O.
  */
 import * as asyncHooks from 'node:async_hooks';
 

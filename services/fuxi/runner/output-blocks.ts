@@ -1,4 +1,4 @@
-/** Output that is written in the order of its records. Records are collected in blocks. Full blocks wait in a queue until `drain` writes them. */
+/** Base class for an attempt's outputs that are not sorted. Records are collected in blocks, which wait in a queue until `drain` writes them. */
 
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';

@@ -1,4 +1,4 @@
-/** A task's published output: `key\tvalue\n` for each record of a module, or the unchanged bytes of a command. */
+/** An attempt's output to a file of the job's result: `key\tvalue\n` for each record of a module, or the unchanged bytes of a command. */
 import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
 import { BlockOutput } from './output-blocks.ts';
 

@@ -1,11 +1,11 @@
-/** Output for a pipe `one-to-one`: a shuffle file whose only partition has the records in the order in which they were written. */
+/** An attempt's output for a `one-to-one` pipe: a shuffle file with a single partition, whose records stay in the order of writing. */
 import type { PanguFile } from '../../pangu/contract.ts';
 import { RECORD_HEADER_BYTES_MAX, writeRecord } from '../core/run.ts';
 import { encodeTail } from '../core/shuffle-file.ts';
 import { BlockOutput } from './output-blocks.ts';
 
 export class OrderedOutput extends BlockOutput {
-  /** See `OneOutput.verbatim`. */
+  /** Whether a command reads the records, so that each line must keep all its bytes, such as a `\r` or a tab at its end. */
   readonly isVerbatim: boolean;
 
   constructor(file: PanguFile, isVerbatim: boolean) {

@@ -1,6 +1,7 @@
 /**
- * A map's output for the next task. Records are collected in memory, and sorted and spilled to the local disk whenever the memory share is used up. At the
- * end all spills are merged into one file in Pangu (see core/shuffle-file.ts). With `combine: 'sum'`, memory holds one number per key instead of records.
+ * The write side of a shuffle: an attempt's output for the next task. Records are collected in memory, and sorted and spilled to the local disk
+ * whenever `memoryBytes` is used up. At the end all spills are merged into one file in Pangu, with one sorted run per partition. With `combine:
+ * 'sum'`, memory holds one number per key instead of records.
  */
 
 import { DECIMAL_BYTES_MAX, parseDecimal, writeDecimal } from '../../datasets/core/bytes.ts';
@@ -52,7 +53,6 @@ export class ShuffleOutput implements AttemptOutput {
     this.#combine = combine === 'sum' ? sumOf : combine;
   }
 
-  /** Number of spills so far. */
   get spills(): number {
     return this.#spills.length;
   }

@@ -23,7 +23,7 @@ export interface OutputCounts {
   recordsOut: number;
 }
 
-/** Creates the attempt's file. It does not create parent directories: when a job is cancelled its directory is deleted, and must not reappear. */
+/** Creates the attempt's file, but no parent directories: when a job is cancelled its directory is deleted, and must not reappear. */
 export async function openAttemptFile(
   pangu: PanguClient,
   { kind, directory }: OneOutput,

@@ -10,7 +10,7 @@ import type { AttemptOutput } from './output.ts';
 import type { ProgramDirectories } from './program-files.ts';
 import type { Starter } from './starter.ts';
 
-/** Services that the runner reuses for all its attempts. */
+/** What a runner (the process of a container) reuses for all its attempts. */
 export interface RunnerServices {
   history: RunnerHistory;
   /** A faster way to start commands. @default Node spawns them directly */

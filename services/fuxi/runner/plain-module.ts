@@ -1,7 +1,7 @@
 /**
- * A *plain* module imports nothing, and uses no globals except JavaScript's built-ins, `Buffer`, `console` and `process.env`. It can start nothing
- * that outlives its task. So it needs no dedicated runner, which would cost more than most small tasks: it is compiled into a function, which is
- * called afresh for each task.
+ * A user's module is *plain* if it imports nothing, and uses no globals except JavaScript's built-ins, `Buffer`, `console` and `process.env`. It can
+ * start nothing that outlives its task. So it needs no runner process of its own, which would cost more than most small tasks: it is compiled into a
+ * function, which is called afresh for each task.
  *
  * This isolates only well-behaved jobs from each other. It is not a sandbox, so a runner that has loaded a module serves only one user, and inside a
  * sandbox only one task.

@@ -1,4 +1,4 @@
-/** Prepares a command for one attempt: converts its input to lines, and its output to records or to plain bytes. */
+/** Prepares a task's command for one attempt: converts its input to lines, and its output to key-value records or to plain bytes. */
 import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';

@@ -1,4 +1,4 @@
-/** Prepares a module program for one attempt: loads it and calls the function for the attempt's kind of input. */
+/** Prepares a user's JavaScript module for one attempt: loads it, and calls its `map`, `reduce` or `run`, depending on the kind of input. */
 import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, copied } from '../../datasets/core/memory.ts';
 import type { Piece } from '../../datasets/files/input-files.ts';
@@ -54,7 +54,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
   };
 }
 
-/** Copies pieces into fresh memory: a module can see a record's whole buffer, which may hold data of an earlier task. */
+/** Copies blocks of input into fresh memory: a module can see a record's whole buffer, which may hold data of an earlier task. */
 async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   for await (const piece of pieces) {
     const length = piece.end - piece.start;

@@ -1,8 +1,8 @@
 /**
- * The runner's stdout and stderr are one named pipe. The runner itself writes directly to the attempt's log, but a module's child processes and
- * native code can write to the pipe. The runner drains it, so that the log keeps the order of all output. While the runner is busy or waits for such
- * a child, Tubo drains it instead, because a full pipe would block the child. A file would need no reader, but `> /dev/stderr` in a script would
- * truncate it.
+ * The stdout and stderr of a runner (the process of a container) are one named pipe. The runner itself writes directly to the attempt's log, but
+ * child processes and native code of a user's module can write to the pipe. The runner drains it, so that the log keeps the order of all output.
+ * While the runner is busy, Tubo drains it instead, because a full pipe would block the child. A file would need no reader, but `> /dev/stderr` in a
+ * script would truncate it.
  */
 import { readSync } from 'node:fs';
 

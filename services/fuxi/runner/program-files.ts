@@ -1,5 +1,5 @@
 /**
- * The directories in which programs are searched. If the task has a package, only that is searched; it is unpacked in the working directory.
+ * Finds a task's module or command. If the task has a package (an archive of its files), only that is searched, unpacked in the working directory.
  * Otherwise the files uploaded with the job, also unpacked there, come first, and then the node's program directories in order. A module may also be
  * named by its path in Pangu. No other location can be named.
  */

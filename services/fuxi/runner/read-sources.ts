@@ -1,14 +1,14 @@
 /**
- * Reads the outputs of all source instances, several at a time. Failed reads are retried for a few seconds, because a restarting chunk server is back
- * by then. All outputs share one deadline, which starts with the first failed read. A stuck read does not block the others, so all lost outputs are
- * found, not just the first one.
+ * Reads the shuffle outputs of all upstream ("source") instances, several at a time. Failed reads are retried for a few seconds, because a restarting
+ * chunk server is back by then. All outputs share one deadline, which starts with the first failed read. A stuck read does not block the others, so
+ * all lost outputs are found, not just the first one.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { FuxiError } from '../contract.ts';
 import { storageFailure } from './failures.ts';
 
-/** How long a file may be unreadable before it counts as lost. Longer than the restart of a chunk server, shorter than running the source instance again. */
+/** How long a file may be unreadable before it counts as lost. Longer than a chunk server's restart, shorter than rerunning the source. */
 const LOST_AFTER_MS = 6_000;
 const RETRY_MS = 250;
 const FETCHES_AT_ONCE = 8;
@@ -65,7 +65,7 @@ export async function readSources<S extends Source, T>(
   return results;
 }
 
-/** Works on several items at a time. An item that is `stuck` after a while no longer counts towards the limit, and continues in the background. */
+/** Works on several items at a time. An item that is `stuck` after a while stops counting towards the limit, and continues in the background. */
 async function inParallelUnlessStuck<T>(
   items: readonly T[],
   work: (item: T, index: number) => Promise<void>,

@@ -34,7 +34,7 @@ export interface CommandOptions {
   log: AttemptLog;
   /** Set if the command runs in a sandbox. */
   fence?: RunnerSandbox & Omit<SandboxOptions, 'workDirectory'>;
-  /** Not used inside a sandbox. */
+  /** The fork server, which starts commands faster than Node does. Not used inside a sandbox. */
   starter?: Starter | undefined;
 }
 

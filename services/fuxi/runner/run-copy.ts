@@ -1,4 +1,4 @@
-/** The operator `copy`. Each instance copies its files in sequence. Identical existing files are skipped, so an interrupted copy resumes. */
+/** Runs an attempt of a task with the operator `copy`, file by file. Identical existing files are skipped, so an interrupted copy resumes. */
 import { createHash } from 'node:crypto';
 import { digestOf } from '../../base/digest.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';

@@ -1,4 +1,4 @@
-/** Runs a module program in this process. Only returned promises are awaited, so a synchronous program costs one function call per record. */
+/** Calls a user's module for each record or key of an attempt. Only returned promises are awaited, so a synchronous program costs one call each. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../datasets/contract.ts';
@@ -55,7 +55,7 @@ export async function runMap(
   await program.finish?.(emit, context);
 }
 
-/** Each record is a whole file. */
+/** Like `runMap`, but each record is a whole file. */
 export async function runMapOfFiles(
   program: MapProgram,
   pieces: AsyncIterable<Piece>,

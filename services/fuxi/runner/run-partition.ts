@@ -4,7 +4,7 @@ import type { PreparedProgram } from './parts.ts';
 
 const RECORDS_PER_TURN = 1 << 16;
 
-/** Writes all records of one partition to its file, in the order of their keys. */
+/** The program of the extra task that writes a job's output in `partitions`: copies one shuffle partition to its file, in key order. */
 export function preparePartition(): PreparedProgram {
   return {
     async run(input, output, counts) {

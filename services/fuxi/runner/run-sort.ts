@@ -1,6 +1,6 @@
 /**
- * The operator `sort` runs as two tasks with a range shuffle between them. The first computes each record's key, and lets the shuffle output sort the
- * records. The second merges one range of keys and writes the records without their keys.
+ * Runs the built-in operator `sort`, which is two tasks with a range shuffle between them. The first (`sort`) computes each record's key, and lets
+ * the shuffle output sort the records. The second (`merge`) merges one range of keys and writes the records without their keys.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../datasets/contract.ts';

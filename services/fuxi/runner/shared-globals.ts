@@ -1,4 +1,4 @@
-/** The globals that plain modules share (plain-module.ts), and the checks and cleanup that they need between two tasks. */
+/** The globals that plain modules (users' modules without imports) share in one process, and the checks and cleanup needed between tasks. */
 
 const NUMBERS = ['Int8', 'Uint8', 'Uint8Clamped', 'Int16', 'Uint16', 'Int32', 'Uint32', 'Float32', 'Float64', 'BigInt64', 'BigUint64'];
 export const SHARED_GLOBALS = [

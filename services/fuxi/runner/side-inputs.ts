@@ -1,4 +1,4 @@
-/** Writes each side input of a command or module to a file of the same name in the working directory. */
+/** Writes each side input (extra files that every instance reads in full) to a file of its name in the program's working directory. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';

@@ -1,10 +1,9 @@
 /**
- * A fork server that starts the commands of a runner, one at a time. Forking Node copies its page tables, which takes several times as long as a
+ * A fork server that starts the commands of a container, one at a time. Forking Node copies its page tables, which takes several times as long as a
  * short command, so a small Perl process forks instead. Unlike a shell, Perl adds no environment variables, and distinguishes an exit code from a
  * signal and from a missing program.
  *
- * Each command gets new pipes. The starter creates them, and the runner opens its ends through /proc. Without Perl or /proc, Node spawns the
- * commands.
+ * Each command gets new pipes. Perl creates them, and this process opens its ends through /proc. Without Perl or /proc, Node spawns the commands.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { closeSync, constants, openSync } from 'node:fs';

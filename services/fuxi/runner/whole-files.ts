@@ -7,7 +7,7 @@ export interface WholeFile {
   pieces: AsyncIterable<Piece>;
 }
 
-/** Groups the pieces of an input by file. */
+/** Groups the pieces (blocks of bytes) of an attempt's input by file, for programs that process one whole file at a time. */
 export async function* wholeFiles(all: AsyncIterable<Piece>): AsyncGenerator<WholeFile> {
   const source = all[Symbol.asyncIterator]();
   let next = await source.next();

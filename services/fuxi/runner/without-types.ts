@@ -13,9 +13,9 @@ interface Compiler {
 }
 
 /**
- * Strips the types from a TypeScript program that needs no other module. Node can then load it without a TypeScript loader, which saves half a second of CPU
- * time per container.
- * @returns the JavaScript file in `directory`. Undefined for all other programs, and for those with errors, because the loader reports these better.
+ * Strips the types from a user's TypeScript module that needs no other module. Node can then load it without a TypeScript loader, which saves half a
+ * second of CPU time per container.
+ * @returns the JavaScript file in `directory`. Undefined for all other modules, and for those with errors, which the loader reports better.
  */
 export async function withoutTypes(file: string, directory: string): Promise<string | undefined> {
   const source = await readFile(file, 'utf8');

@@ -22,7 +22,7 @@ const HAS_NEWLINE = 'a value in the result has a newline, which a file of lines 
 const OTHER_FORMAT = 'add "format": "csv" or "json" to the destination';
 const RESULT = 'result_of_the_query';
 
-/** Runs the query and writes its result to the attempt's output. `outputs` describes the destination of each part of `output`. */
+/** Runs a task's query into the temporary file `path`, and copies that to the attempt's output. `outputs`: where each part of `output` goes. */
 export async function deliverResult(
   connection: DuckDBConnection,
   sql: string,
@@ -101,7 +101,7 @@ function countTabs(bytes: Uint8Array, end: number): number {
   return tabs;
 }
 
-/** `areLines`: the pairs become lines of files. `keepsTab`: an empty value still counts as a column, so the tab is appended to the key. */
+/** Delivers the file as key-value records. `areLines`: they become lines of files. `keepsTab`: a tab is added to a key with an empty value. */
 async function deliverPairs(
   path: string,
   output: AttemptOutput,

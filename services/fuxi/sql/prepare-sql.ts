@@ -1,6 +1,6 @@
 /**
- * Runs the query of a task. The input of the instance is the table `input`. Input and result pass through files on the local disk, because DuckDB reads and
- * writes these much faster than it exchanges rows with JavaScript.
+ * Runs one attempt of an SQL task in DuckDB. The instance's input is the table `input`, and each side input is another table. Input and result pass
+ * through local files, because DuckDB reads and writes these much faster than it exchanges rows with JavaScript.
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
   };
 }
 
-/** Loads the input's splits, which may include the planned schema. */
+/** Loads the input's splits: the file ranges of each instance, and possibly the table's planned schema. */
 async function planOf(input: TaskInput | undefined, services: RunnerServices): Promise<SplitsFile | undefined> {
   if (input?.kind !== 'files') return undefined;
   return typeof input.splits === 'string' ? readSplits(await services.pangu(), input.splits) : input.splits;
@@ -77,7 +77,7 @@ function refuse(problem: string | undefined): void {
   if (problem !== undefined) throw new FuxiError('InvalidJob', `the SQL has a mistake: ${problem}`);
 }
 
-/** Throws for a query that doesn't bind. Blames the data if a column was expected to be numeric. */
+/** Throws if DuckDB rejects the query for these column types. If `cause` or `reasons` name input values, it blames the input, not the SQL. */
 function refuseMismatch(mismatch: QueryMismatch | undefined): void {
   if (!mismatch) return;
   const { problem, cause, reasons } = mismatch;

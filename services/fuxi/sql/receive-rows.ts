@@ -1,4 +1,4 @@
-/** Fetches the rows that an upstream stage sent to this instance into local Parquet files, because a partition can exceed memory. */
+/** For a stage of a distributed query: fetches the rows that an upstream stage sent to this instance into local Parquet files, not into memory. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';

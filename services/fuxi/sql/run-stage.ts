@@ -1,5 +1,6 @@
 /**
- * The operator `query`: runs one instance of a query stage. Its input tables and its result are files on the local disk, so they can exceed memory.
+ * The operator `query`: runs one instance of a stage (one task of a distributed SQL query). Its input tables and its result are files on the local
+ * disk, so they can exceed memory.
  *
  * A stage must be deterministic: if its output is lost and recomputed, earlier and later readers must see the same rows. Floating-point sums and
  * `limit` depend on row order, so a stage with downstream readers runs single-threaded and always reads its input in the same order. The planner

@@ -1,6 +1,6 @@
 /**
- * Writes the shuffle output of a stage. DuckDB writes one Parquet file per partition, and these become the runs of a shuffle file
- * (core/shuffle-file.ts). So an instance's output is one file, located and recomputed like that of any other task.
+ * Writes the shuffle output of one stage of a distributed query. DuckDB writes one Parquet file per partition, and these become the sections ("runs")
+ * of one shuffle file, which is located and recomputed like the output of any other task.
  */
 import { open } from 'node:fs/promises';
 import type { DuckDBConnection } from '@duckdb/node-api';
@@ -38,7 +38,7 @@ interface StoredPartition {
   rows: number;
 }
 
-/** @param path the output file, or a directory if rows are hash-partitioned */
+/** Runs the stage's SQL into local files. `sends`: the columns to hash by, or `own` for this instance's partition. `path`: a directory if hashed. */
 export async function storePartitions(
   connection: DuckDBConnection,
   { sql, sends }: QueryStage,

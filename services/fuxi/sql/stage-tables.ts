@@ -1,4 +1,7 @@
-/** Creates the tables that a stage's SQL references: file splits, and rows sent by upstream stages. */
+/**
+ * Creates the DuckDB tables that one stage of a distributed query reads: this instance's part of stored tables, and rows from upstream stages. A
+ * Parquet table is *sparse*: only the columns and row groups that the query needs are fetched.
+ */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';

@@ -156,7 +156,7 @@ export class AttemptIdentities {
   }
 }
 
-/** The paths that an attempt writes when it copies to Pangu. `part` is its private file. */
+/** The paths that an attempt of a `copy` task writes in Pangu: its staging file and the destination. */
 function copyPaths(program: Program, part: string): string[] {
   return 'operator' in program && program.operator === 'copy' && !isShared(program.to) ? [part, program.to] : [];
 }

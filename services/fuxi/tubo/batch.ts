@@ -1,11 +1,9 @@
 /**
- * Runs a batch: several attempts, one after the other, in one container, with a result for each.
+ * Runs a batch: several attempts, one after the other, in one container, with a result for each. If the batch runs longer than `budgetMs`, the signal
+ * `partial` sends the TaskMaster its results so far and returns the attempts that have not started; only the running one continues.
  *
- * Budget: the size of a batch is based on an estimate. If the batch runs longer than its budget, its results so far are sent to the
- * TaskMaster at once, attempts that have not started are returned, and only the running attempt continues.
- *
- * Cancellation: when the batch's signal aborts, the process group is killed at once, and its scratch files and incomplete output
- * are removed. The running attempt's result then has the error code of the signal's reason.
+ * When the batch's signal aborts, the process group is killed at once, and its scratch files and incomplete output are removed. The running attempt's
+ * result then has the error code of the signal's reason.
  */
 import { backoffMs } from '../../base/backoff.ts';
 import { systemClock } from '../../base/clock.ts';
@@ -87,7 +85,7 @@ class Batch {
   #delivered = 0;
   #sendingPartial: Promise<void> | undefined;
   #runner: RunnerProcess | undefined;
-  /** Attempts without files share an identity, because making one takes longer than a short attempt. */
+  /** Attempts without input or output share an identity (a key and token), because making one takes longer than a short attempt. */
   #sharedIdentity: RunningIdentity | undefined;
 
   constructor(request: BatchRequest, container: Container, signal: AbortSignal, services: BatchServices) {

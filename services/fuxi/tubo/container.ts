@@ -1,5 +1,5 @@
 /**
- * A container on this node: a directory and, while there is work for it, a runner process.
+ * A container on this node: a directory and, while there is work for it, a runner (the process that runs its batches of attempts).
  *
  *     containers/<id>/pid        the runner's pid and start time, so that a restarted Tubo can kill it
  *                     work/      working directory: the package, or the job's uploaded files and those of the program directories
@@ -8,10 +8,9 @@
  *
  * A runner takes a third of a second of CPU time to start, so it is kept for the next batch. It is replaced if it dies, or if an attempt failed,
  * because the program may have left bad state in memory or on disk. Other tasks with the same memory limit can reuse it:
- *
- * - A runner that has only started commands or run operators has no user code in its memory, and serves any user.
- * - Plain modules (runner/plain-module.ts) share a runner only with tasks of the same user. Other modules share none.
- * - Inside a sandbox, a runner serves only one job, and a module shares none.
+ * - A runner that has only started commands or run built-in operators has no user code in its memory, and serves any user.
+ * - Plain modules (JavaScript without imports) share a runner only with tasks of the same user. Other modules share none.
+ * - Inside a sandbox (`fence`), a runner serves only one job, and a module shares none.
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -27,7 +26,7 @@ import { RunnerProcess } from './runner-process.ts';
 import { assertCanIsolate, chownTree, killUser, makeOpenDirectory } from './sandbox.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
-/** The next batch usually arrives within a few round trips to the workflow engine. A runner that is idle for longer is stopped. */
+/** The next batch usually arrives within a few round trips to Temporal. A runner that is idle for longer is stopped. */
 const IDLE_MS = 30_000;
 
 export interface ContainerOptions {

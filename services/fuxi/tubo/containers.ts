@@ -5,7 +5,7 @@ import { type BatchControl, type BatchServices, runInstances } from './batch.ts'
 import type { Container } from './container.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
-/** How often `onWaiting` is called. */
+/** How often `idle` calls its `onWaiting`. */
 const POLL_MS = 1_000;
 
 interface Held {
@@ -14,7 +14,7 @@ interface Held {
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
 }
 
-/** The containers of this node. Each runs at most one batch at a time. */
+/** Tubo's table of this node's containers. Each runs at most one batch (a list of attempts) at a time, in its runner process. */
 export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;

@@ -1,9 +1,7 @@
 /**
  * With a sandbox, the kernel limits each container's resources if Tubo can create cgroups (v2). Otherwise watch-use.ts kills containers that use too
- * much.
- *
- * The containers' cgroups are children of Tubo's own. Only a cgroup without processes can enable controllers for its children, so Tubo and all other
- * processes in its cgroup move into a child named `rest`.
+ * much. The containers' cgroups are children of Tubo's own. Only a cgroup without processes can enable controllers for its children, so Tubo and all
+ * other processes in its cgroup move into a child named `rest`.
  */
 import { readFileSync } from 'node:fs';
 import { mkdir, readdir, readFile, rmdir, writeFile } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
- * Copies the files of the program directories into the working directory of a command, so that `["awk", "-f", "map.awk"]` works and scripts find the files
- * next to them. They are copies, because a program may overwrite any file there. Beyond the limits they are symbolic links,
+ * Copies the files of the node's program directories into the working directory of a task's command, so that `["awk", "-f", "map.awk"]` works and
+ * scripts find the files next to them. They are copies, because a program may overwrite any file there. Beyond the limits they are symbolic links,
  * because copying gigabytes would delay the container.
  */
 import { constants } from 'node:fs';

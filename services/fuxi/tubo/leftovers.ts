@@ -1,4 +1,4 @@
-/** Cleans up after a Tubo that died: kills process groups that their guard did not kill, and removes directories of containers. */
+/** Cleans up when Tubo starts after a crash: kills the containers' process groups that are still running, and removes their directories. */
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { killProcessGroup, type ProcessIdentity } from '../../base/process.ts';
@@ -16,7 +16,7 @@ async function killLeftover(pidFile: string): Promise<boolean> {
   try {
     identity = JSON.parse(await readFile(pidFile, 'utf8'));
   } catch {
-    return false; // the runner did not start, or Tubo died while writing the file; the guard has killed the group
+    return false; // no process started, or Tubo died while writing the file; the group then killed itself (runner/guard.ts)
   }
   return killProcessGroup(identity.pid, identity.startTime);
 }

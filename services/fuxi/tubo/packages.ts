@@ -1,6 +1,6 @@
 /**
- * Packages and images of jobs: files in Pangu. Each is fetched once per node, and an image is also unpacked only once. The name of the local copy contains the file's
- * path, modification time and size, so a replaced file counts as a new one.
+ * Tubo's cache of the packages (archives of program files) and images that jobs name in Pangu. Each is fetched once per node, and an image is
+ * unpacked only once. The local name is a hash of the file's path, modification time and size, so a replaced file counts as a new one.
  */
 import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';

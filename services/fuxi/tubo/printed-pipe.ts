@@ -1,4 +1,4 @@
-/** Tubo's side of the pipe for a runner's stdout and stderr (see runner/printed.ts). */
+/** Tubo's side of the named pipe that is the stdout and stderr of a runner (a container's process). Tubo reads it when the runner is too busy. */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { chown, type FileHandle, mkdir, open, readdir, stat } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Reads the log of an attempt as one text, whatever files it is stored in (see runner/attempt-log.ts). A line marks the part that is missing. */
+/** Reads an attempt's log as one text. Of a long log only the beginning and the end are stored, in several files; a line marks the gap. */
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { endPartsDirectory, LOG_BEGINNING_BYTES } from '../runner/attempt-log.ts';

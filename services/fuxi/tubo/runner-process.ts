@@ -1,4 +1,4 @@
-/** Tubo's handle on one runner: a process group that is started, gets one attempt at a time, and is killed as a whole. */
+/** Tubo's handle on a runner: the process that runs a container's attempts, one at a time. It leads a process group, which is killed as a whole. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -68,7 +68,7 @@ export class RunnerProcess {
     this.pid = child.pid!;
     this.#printed = printed;
     child.on('message', (message: RunnerMessage) => this.#handle(message));
-    // 'close' comes after 'exit', when the guard has ended too, unless a process that left the group holds its pipe open.
+    // 'close' comes after 'exit', when the group's guard shell has ended too, unless a process that left the group holds its pipe open.
     const ended = new Promise<void>((resolve) =>
       child.once('exit', () => {
         this.#ended = true;

@@ -1,6 +1,6 @@
 /**
- * Tubo, the agent of one node. It runs batches in containers, registers the node's resources in Nuwa, and answers requests for attempts and their logs.
- * infra/roles/tubo.ts connects it to the workflow engine.
+ * Tubo, the agent of one node. It runs batches of attempts in containers, registers the node's resources in Nuwa, and answers requests for attempts
+ * and their logs. infra/roles/tubo.ts connects it to Temporal.
  */
 import { chmod, mkdir } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';

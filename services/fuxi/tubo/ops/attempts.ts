@@ -3,7 +3,7 @@ import type { tuboService } from '../../contract.ts';
 import { type AttemptTable, logFile } from '../attempt-table.ts';
 import { logBytes } from '../read-log.ts';
 
-/** Lists the attempts of a job run on this node, or all running ones. */
+/** Tubo's method `attempts`: lists the attempts of one job's run on this node, or all running ones, with the sizes of their logs. */
 export function createAttempts(table: AttemptTable, logsDirectory: string): ServiceHandlers<typeof tuboService>['attempts'] {
   return async ({ runId }) => {
     const rows = table.list(runId);

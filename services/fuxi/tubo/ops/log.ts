@@ -3,7 +3,7 @@ import type { tuboService } from '../../contract.ts';
 import { logFile } from '../attempt-table.ts';
 import { readLog } from '../read-log.ts';
 
-/** Returns the standard error of one attempt. If the attempt printed nothing there is no file, and the log is empty. */
+/** Tubo's method `log`: returns the standard error of one attempt. If the attempt printed nothing there is no file, and the log is empty. */
 export function createLog(logsDirectory: string): ServiceHandlers<typeof tuboService>['log'] {
   return async ({ offset, length, ...attempt }) => {
     const { totalBytes, bytes } = await readLog(logFile(logsDirectory, attempt), offset, length);
