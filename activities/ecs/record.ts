@@ -76,10 +76,7 @@ export function createRecordActivities(services: EcsServices) {
       return (await guests.admit((all) => [{ ...all.find(({ id }) => id === guest.id)!, ...change }]))[0]!;
     },
 
-    /**
-     * Deletes the guest's routes, disks and record, once its keepers have stopped. `keepsDisks` moves the disks to the trash instead. @returns the
-     * disk's path in the trash, and its retention time
-     */
+    /** Deletes a stopped guest's routes, disks and record. `keepsDisks` trashes the disks instead. @returns their trash path and retention */
     async endMachine({
       machine: guest,
       keepsDisks,

@@ -10,10 +10,7 @@ import type { RdsServices } from './services.ts';
 
 const FLUSH_MS_MAX = 5 * 60_000;
 
-/**
- * Finds the backups for a point-in-time restore. @returns the new database's record (`draft`), and a `note` to the user on what it will contain and
- * may lack. Failures: UnknownDatabase, NoMoment, BackupFailed.
- */
+/** Plans a restore: the new database's record, and a `note` on what it will have or lack. Failures: UnknownDatabase, NoMoment, BackupFailed. */
 export function createPlanRestore(services: RdsServices) {
   return function planRestore(restore: Restore): Promise<{ draft: Draft; note: string }> {
     return withHeartbeats(async () => {

@@ -24,11 +24,7 @@ export function ext4Bytes(superblock: DataView): number | undefined {
   return isExt4 ? blocks * (1024 << blockShift) : undefined;
 }
 
-/**
- * The names in the root directory of a file system. `read` takes offsets within the file system.
- *
- * @returns undefined if the directory is larger than one block, or its inode is damaged
- */
+/** The names in the root directory; undefined if it exceeds one block or is damaged. `read` takes offsets within the file system. */
 export function* topNames(
   read: (range: Range) => Generator<Range, DataView | undefined, Uint8Array>,
 ): Generator<Range, string[] | undefined, Uint8Array> {

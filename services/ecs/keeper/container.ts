@@ -32,8 +32,7 @@ const SLACK_BYTES = 8 * MIB;
  * - Without `noinit_itable`, the kernel would write zeros over a sixtieth of the disk.
  * - `discard` frees the space of deleted files, since a container may not run fstrim.
  * - An empty /run hides the node's systemd. The sandbox's directory may be below /run, so it is mounted again.
- * - Only systemd-nspawn joins the cgroups. It moves on to a child group, and cgroup v2 gives the container controllers only if no process stays
- *   behind.
+ * - Only systemd-nspawn joins the cgroups. It moves on to a child group, and cgroup v2 delegates controllers only if no process stays behind.
  */
 const RUN = `root=$1 file=$2 offset=$3 grow=$4; shift 4
 device=$(losetup --find --show --direct-io=on --offset "$offset" "$file"); exec 9<"$device"; losetup --detach "$device"

@@ -4,10 +4,7 @@ import { findExpired } from '../store/expire.ts';
 import { openTasks } from '../store/tasks.ts';
 import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract.ts';
 
-/**
- * Starts a workflow for all pending work in the tables' database: exports, imports, restores, index backfills and TTL expiry. Every frontend (OTS
- * server) calls this in a loop, so no work is lost if one dies or Temporal is down.
- */
+/** Starts workflows for pending tasks, index backfills and TTL expiry. All OTS servers repeat this, in case one dies or Temporal is down. */
 export async function startWantedWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });

@@ -1,7 +1,4 @@
-/**
- * Keeps a frontend (OTS server) connected to the location of the tables: the cluster's own database or one of RDS, as set in Nuwa. While that is
- * unreachable, every call fails with ServiceUnavailable.
- */
+/** Keeps a frontend (OTS server) connected to the database that Nuwa names for the tables. While that is down, calls get ServiceUnavailable. */
 import { systemClock } from '../../base/clock.ts';
 import { type Database, isDatabaseUnavailable } from '../../base/database.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';

@@ -36,10 +36,7 @@ export const translateStorageError =
     throw cause;
   };
 
-/**
- * Starts a task once per caller and `ClientToken`. The task id derives from the token, so concurrent calls create only one row.
- * @param insert creates the task, unless its id exists
- */
+/** Starts a task once per caller and `ClientToken`, from which its id derives. `insert` creates the task, unless that id exists. */
 export async function startOnce<State extends CopyState>(
   call: Call,
   kind: CopyKind,

@@ -1,7 +1,4 @@
-/**
- * The WAL archive of the OTS tables' database, and the points in time that it can restore. A span is a base backup with the WAL after it; a series is
- * a period of uninterrupted archiving.
- */
+/** The WAL archive of the OTS tables' database. A span is a base backup with the WAL after it; a series is a period of gapless archiving. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { mergeSpans, readSeries, type Span, spanFor, spansOf } from '../../archive/client.ts';

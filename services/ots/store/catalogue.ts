@@ -69,10 +69,7 @@ export async function insertTable(tx: Queryable, name: string, definition: Defin
   return table;
 }
 
-/**
- * Replaces a table's definition, or deletes the table if `change` returns undefined. An exclusive lock keeps writers out. `change` may run more than
- * once. Errors: ResourceNotFoundException.
- */
+/** Replaces a definition, with writers locked out. `change` may run repeatedly; undefined deletes the table. Errors: ResourceNotFoundException. */
 export function changeTable<Changed extends Table | undefined>(
   db: Database,
   { id, name }: Pick<Table, 'id' | 'name'>,

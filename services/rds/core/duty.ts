@@ -1,9 +1,6 @@
 import type { Database } from '../contract.ts';
 
-/**
- * What the keeper of a database's instance on `node` should do: keep Postgres stopped (`rest`), run it, or upgrade it to a new major version. When
- * the duty changes, the keeper stops Postgres first.
- */
+/** What the keeper of a database's instance should do: keep Postgres stopped (`rest`), run it, or upgrade it. A new duty first stops Postgres. */
 export type Duty =
   | { kind: 'rest' }
   | { kind: 'run'; version: number; isReplicated: boolean }

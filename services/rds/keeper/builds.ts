@@ -1,7 +1,4 @@
-/**
- * Pins the build (installation) of Postgres that an instance runs. Another may lack extensions or sort differently, so the choice changes only on
- * upgrade, or if the build is missing.
- */
+/** Pins an instance's build (installation) of Postgres until an upgrade, or until it is gone. Another may lack extensions or sort differently. */
 import { readFile } from 'node:fs/promises';
 import { hasCode } from '../../base/errors.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';

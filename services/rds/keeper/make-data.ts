@@ -1,7 +1,4 @@
-/**
- * Creates a database's first data directory, empty or from a backup, using a private Postgres (one that only the keeper can reach). It is renamed to
- * its final name only when it is complete.
- */
+/** Creates a database's first data directory, empty or from a backup, with a Postgres closed to clients. It gets its final name last. */
 import { rename } from 'node:fs/promises';
 import { adoptCollations, replayLog, type Span, unpackBase } from '../../archive/client.ts';
 import type { BackupStore } from '../../backup/contract.ts';

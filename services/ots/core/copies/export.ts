@@ -1,7 +1,4 @@
-/**
- * An export of a table to OSS, in DynamoDB's format: its stored state, its description for clients, and its manifests. `Copy` and `CopyState` are
- * what exports share with imports.
- */
+/** An export of a table to OSS: its stored state, its description for clients, and its manifests. A `Copy` is an export or an import. */
 import { tableArn } from '../describe.ts';
 import type { ExportedTable } from './exported-table.ts';
 import { formatObjectLocation, type ObjectLocation } from './requests.ts';
