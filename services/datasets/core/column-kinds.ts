@@ -97,6 +97,7 @@ export class ColumnKinds {
     if ((this.#kinds & DECIMAL) !== 0 && other.values > 0) this.#number(other.#decimals, other.#zeros, other.#digits);
   }
 
+  /** Records a number's digit counts. Fractions of different lengths, such as 1.5 and 1.25, rule out DECIMAL, which would pad them. */
   #number(decimals: number, zeros: number, digits: number): void {
     if (zeros > this.#zeros) this.#zeros = zeros;
     if (decimals > 0 && this.#decimals > 0 && decimals !== this.#decimals) this.#kinds &= ~DECIMAL;

@@ -9,6 +9,7 @@ import { allocate } from './memory.ts';
  * - Spaces between a delimiter and a quote are ignored. A quote in the middle of a cell is literal.
  */
 export interface CsvSyntax {
+  /** One ASCII character, or empty if the table has a single column. */
   delimiter: string;
   backslash?: true;
   /** Each delimiter is followed by a space, as in hand-typed files. Cells are trimmed. */

@@ -17,6 +17,7 @@ export interface TableToPlan {
   name: string;
   /** The columns as the stages will read them. */
   columns: readonly Pick<TableColumn, 'name' | 'type'>[];
+  /** Estimated. */
   rows: number;
   /** Every instance reads the whole table. Otherwise it is split among them. */
   isSmall: boolean;

@@ -7,6 +7,7 @@ import { bytesOf, type QueryTable, type TableSource } from '../engine/open-sourc
 
 export interface AssignedTable {
   plan: QueryTablePlan;
+  /** Estimated. */
   rows: number;
 }
 
