@@ -15,7 +15,7 @@ import { truncate } from './core/resource.ts';
  */
 export interface Audit {
   admitted(caller: Caller): void;
-  /** The caller's credentials were rejected. */
+  /** A connection's credentials were rejected. `admitted` is the opposite; `allowed` and `refused` are about single calls. */
   rejected(error: ZhongkuiError): void;
   allowed(caller: Caller, method: string, operation: string, prefix: string): void;
   refused(caller: Caller, method: string, operation: string, resource: string, reason: string): void;
@@ -105,7 +105,7 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
 /** Log fields for a caller. The name in a delegated token is chosen by the delegator, so the original identity is logged too. */
 const callerFields = ({ name, from, key }: Caller) => ({ who: name, ...(from === undefined ? {} : { from }), key });
 
-/** Counts calls. The first key is the caller object, which is the same for all calls of a connection, so counting a call creates no strings. */
+/** Counts allowed calls. The outer key is the caller object, which all calls of a connection share, so counting a call creates no strings. */
 class CallCounts {
   #byCaller = new Map<Caller, Map<string, Calls[]>>();
   #size = 0;

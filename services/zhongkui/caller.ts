@@ -1,3 +1,10 @@
+/**
+ * An authenticated RPC client, as the guard of a server sees it. Each call checks that its token is still valid and allows the operation. Both
+ * results are cached.
+ *
+ * The cached validity holds until a known time (the token's expiry, a future revocation, or the maximum age of the revocation data), or until the
+ * version of the revocations or trusted keys changes. So each call only compares two numbers and the time, and needs no timers.
+ */
 import type { Clock } from '../base/clock.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { Grant } from './contract.ts';
@@ -10,13 +17,6 @@ import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
 import type { RevocationView } from './revocations/view.ts';
 
-/**
- * A caller with a valid token and proof. Each call must check that the token is still valid and that it allows the operation. Both results are
- * cached.
- *
- * The cached validity holds until a known time (the token's expiry, a future revocation, or the maximum age of the revocation data), or until the
- * version of the revocations or trusted keys changes. So each call only compares two numbers and the time, and needs no timers.
- */
 export interface CallerFacts {
   readonly grant: Grant;
   /** All links, from the issuer's to the last one. */
@@ -33,9 +33,9 @@ export interface CallerSources {
   readonly limiter: Limiter;
 }
 
-/** Number of cached results per caller, in each of two generations. Programs with more resources usually name each only once, so caching would not help. */
+/** Cached verdicts per caller, in each of the cache's two generations. Programs with more resources usually name each once, so more would not help. */
 const VERDICTS_MAX = 128;
-/** Results for longer names are not cached, to limit the memory. */
+/** Verdicts for longer resource names are not cached, to limit the memory. */
 const KEPT_CHARACTERS_MAX = 256;
 /** Calls compare only the monotonic clock. The wall clock may be adjusted, so validity is rechecked against it after this time. */
 const RECHECK_MS = 1_000;
@@ -45,7 +45,7 @@ interface Verdict {
   readonly refusal: string | undefined;
   /** Prefix of the capability that allows the call. */
   readonly prefix: string;
-  /** The allowances that cover the call, for each link with limits. Undefined if there are no limits. */
+  /** The rate and size limits that apply to the call, for each link of the token that has limits. Undefined if there are none. */
   readonly allowances: readonly (readonly Allowance[])[] | undefined;
   /** Linked list: the verdict for another operation on the same resource. */
   readonly next: Verdict | undefined;
@@ -69,7 +69,7 @@ export class GuardedCaller implements Caller {
   /** The last result, because the audit log usually asks for it again. */
   #lastResource = '';
   #last: Verdict | undefined;
-  /** Allowances for calls that name no resource, by scheme. */
+  /** The limits for calls that name no resource, by scheme (such as `pangu`). */
   readonly #unnamed = new Map<string, readonly (readonly Allowance[])[]>();
 
   constructor({ grant, links }: CallerFacts, sources: CallerSources) {
@@ -114,7 +114,7 @@ export class GuardedCaller implements Caller {
     return this.end()?.code === 'RevocationsStale';
   }
 
-  /** Why the token is no longer valid. `RevocationsStale` is temporary: the token may become valid again. */
+  /** Why the token is no longer valid, if so. `RevocationsStale` is temporary (`undecided`): the token may become valid again. */
   end(): Refusal | undefined {
     if (this.#isGood()) return undefined;
     const { clock, trust, revocations, trustStale } = this.#sources;
@@ -171,7 +171,7 @@ export class GuardedCaller implements Caller {
   }
 
   #judge(operation: string, resource: string, known: Verdict | undefined): Verdict {
-    // There are only a few operations, but this string comes from another module, so limit the list.
+    // There are only a few operations, but this string comes from another module, so cap the length of the linked list.
     const next = known && lengthOf(known) < 8 ? known : undefined;
     const problem = resourceProblem(resource);
     if (problem !== undefined) return { ...REFUSED, operation, refusal: `${JSON.stringify(truncate(resource))} ${problem}`, next };

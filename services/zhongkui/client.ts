@@ -73,7 +73,7 @@ export function tokenIdOf(...parts: readonly string[]): string {
 }
 
 export interface RevokeOptions {
-  /** The id of a token, which also revokes all tokens that were delegated from it, or the fingerprint of a key. */
+  /** What to revoke: a token's id, which also revokes all tokens that were delegated from it, or the fingerprint of a key. */
   readonly of: string;
   readonly reason: string;
   /** When the last affected token expires. The revocation can be deleted after that. */
@@ -93,11 +93,11 @@ export function revoke(
 
 export interface OpenGuardOptions {
   cluster: string;
-  /** See keys/trust-file.ts. */
+  /** The file with the public keys of the trusted issuers. */
   trustFile: string;
   /** Source of the revocations. If the guard is needed before its process can reach Nuwa, pass it to `follow` later. */
   nuwa?: Pick<NuwaClient, 'follow' | 'get'>;
-  /** Only Nuwa's own servers set this, see GuardOptions. @default false */
+  /** Accept revocation data of any age. Only for Nuwa's own servers, which are its source. @default false */
   trustStale?: boolean;
   log: Logger;
   clock?: Clock;

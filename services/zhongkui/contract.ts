@@ -59,8 +59,8 @@ export interface Capability {
 }
 
 /**
- * Limits for calls that name a resource. A call counts against every link of its token that has limits, so all tokens that descend from a link share its
- * limits.
+ * Rate and size limits for calls that name a resource. A call counts against every link (delegation step) of its token that has limits, so all tokens
+ * that descend from a link share its limits.
  */
 export interface CapabilityLimits {
   /** Applies at each server separately. Up to one second's worth of calls may arrive at once. Further calls fail with Overloaded and retryAfterMs. */
@@ -69,7 +69,7 @@ export interface CapabilityLimits {
   readonly bytesPerCall?: number;
 }
 
-/** A link of a token that has limits. */
+/** A link with limits. A token is a chain of signed links: one from the issuer, and one per delegation. */
 export interface LimitedLink {
   /** Identifies the link. Its id is not used, because the signer chose it and could reuse the id of another link. */
   readonly digest: string;

@@ -1,4 +1,4 @@
-/** A cache with two generations of up to `max` entries each. Entries that are used stay in the cache. */
+/** An approximate LRU cache of two maps. When the young one has `max` entries, it replaces the old one. A hit in the old one is copied back. */
 export class Generations<T> {
   readonly #max: number;
   #young = new Map<string, T>();

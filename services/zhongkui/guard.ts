@@ -40,7 +40,7 @@ interface Verified {
  */
 export function createGuard(options: GuardOptions): Guard {
   const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, trustStale = false } = options;
-  // All calls from one read of a socket are checked with the same time. Test clocks are used directly, because they only change when a test changes them.
+  // `perTurnClock` caches the time for all calls from one socket read. Test clocks are used directly, as they change only when a test says so.
   const callClock = clock === systemClock ? turnClock(clock) : clock;
   const sources = { clock: callClock, trust, revocations, trustStale, limiter: new Limiter(callClock) };
   const known = new Generations<Verified>(VERIFIED_MAX);
@@ -73,7 +73,7 @@ export function createGuard(options: GuardOptions): Guard {
       throw new ZhongkuiError('TokenMalformed', `this is not a valid token: the maximum length is ${TOKEN_BYTES_MAX} bytes`);
     const digest = createHash('sha256').update(token).digest();
     const { caller, holder } = await verifiedOf(token, digest.toString('base64url'));
-    // Check this before the proof, to save work if the token has expired.
+    // Check the token before the proof (the caller's signature of the challenge), to save work if it has expired.
     assertStillValid(caller);
     await checkProof(proof, digest, holder, challenge);
     assertStillValid(caller);

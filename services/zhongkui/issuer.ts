@@ -11,13 +11,14 @@ import { signLink } from './tokens/sign-link.ts';
 export const TOKEN_TTL_MS_MAX = 400 * 86_400_000;
 
 export interface IssueOptions {
-  /** `user/alice`, `service/pangu-master`: see core/names.ts. */
+  /** The holder's name, such as `user/alice` or `service/pangu-master`. */
   readonly name: string;
   readonly holder: Pick<PublicKey, 'x' | 'fingerprint'>;
   readonly capabilities: readonly Capability[];
   readonly ttlMs: number;
 }
 
+/** The key that signs a cluster's tokens, and that all servers trust. */
 export interface Issuer {
   readonly cluster: string;
   readonly keyPair: KeyPair;
@@ -25,7 +26,7 @@ export interface Issuer {
   readonly store?: IssuedStore;
 }
 
-/** Signs the first link of a token and records it. Errors: InvalidCapability, KeyMalformed, TokenExpired, TokenRevoked. */
+/** Issues a token for a key: signs its first link, and records it. Errors: InvalidCapability, KeyMalformed, TokenExpired, TokenRevoked. */
 export async function issue({ cluster, keyPair, store }: Issuer, options: IssueOptions, nowMs: number): Promise<IssuedToken> {
   const { name, holder, ttlMs } = options;
   if (!isName(name))

@@ -1,12 +1,11 @@
+/**
+ * The RPC service from which a host gets its certificate. Both methods need no authentication, since the caller may have no certificate yet. Instead,
+ * each request is signed, and each answer is signed by a root certificate that the caller already knows. So neither relies on the connection's
+ * security.
+ */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { ZhongkuiError } from './contract.ts';
-
-/**
- * How a host gets its certificate. Both methods can be called without authentication, because the caller may not have a certificate yet. Instead,
- * each request contains a proof, and each answer is signed by a root certificate that the caller already knows. So neither method relies on the
- * security of the connection.
- */
 
 /** A request for a certificate with a P-256 key and sixteen addresses has less than 1 KiB. */
 export const CSR_BYTES_MAX = 4_096;

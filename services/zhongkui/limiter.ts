@@ -1,9 +1,10 @@
+/** Enforces the rate and size limits in callers' tokens. A token is a chain of links (delegation steps), and each link can set its own limits. */
 import type { Clock } from '../base/clock.ts';
 import type { CapabilityLimits, LimitedLink } from './contract.ts';
 import { CallBucket } from './core/limits.ts';
 import { covers } from './core/resource.ts';
 
-/** The limits of one capability in one link, if it covers a call. */
+/** The limits of one capability in one link. A call that the capability covers may be charged to it. */
 export interface Allowance {
   readonly limits: CapabilityLimits;
   /** Id of the token bucket, which is shared by all tokens that descend from the link. */

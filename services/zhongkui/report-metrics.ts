@@ -1,3 +1,4 @@
+/** Reports Zhongkui's Prometheus metrics: authentication outcomes, the age of the revocation list, and the expiry of tokens and certificates. */
 import { type Clock, systemClock } from '../base/clock.ts';
 import { collectOnScrape, createMetrics } from '../base/metrics.ts';
 import type { Audit } from './audit.ts';
@@ -14,7 +15,7 @@ function metrics() {
   return made;
 }
 
-/** Counts the events of an audit log. */
+/** Wraps an audit log, and counts its events. */
 export function countingAudit(audit: Audit): Audit {
   const { admissions, refusals } = metrics();
   return {

@@ -11,6 +11,7 @@ const settings = {
 } as const;
 export type ZhongkuiSettings = SettingsOf<typeof settings>;
 
+/** The role of `feitian run zhongkui`. `stops` is its stage in a cluster's shutdown order; `guards` is the scheme of its resource names. */
 export const zhongkuiRole = {
   name: 'zhongkui',
   about: 'certificate authority, for clusters with TLS between hosts; renews tokens',

@@ -24,9 +24,7 @@ export interface Rotated {
   readonly dependsOnPrevious: boolean;
 }
 
-/**
- * Errors: NoSuchKey (the file is missing, or the issuer where it is needed), TokenWidened (the chain is too long), TokenExpired, TokenForged, TokenRevoked.
- */
+/** Errors: NoSuchKey (no such file, or no issuer where one is needed), TokenWidened (chain too long), TokenExpired, TokenForged, TokenRevoked. */
 export async function rotateKeyFile(path: string, keys: KeyDirectory, nowMs: number): Promise<Rotated> {
   const { keyPair: old, token } = await readKeyFile(path);
   const keyPair = createKeyPair();

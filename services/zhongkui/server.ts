@@ -25,7 +25,7 @@ export interface ZhongkuiPorts {
   log?: Logger;
 }
 
-/** Starts the role `zhongkui`: the cluster's certificate authority. There is a single instance, on the host that has its files. */
+/** Starts the role `zhongkui`: the certificate authority, which with the issuer's key also renews tokens. One instance runs, where its files are. */
 export async function start(
   config: RoleConfig,
   { clock = systemClock, log = createLogger({ role: 'zhongkui' }) }: ZhongkuiPorts = {},
@@ -52,7 +52,7 @@ export async function start(
     guard: config.guard ?? 'none',
     cluster: config.cluster,
     log,
-    // Hosts that are joining have no certificate yet. They can only call open methods.
+    // Accept TLS clients without a certificate, since joining hosts have none yet. They can only call methods that need no authentication.
     strangers: true,
   });
   // Joining hosts do not know Nuwa yet, so they are given this address. Only renewals look it up in Nuwa, so registration can wait.
@@ -77,7 +77,7 @@ interface Registered {
   leave(): Promise<void>;
 }
 
-/** Time limit for one attempt. It is short, because a stopping process waits for it. */
+/** Time limit for one attempt to register in Nuwa. It is short, because a stopping process waits for it. */
 const REGISTER_MS_MAX = 2_000;
 const REGISTER_PAUSE = { firstMs: 1_000, maxMs: 1_000 };
 const UNREGISTER_MS_MAX = 1_000;

@@ -1,3 +1,4 @@
+/** The issuer's records of issued and revoked tokens, which show who has which permissions. They contain neither tokens nor private keys. */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -6,7 +7,6 @@ import { tryOr } from '../base/errors.ts';
 import { OPERATIONS } from './contract.ts';
 import { writePrivateFile } from './keys/private-file.ts';
 
-/** Records of issued and revoked tokens, so that people can see who has which permissions. They contain no secrets: neither tokens nor private keys. */
 const recordSchema = z.object({
   id: z.string(),
   name: z.string(),

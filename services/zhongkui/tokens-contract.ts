@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { ZhongkuiError } from './contract.ts';
 
-/** Registered only if the role `zhongkui` has the issuer's key. */
+/** The RPC service with which processes renew their tokens. It is registered in Nuwa only if the role `zhongkui` has the issuer's key. */
 export const ZHONGKUI_TOKENS_SERVICE = 'zhongkui-tokens';
 
 export const tokensService = defineService(ZHONGKUI_TOKENS_SERVICE, {

@@ -1,3 +1,4 @@
+/** The certificate authority's hourly maintenance: starts a key rotation at half of the root's lifetime, and deletes old keys and join tokens. */
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
@@ -7,7 +8,7 @@ import { rotationDue } from '../core/authority-rotation.ts';
 
 /** The steps of a key rotation are a day apart, so checking every hour is enough. A key that is no longer needed is deleted within an hour. */
 const EVERY_MS = 3_600_000;
-/** Expired tokens are kept this long, so that it is possible to find out why one was rejected. */
+/** Expired join tokens are kept this long, so that it is possible to find out why one was rejected. */
 const EXPIRED_TOKEN_RETENTION_MS = 7 * 24 * 3_600_000;
 
 export interface KeepAuthorityOptions {
@@ -18,7 +19,6 @@ export interface KeepAuthorityOptions {
   signal: AbortSignal;
 }
 
-/** Announces the next root when the current one has reached half its lifetime, and deletes old keys and tokens. Runs until the signal aborts. */
 export function keepAuthority(options: KeepAuthorityOptions): Promise<void> {
   return startLoop({ name: 'authority.keep', intervalMs: EVERY_MS, firstMs: 0, ...options, round: () => keepOnce(options) }).ended;
 }

@@ -1,3 +1,4 @@
+/** A host's check of the CA's response to its certificate request: an already trusted root must have signed it for exactly this request. */
 import { X509Certificate } from 'node:crypto';
 import { CLOCK_SKEW_MS_MAX, ZhongkuiError } from '../contract.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
@@ -15,7 +16,7 @@ export interface SentRequest {
   readonly trustedRoots: readonly string[];
 }
 
-/** Accepts the CA's response only if an already trusted root signed it for exactly this request. Errors: CertificateRefused. */
+/** Errors: CertificateRefused. */
 export function readAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: number): HostCertificate {
   const { cluster, machine, csr, keyPem, trustedRoots } = sent;
   let received: HostCertificate | undefined;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-/** Paths of the certificate authority's files, which the server and the command line on the same host share. */
+/** The certificate authority's directories: its keys, and its records of join tokens and hosts. The server and the command line share them. */
 export function authorityFiles(directory: string): { authority: string; joins: string } {
   return { authority: join(directory, 'authority'), joins: join(directory, 'joins') };
 }

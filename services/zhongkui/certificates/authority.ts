@@ -37,7 +37,7 @@ export interface Authority {
   trusted(): Promise<Root[]>;
   /** Errors: CertificateRefused. */
   issue(by: SigningRoot, subject: CertificateSubject): Promise<{ certificate: string; serial: string; notAfterMs: number }>;
-  /** Announces the next root. It starts to sign once all hosts know it. Errors: CertificateRefused while another rotation is running. */
+  /** Announces the next root: it is trusted now, and signs once all hosts know it. Errors: CertificateRefused while another rotation is running. */
   rotate(): Promise<Root>;
   /** Deletes keys that will not sign any more, and roots that no longer need to be trusted. */
   tidy(): Promise<void>;

@@ -1,9 +1,10 @@
+/** File helpers for the certificate authority and the hosts' keys: atomic replacement, and a check of the permissions. */
 import { stat } from 'node:fs/promises';
 import { replaceFile as replaceAny } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { assertReplaceable } from '../keys/private-file.ts';
 
-/** Replaces a file's content. Errors: KeyUnsafe, if the path is not a regular file. */
+/** Errors: KeyUnsafe, if the path is not a regular file. */
 export async function replaceFile(path: string, content: string): Promise<void> {
   await assertReplaceable(path);
   await replaceAny(path, content);

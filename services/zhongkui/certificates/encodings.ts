@@ -1,7 +1,4 @@
-/**
- * Functions for keys, names and certificates that need only Node. They are separate from the certificate library (x509.ts), which takes 0.1 s to load.
- * Processes that only use an existing certificate do not need the library.
- */
+/** Helpers for keys, names and certificates that need only Node, so that most processes need not spend 0.1 s on loading the library in x509.ts. */
 import { createHash, createPublicKey, type KeyObject } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
 import { generatePrivateKey } from '../keys/generate-key.ts';

@@ -1,3 +1,4 @@
+/** A host's side of getting its TLS certificate from the authority: the first with a join token, later ones by renewal. `machine` is its name. */
 import { X509Certificate } from 'node:crypto';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
@@ -11,7 +12,7 @@ import { forgetNextKey, type HostFiles, hasNextKey, install, loadHostCertificate
 import { proveJoin, proveRenewal } from './proofs.ts';
 import { createRequest } from './request.ts';
 
-/** Sends requests to the authority. A Kuafu client of `joinService` has this type. */
+/** A Kuafu client of `joinService` has this type. It is passed as `ask`. */
 export interface AuthorityClient {
   join(request: JoinRequest): Promise<CertificateAnswer>;
   renew(request: RenewRequest): Promise<CertificateAnswer>;
@@ -88,7 +89,7 @@ async function joinedAlready(
   );
 }
 
-/** Gets a new certificate for the next key and installs both. Errors: CertificateRefused, and errors of the connection such as Unavailable. */
+/** Creates the host's next key, gets a certificate for it, and installs both. Errors: CertificateRefused, and connection errors (Unavailable). */
 export async function renewHostCertificate(
   files: HostFiles,
   current: HostCertificate,

@@ -11,7 +11,7 @@ import { replaceFile } from './durable-file.ts';
 
 /**
  * The certificate authority's records of join tokens and hosts (called `machine` in stored fields). They contain no secrets: only the public key of a
- * join token is stored.
+ * join token is stored. Nothing is cached, so a running server sees tokens that the command line has created on the same host.
  *
  * Invariants: a token is used at most once, even if several processes claim it at the same time; records survive a crash once a method has returned.
  */
@@ -46,10 +46,7 @@ const hostSchema = z.object({
   barred: z.string().optional(),
 });
 
-/**
- * Stores the records as files: `tokens/<id>.json`, `tokens/<id>.used.json`, `machines/<host>.json`. Nothing is cached, so a running server sees
- * tokens that the command line has created on the same host. A token is claimed by creating its `.used.json` file exclusively.
- */
+/** Uses files: `tokens/<id>.json`, `machines/<host>.json`, and `tokens/<id>.used.json`, whose exclusive creation claims a token. */
 export async function openJoinStore(directory: string): Promise<JoinStore> {
   const tokens = join(directory, 'tokens');
   const hostsDirectory = join(directory, 'machines');
@@ -85,7 +82,7 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
     async forgetExpired(beforeMs) {
       for (const { token } of await store.tokens()) {
         if (token.expiresAtMs >= beforeMs) continue;
-        // Delete the token first. A remaining use is harmless, but a token without its use could be used again.
+        // Delete the token first. A leftover record of its use is harmless, but a token without that record could be used again.
         await rm(tokenFile(token.id), { force: true });
         await rm(useFile(token.id), { force: true });
       }

@@ -19,7 +19,7 @@ export interface JoinTokenOptions {
   ttlMs?: number;
 }
 
-/** Creates a token that lets one host join. Its text is only returned, not stored. Errors: CertificateRefused. */
+/** Creates a one-time token with which a new host gets its certificate. Its text is only returned, not stored. Errors: CertificateRefused. */
 export async function createJoinToken(
   { authority, store, clock = systemClock }: { authority: Authority; store: JoinStore; clock?: Clock },
   { machine, addresses, ttlMs = JOIN_TTL_MS_DEFAULT }: JoinTokenOptions = {},

@@ -38,7 +38,7 @@ export interface CertificateKeeper extends TlsMaterial {
 
 export interface KeeperOptions {
   files: HostFiles;
-  /** How to reach the authority. @default the process does not renew the certificate, and only follows changes of the files */
+  /** The client of the certificate authority. @default the process does not renew the certificate, and only follows changes of the files */
   ask?: Pick<AuthorityClient, 'renew'>;
   clock?: Clock;
   random?: Random;
@@ -198,9 +198,7 @@ class Keeper implements CertificateKeeper {
   }
 }
 
-/**
- * Uses only TLS 1.3, without session resumption: a resumed session would not check the peer's certificate again, which may have expired in the meantime.
- */
+/** TLS 1.3 only, without session resumption: a resumed session would not recheck the peer's certificate, which may have expired meanwhile. */
 function contextOf({ certificate, keyPem, roots }: HostCertificate): SecureContextOptions {
   return {
     cert: certificate,

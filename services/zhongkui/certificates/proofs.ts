@@ -1,11 +1,11 @@
+/**
+ * Signs and verifies the messages with which a host gets its certificate: the join request, the renewal request and the authority's answer. Each
+ * starts with its purpose and length-prefixes every part (domain separation), so that a signature can't be reused for another purpose.
+ */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contract.ts';
 import { generatePrivateKey } from '../keys/generate-key.ts';
 
-/**
- * The messages that are signed to get a certificate. Each starts with its purpose and length-prefixes every part (domain separation), so that a
- * signature can't be reused for another purpose.
- */
 function textOf(purpose: string, ...parts: (string | Uint8Array)[]): Buffer {
   return Buffer.concat(
     [`feitian/${purpose}/1`, ...parts].flatMap((part) => {

@@ -1,3 +1,4 @@
+/** Certificate signing requests (PKCS#10, DER): a host creates one, and the authority parses it strictly. `machine` is the host's name. */
 import { createPublicKey } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';
 import { ZhongkuiError } from '../contract.ts';
@@ -8,7 +9,6 @@ import { CSR_BYTES_MAX } from '../join-contract.ts';
 import { canonicalAddress, fingerprintOf, isP256 } from './encodings.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
 
-/** Creates a certificate request (PKCS#10, DER), signed with the private key. */
 export async function createRequest(
   privateKeyPem: string,
   { machine, cluster, addresses }: { machine: string; cluster: string; addresses: readonly string[] },
@@ -29,7 +29,6 @@ export function subjectAltName(name: string, addresses: readonly string[]): Inst
   ]);
 }
 
-/** The contents of a request, with the public key. */
 export interface ReadRequest extends Requested {
   readonly spki: Uint8Array;
 }

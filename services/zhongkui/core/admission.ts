@@ -9,7 +9,7 @@
  */
 import { addressProblem, fullHostName, isLabel, isLoopback } from './host-names.ts';
 
-/** The authority's record of a join token. */
+/** The certificate authority's record of a join token, the one-time secret with which a new host gets its first certificate. */
 export interface TokenRecord {
   readonly id: string;
   /** The token's public key, base64url. */

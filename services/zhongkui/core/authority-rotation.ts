@@ -28,7 +28,6 @@ export const SUPERSEDED_MS = CERTIFICATE_LIFE_MS + 3_600_000;
 /** Two years. A root signs for about one year, because the next one is announced at half its lifetime. */
 export const ROOT_LIFE_MS = 2 * 365 * 24 * 3_600_000;
 
-/** Sorted by the time from which they sign. */
 function inOrder<R extends RootTimes>(roots: readonly R[]): R[] {
   return [...roots].sort((a, b) => a.signsFromMs - b.signsFromMs);
 }

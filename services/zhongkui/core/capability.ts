@@ -1,11 +1,10 @@
+/**
+ * Parses, validates and compares capabilities. They add up: a holder may do everything that any of them allows. So a delegated (child) capability is
+ * *narrower* if each of its operations is allowed by some capability of the parent token, not necessarily the same one.
+ */
 import { type Capability, OPERATIONS, type Operation, ZhongkuiError } from '../contract.ts';
 import { formatLimits, isWithinLimits, limitsProblem, parseLimits } from './limits.ts';
 import { covers, resourceProblem, truncate } from './resource.ts';
-
-/**
- * Capabilities add up: a holder may do everything that any of them allows, and none restricts another. So whether a set of capabilities is *narrower* must be
- * checked for each operation and resource. A child may combine operations from several capabilities of its parent.
- */
 
 /** Maximum number of capabilities per token. All are scanned the first time that a caller names a resource. */
 export const CAPABILITIES_MAX = 64;

@@ -31,9 +31,7 @@ const DUE_SHARE = 2 / 3;
 const JITTER_SHARE = 1 / 20;
 /** Retry delay as a fraction of the remaining time. It allows about seven attempts until the remaining time has halved. */
 const PAUSE_SHARE = 1 / 10;
-/**
- * Limits for the delay after a failure. The minimum prevents too many requests near the end; the maximum ensures that a recovered authority is noticed soon.
- */
+/** Bounds of the retry delay. The minimum prevents a flood of requests near the expiry; the maximum lets a recovered authority be noticed soon. */
 export const PAUSE_MS_MIN = 1_000;
 export const PAUSE_MS_MAX = 600_000;
 /** An expired certificate can't be renewed. New files are noticed at once, so this only limits the log messages. */

@@ -1,7 +1,8 @@
 /**
- * Checks that bytes are exactly one DER element (X.690): each length is in its shortest form, and nested elements fill their parent exactly. Many libraries
- * accept other encodings too, even wrong lengths. Without this check, one request could have several encodings.
+ * Checks that bytes are exactly one DER element (X.690): each length is in its shortest form, and nested elements fill their parent exactly. Many
+ * libraries accept other encodings too, even wrong lengths. Without this check, one request could have several encodings.
  */
+
 const DEPTH_MAX = 32;
 const CONSTRUCTED = 0x20;
 

@@ -1,3 +1,4 @@
+/** Validates a token's chain of links (the issuer's, then one per delegation) and derives its grant: what it allows, for whom, until when. */
 import { CHAIN_LINKS_MAX, CLOCK_SKEW_MS_MAX, type Grant, type ZhongkuiCode, ZhongkuiError } from '../contract.ts';
 import { narrow } from './capability.ts';
 import type { Link } from './link.ts';
@@ -13,10 +14,7 @@ export interface ChainLink extends Link {
   readonly digest: string;
 }
 
-/**
- * Combines a chain of links. Checks that each link was signed by the holder of the previous one, was made for exactly that link, and allows nothing more. The
- * caller must check the signatures.
- */
+/** Checks that each link names the previous holder as its signer, refers to the previous link, and allows no more. Signatures are not checked. */
 export function grantOf(links: readonly ChainLink[]): Grant {
   const first = links[0];
   if (!first) throw new ZhongkuiError('TokenMalformed', 'a token must have a link');

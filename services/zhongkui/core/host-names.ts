@@ -1,7 +1,8 @@
 /**
- * A host has one name, `<host>.<cluster>`. Both parts are single DNS labels of lowercase letters, digits and dashes, without a dash at the start or
- * end. Certificates contain no other kind of name. This excludes wildcards, names of other clusters, and look-alike names in other scripts.
+ * A host has one name in certificates, `<host>.<cluster>`. Both parts are single DNS labels of lowercase letters, digits and dashes, without a dash
+ * at the start or end. No other kind of name is allowed. This excludes wildcards, names of other clusters, and look-alike names in other scripts.
  */
+
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
 export function isLabel(text: string): boolean {

@@ -24,7 +24,7 @@ const BYTES_32 = /^[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]$/;
 export const JOIN_TOKEN_LENGTH_MAX = 256;
 
 export const JOIN_TTL_MS_DEFAULT = 3_600_000;
-/** A root that is announced later only starts to sign after a certificate's lifetime, so within this time the roots in the token are sufficient. */
+/** A root certificate that is announced later starts to sign only after a certificate's lifetime, so until then the token's roots are sufficient. */
 export const JOIN_TTL_MS_MAX = CERTIFICATE_LIFE_MS;
 
 export function formatJoinToken({ cluster, id, secret, roots }: JoinToken): string {

@@ -1,11 +1,11 @@
+/**
+ * Rate and size limits of a capability. A delegated capability may have lower limits, but not higher ones.
+ *
+ * That alone would not be enough: a holder with ten calls per second could delegate ten calls per second to each of a hundred others. So a call
+ * counts against every link (delegation step) of its token that has limits, and all tokens that descend from a link are counted together.
+ */
 import type { CapabilityLimits } from '../contract.ts';
 
-/**
- * Limits of a capability: the number of calls and their size. A delegated capability may have lower limits, but not higher ones.
- *
- * That alone would not be enough: a holder with ten calls per second could delegate ten calls per second to each of a hundred others. So a call counts
- * against every link of its token that has limits, and all tokens that descend from a link are counted together.
- */
 export const LIMIT_NAMES = ['callsPerSecond', 'bytesPerCall'] as const;
 
 const CALLS_PER_SECOND_MAX = 1_000_000;

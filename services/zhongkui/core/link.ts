@@ -92,7 +92,6 @@ const limitsOf = ({ cps, bpc }: z.infer<typeof limits>): CapabilityLimits => ({
   ...(bpc === undefined ? {} : { bytesPerCall: bpc }),
 });
 
-/** @returns undefined if the text is not JSON */
 export function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);

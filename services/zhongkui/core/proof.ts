@@ -1,10 +1,11 @@
 /**
- * The text that a caller signs to prove that it holds the key. Its format is unambiguous, and differs from all other texts that are signed with the same key.
+ * The text that a caller signs on each connection, to prove that it holds its token's key. The server chooses `nonce`; `binding` is the TLS channel
+ * binding. The format is unambiguous, and differs from all other texts that are signed with the same key.
  *
  *   "feitian proof 1" NUL, then four fields, each as its length in four bytes (big-endian) and its bytes:
  *   cluster (UTF-8), nonce, binding with a 1 before it (or only a 0 if there is none), SHA-256 of the token
  *
- * The signature of a link covers only base64url and dots, and never a NUL. So neither signature can be used as the other.
+ * The signature of a token's link covers only base64url and dots, and never a NUL. So neither signature can be used as the other.
  */
 export const NONCE_BYTES = 32;
 export const PROOF_BYTES = 64;

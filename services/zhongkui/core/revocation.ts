@@ -16,7 +16,7 @@ export interface Revocation {
 }
 export type Revocations = ReadonlyMap<string, Revocation>;
 
-/** The format of ids and fingerprints that can be revoked: see Link.id. */
+/** The format of the link ids and key fingerprints that can be revoked. */
 export const REVOCABLE = /^[A-Za-z0-9_-]{8,64}$/;
 
 const schema = z.object({ expiresAtMs: z.number(), reason: z.string(), fromMs: z.number().optional() });
@@ -37,7 +37,7 @@ export interface AppliedRevocation {
   readonly reason: string;
 }
 
-/** The revocation that invalidates a token first, possibly in the future. */
+/** The revocation that invalidates a token first, possibly in the future. `revocableBy`: all link ids and key fingerprints in the token's chain. */
 export function applyRevocations(revocableBy: readonly string[], revocations: Revocations): AppliedRevocation | undefined {
   let first: AppliedRevocation | undefined;
   for (const of of revocableBy) {

@@ -4,7 +4,7 @@ import { basename, dirname } from 'node:path';
 
 /** Interval for polling the file, because change events can be lost, and some file systems do not send any. */
 const POLL_MS = 5_000;
-/** Reread a file that seems unchanged every this many polls, in case the last read failed. */
+/** A file that seems unchanged is still reported once in this many polls, in case the last read failed. */
 const READ_EVERY = 12;
 /** Debounce time for change events, because one change usually causes several. */
 const DEBOUNCE_MS = 20;

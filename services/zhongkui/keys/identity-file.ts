@@ -1,3 +1,7 @@
+/**
+ * Reads, writes and watches the key file of a user or process. It has a private key (PKCS#8 in PEM, which OpenSSL can read) and that key's token (a
+ * second block in our own format), so that both are replaced in one step. A key without a token has no permissions.
+ */
 import { messageOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/log.ts';
 import type { Challenge, Credentials, Identity } from '../../kuafu/guard-contract.ts';
@@ -9,10 +13,6 @@ import { watchFile } from './file-watch.ts';
 import { formatPrivateKey, type KeyPair, parsePrivateKey } from './key-pair.ts';
 import { readPrivateFile, writePrivateFile } from './private-file.ts';
 
-/**
- * A key file contains a private key and its token, so that both are replaced in one step. The key is a PKCS#8 block in PEM, which OpenSSL can read. The token
- * is a second block in our own format. A key without a token has no permissions.
- */
 const BEGIN = '-----BEGIN FEITIAN TOKEN-----';
 const END = '-----END FEITIAN TOKEN-----';
 const TOKEN_BLOCK = new RegExp(`${BEGIN}\\s([A-Za-z0-9_.~\\s-]*?)\\s${END}`);
@@ -58,7 +58,7 @@ export interface HeldIdentity extends Identity, Holding {
   readonly grant: Grant;
 }
 
-/** Creates an identity from a key pair and a token. Errors: TokenMalformed, WrongHolder. */
+/** Creates an identity, whose `present` answers a server's authentication challenge. Errors: TokenMalformed, WrongHolder. */
 export function identityOf({ keyPair, token }: Holding, version = 1): HeldIdentity {
   const { grant, cluster } = decodeToken(token);
   if (grant.holder !== keyPair.fingerprint) throw new ZhongkuiError('WrongHolder', `the token of ${grant.name} belongs to another key`);

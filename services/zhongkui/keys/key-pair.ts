@@ -1,8 +1,8 @@
+/** Creates, parses and formats the Ed25519 key pairs (RFC 8032) that identify users and services. No other key type is supported. */
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { ZhongkuiError } from '../contract.ts';
 import { generatePrivateKey } from './generate-key.ts';
 
-/** An Ed25519 public key (RFC 8032). No other key type is supported. */
 export interface PublicKey {
   readonly key: KeyObject;
   /** The 32 bytes of the key in base64url, like `x` in a JWK (RFC 8037). */
@@ -51,7 +51,7 @@ export function publicKeyFromX(x: string): PublicKey {
   };
 }
 
-/** The members are sorted by name, without white space (RFC 7638, section 3). */
+/** The SHA-256 of the key as a JWK, whose members are sorted by name, without white space (RFC 7638, section 3). */
 export function fingerprintOf(x: string): string {
   return createHash('sha256').update(`{"crv":"Ed25519","kty":"OKP","x":"${x}"}`).digest('base64url');
 }

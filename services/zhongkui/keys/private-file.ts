@@ -1,3 +1,7 @@
+/**
+ * Reads and writes files that only their owner may access. The permissions are also checked when a file is read. If other users could have read a
+ * key, it is rejected, so that the mistake is found early.
+ */
 import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -7,10 +11,6 @@ import { messageOf } from '../../base/errors.ts';
 import { createFile, replaceFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 
-/**
- * Reads and writes files that only their owner may access. The permissions are also checked when a file is read. If other users could have read a key, it is
- * rejected, so that the mistake is found early.
- */
 const FILE_BYTES_MAX = 256 * 1024;
 
 /** Errors: KeyUnsafe, NoSuchKey, KeyMalformed. */

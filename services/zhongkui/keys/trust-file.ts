@@ -1,3 +1,7 @@
+/**
+ * The trust file lists the issuers whose tokens a server accepts, as a JWK Set (RFC 7517). A replaced key also has `exp`, until which it stays valid,
+ * so that the new key is known everywhere before the old one expires. The certificates of the cluster's certificate authority, if any, are there too.
+ */
 import { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/log.ts';
@@ -6,10 +10,6 @@ import { watchFile } from './file-watch.ts';
 import { type PublicKey, publicKeyFromX } from './key-pair.ts';
 import { readTrustedFile, writePrivateFile } from './private-file.ts';
 
-/**
- * The issuers whose tokens are accepted. Their public keys are a JWK Set (RFC 7517) with `kid`. A replaced key also has `exp`, until which it stays valid, so
- * that the new key is known everywhere before the old one expires. If the cluster has a certificate authority, its certificates are in the same file.
- */
 export const TRUSTED_KEYS_MAX = 16;
 
 const schema = z.object({
@@ -99,7 +99,7 @@ export interface OpenTrust extends Trust {
   close(): void;
 }
 
-/** Follows the changes of a file. If the new contents are not valid, this is logged and the present keys are kept. */
+/** Loads the trust file, and reloads it when it changes. If the new contents are not valid, this is logged and the present keys are kept. */
 export async function openTrust(path: string, options: { log?: Logger; watch?: boolean } = {}): Promise<OpenTrust> {
   const { log = silentLogger, watch = true } = options;
   let file = await readTrustFile(path);

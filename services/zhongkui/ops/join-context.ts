@@ -7,7 +7,7 @@ import type { ReadRequest } from '../certificates/request.ts';
 import type { HostRecord } from '../core/admission.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
 
-/** Shared by both operations that issue certificates. */
+/** The certificate authority's state, shared by the two RPC methods that issue certificates to hosts: `join` and `renew`. */
 export interface JoinContext {
   readonly authority: Authority;
   readonly store: JoinStore;
@@ -29,7 +29,7 @@ export function createJoinContext(parts: Omit<JoinContext, 'inTurn'>): JoinConte
   };
 }
 
-/** Issues a certificate for a checked request. The host's record is stored before the certificate is returned. */
+/** Issues a certificate for a validated request, and stores the host's record first. `token` is the id of the join token that the host used. */
 export async function certify(
   { authority, store }: JoinContext,
   request: ReadRequest,

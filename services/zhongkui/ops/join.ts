@@ -44,7 +44,7 @@ export function join(context: JoinContext) {
   };
 }
 
-/** `used` marks a token that was already used. The caller may be the host that used it, and can then give a better explanation. */
+/** `used` marks a token that was already used. The joining host may itself have used it, and can then give a better explanation. */
 function refused(reason: string, used = false): ZhongkuiError {
   const message = `${reason}: create a new one on the authority's host with "feitian key join-token"`;
   return new ZhongkuiError('JoinRefused', message, used ? { details: { used } } : undefined);

@@ -6,7 +6,7 @@ import { readKeyFile } from '../keys/identity-file.ts';
 import { parsePublicKey } from '../keys/key-pair.ts';
 import type { IssuedRecord } from '../store.ts';
 
-/** Renews a process's token, with the rights and lifetime of the newest token issued to its key. User tokens and delegated tokens cannot be renewed. */
+/** RPC method: renews a process's token, with the rights and lifetime of the newest one issued to its key. Not for user or delegated tokens. */
 export async function renewToken(
   keys: KeyDirectory,
   { id, publicKey }: { id: string; publicKey: string },
@@ -17,7 +17,7 @@ export async function renewToken(
   const isCallers = present?.holder === caller.key && holder.fingerprint === caller.key && present.name === caller.name;
   if (!isCallers || !present.name.startsWith('service/') || present.expiresAtMs < nowMs)
     throw new ZhongkuiError('NoSuchKey', 'only a process can renew a token: its own, which this issuer has made and which has not expired');
-  // Other hosts may not trust the new key yet.
+  // After a rotation of the issuer's key, other hosts may not trust the new key yet.
   if (present.issuer !== issuer.keyPair.fingerprint)
     throw new ZhongkuiError('NoSuchKey', "the issuer's key was replaced: run feitian key roles, and copy its files to the hosts");
   const newest = (await newestOf(keys, present))!;

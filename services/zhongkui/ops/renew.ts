@@ -9,7 +9,7 @@ import { renewalProblem } from '../core/admission.ts';
 import type { CertificateAnswer, RenewRequest } from '../join-contract.ts';
 import { certify, type JoinContext } from './join-context.ts';
 
-/** Issues a host's next certificate, for its next key. The request must be signed with the key of its current, unexpired one. */
+/** RPC method: renews a host's certificate, for a new key. The request must be signed with the key of its current, unexpired certificate. */
 export function renew(context: JoinContext) {
   return async (request: RenewRequest): Promise<CertificateAnswer> => {
     const { authority, store, clock, log } = context;

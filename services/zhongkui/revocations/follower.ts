@@ -102,7 +102,7 @@ class LocalCopy implements RevocationView {
   readonly #entries = new Map<string, Revocation>();
   /** Revision of the last change in the copy; -1 if it is not loaded yet. */
   #revision = -1;
-  /** A pending confirmation: it named a revision that the copy has not reached yet. */
+  /** A confirmation (the periodic read) that returned a revision that the copy has not reached yet. */
   #waiting: { revision: number; askedAtMs: number } | undefined;
 
   constructor(clock: Clock) {
@@ -132,7 +132,7 @@ class LocalCopy implements RevocationView {
     else if (!this.#waiting) this.#waiting = { revision, askedAtMs };
   }
 
-  /** Deletes expired entries. Nuwa deletes them too, but later, by their TTL. */
+  /** Deletes entries whose tokens have all expired. Nuwa deletes them too, but later, by their TTL. */
   forgetEnded(): void {
     const nowMs = this.#clock.nowMs();
     for (const [name, revocation] of this.#entries) if (hasEnded(revocation, nowMs)) this.#entries.delete(name);

@@ -1,11 +1,11 @@
 import type { Revocations } from '../core/revocation.ts';
 
-/** The known revocations. It is read for each call. */
+/** A server's local copy of the list of revoked tokens and keys. The guard reads it for each call. */
 export interface RevocationView {
-  /** Changes with `revocations`. */
+  /** Changes whenever `revocations` does. */
   readonly version: number;
   readonly revocations: Revocations;
-  /** Time on the monotonic clock. Until then, all revocations that are older than REVOCATION_FRESH_MS are included. */
+  /** Until this time on the monotonic clock, the copy counts as fresh: it has every revocation that is older than REVOCATION_FRESH_MS. */
   readonly freshUntilMs: number;
 }
 

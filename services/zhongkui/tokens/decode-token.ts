@@ -1,13 +1,13 @@
+/**
+ * A token is a chain of links, separated by `~`. Each link is a JWS in compact form (RFC 7515). This file parses tokens and checks their contents;
+ * verify-token.ts checks the signatures.
+ */
 import { createHash } from 'node:crypto';
 import { CHAIN_LINKS_MAX, type Grant, TOKEN_BYTES_MAX, ZhongkuiError } from '../contract.ts';
 import { type ChainLink, grantOf } from '../core/grant.ts';
 import { parseLink } from '../core/link.ts';
 import { fingerprintOf } from '../keys/key-pair.ts';
 
-/**
- * A token is a chain of links, separated by `~`. Each link is a JWS in compact form (RFC 7515). This file parses tokens and checks their contents;
- * verify-token.ts checks the signatures.
- */
 export const LINK_TYPE = 'feitian-link+jws';
 const SEPARATOR = '~';
 

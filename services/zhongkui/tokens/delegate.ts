@@ -1,3 +1,4 @@
+/** Delegation: the holder of a token appends a signed link that gives some of its capabilities to another key. No issuer or network is needed. */
 import { newId } from '../../base/ids.ts';
 import { type Capability, CHAIN_LINKS_MAX, TOKEN_BYTES_MAX, ZhongkuiError } from '../contract.ts';
 import { checkCapabilities, narrow } from '../core/capability.ts';
@@ -6,7 +7,6 @@ import type { KeyPair, PublicKey } from '../keys/key-pair.ts';
 import { decodeToken, joinLinks } from './decode-token.ts';
 import { signLink } from './sign-link.ts';
 
-/** A token with the key that it belongs to. */
 export interface Holding {
   readonly token: string;
   readonly keyPair: KeyPair;
@@ -31,7 +31,7 @@ export interface IssuedToken {
   readonly expiresAtMs: number;
 }
 
-/** Creates a token for another key with some capabilities of this token. Works offline. Errors: TokenWidened, InvalidCapability, WrongHolder. */
+/** Errors: TokenWidened, InvalidCapability, WrongHolder. */
 export async function delegate({ token, keyPair }: Holding, options: DelegateOptions, nowMs: number): Promise<IssuedToken> {
   const { grant, links, texts, cluster } = decodeToken(token);
   if (grant.holder !== keyPair.fingerprint) throw new ZhongkuiError('WrongHolder', 'the token belongs to another key');

@@ -1,3 +1,4 @@
+/** Proof of possession: on each connection, the caller signs the server's challenge with the private key that its token names. */
 import { createHash, sign, verify } from 'node:crypto';
 import type { Challenge } from '../../kuafu/guard-contract.ts';
 import { ZhongkuiError } from '../contract.ts';

@@ -3,10 +3,7 @@ import { ZhongkuiError } from '../contract.ts';
 import { type PublicKey, publicKeyFromX } from '../keys/key-pair.ts';
 import { type DecodedToken, decodeToken } from './decode-token.ts';
 
-/**
- * Checks the signatures of a token, whose issuer must be known to `issuerKey`. The expiry and revocations are checked separately, because they change over
- * time.
- */
+/** Checks a token's signatures, from an issuer that `issuerKey` knows. Expiry and revocations change over time, so they are checked separately. */
 export async function verifyToken(token: unknown, issuerKey: (fingerprint: string) => PublicKey | undefined): Promise<DecodedToken> {
   const decoded = decodeToken(token);
   let signer = issuerKey(decoded.links[0]!.signer);
