@@ -17,7 +17,6 @@ export interface TableColumn {
   name: string;
   /** JSON and Parquet: the name in the files, if it differs. */
   key?: string;
-  /** DuckDB type. */
   type: string;
   /** The value comes from the file's path, as in `year=2026`. */
   isOfPath?: true;
@@ -29,7 +28,7 @@ export interface TableColumn {
   alsoWritten?: NumberSpelling;
   /** The column was switched to its `also` type because the query needs it. */
   isNeeded?: true;
-  /** The user set the type. */
+  /** The user set the type, so it was not inferred. */
   isGiven?: true;
   /** Integers appear both as 5 and as 5.0; a text column reads both as 5. For Parquet: some files store the column as doubles. */
   isMixed?: true;
@@ -64,7 +63,6 @@ export interface CsvForm {
 
 export interface TableReading {
   columns: TableColumn[];
-  /** @default UTF-8 */
   encoding?: string;
   /** CSV: the distinct forms of the files. */
   forms?: CsvForm[];

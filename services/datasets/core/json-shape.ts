@@ -15,7 +15,6 @@ const KEYS_MAX = 200;
 /** Marks a number that was quoted before parsing, to preserve all its digits. */
 const NUMBER = '\uE000';
 const TEXTS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-/** Too many digits for a JavaScript number. */
 const LONG_NUMBER = /\d{16}/;
 
 /** Matches strings, NaN and Infinity (as Python writes them), and trailing commas. DuckDB accepts all of these. */

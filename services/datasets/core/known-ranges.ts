@@ -61,7 +61,6 @@ function storedText(text: string, { type, scale }: ValueType): Buffer | undefine
   return bytes;
 }
 
-/** Parses a decimal into its unscaled integer. */
 function wholeNumber(text: string, scale: number): bigint | undefined {
   const [, whole, decimals = ''] = /^(-?\d+)(?:\.(\d+))?$/.exec(text) ?? [];
   return whole !== undefined && decimals.length === scale ? BigInt(whole + decimals) : undefined;

@@ -12,7 +12,6 @@ const SPELLINGS: readonly NumberSpelling[] = [
   ...[',', "'", '’', ...SPACES].map((thousands) => ({ decimal: '.', thousands })),
 ];
 const WIDE_DIGITS_MAX = 38;
-/** Longest number considered, including separators. */
 const BYTES_MAX = 80;
 
 /** A regular expression for numbers in a format. It rejects `007`. @param fraction the pattern after the decimal separator */

@@ -19,7 +19,6 @@ function list(items: Encoded[]): Encoded {
 
 const listHead = (type: number, size: number): number[] => (size < 15 ? [(size << 4) | type] : [0xf0 | type, ...varint(size)]);
 
-/** Header of a Thrift list of `size` structs. */
 export const structsHead = (size: number): number[] => listHead(STRUCT, size);
 
 /** Encodes a struct from its fields by id. JavaScript iterates integer keys in ascending order, as the encoding requires. */

@@ -3,5 +3,4 @@ const SCHEME = 'file://';
 
 export const isShared = (path: string): boolean => path.startsWith(SCHEME);
 export const sharedPath = (path: string): string => `${SCHEME}${path}`;
-/** Converts a `file://` path to the local path on a node. */
 export const pathOnNode = (path: string): string => path.slice(SCHEME.length);

@@ -13,7 +13,6 @@ import { TextTable } from './text-table.ts';
 
 /** Numeric types, which can be widened to double if a number does not fit. */
 const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
-/** The dialect assumed for an empty file. */
 const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
 const VALUE_LENGTH_MAX = 60;
 

@@ -4,7 +4,6 @@ import { quoted } from '../../base/sql-quote.ts';
 /** A node of DuckDB's syntax tree or plan. */
 export type Node = Readonly<Record<string, unknown>>;
 
-/** All nodes of a subtree, including its root. */
 export function nodesIn(value: unknown): Node[] {
   if (typeof value !== 'object' || value === null) return [];
   const below = Object.values(value).flatMap(nodesIn);

@@ -135,7 +135,6 @@ async function write(
   return at - start;
 }
 
-/** Coalesces nearby byte ranges. */
 function coalesce(ranges: readonly Span[]): Span[] {
   const all: Span[] = [];
   for (const { start, end } of [...ranges].sort((a, b) => a.start - b.start)) {

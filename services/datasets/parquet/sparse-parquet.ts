@@ -113,7 +113,6 @@ function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolea
 }
 
 interface NeededPiece extends ParquetPiece {
-  /** Index of the piece's file among the table's files. */
   fileIndex: number;
   /** Indexes of the needed columns in the file. */
   needed: number[];

@@ -4,7 +4,6 @@ import { DatasetError } from '../contract.ts';
 /** The Western European encoding of Windows. It has all letters of Latin-1. */
 export const WESTERN = 'windows-1252';
 
-/** Transcodes text from `encoding` to UTF-8. */
 export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
   if (encoding === undefined) return yield* parts;
   const decoder = new TextDecoder(encoding);

@@ -31,7 +31,6 @@ export const READERS: Readonly<Record<string, FileFormat>> = {
   read_parquet: 'parquet',
 };
 
-/** Option parsers, by DuckDB's option name. */
 const OPTIONS: Readonly<Record<string, (reader: TokenReader) => FileOptions>> = {
   header: (reader) => ({ header: readFlag(reader) }),
   delim: readDelimiter,

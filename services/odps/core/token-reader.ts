@@ -78,7 +78,6 @@ export class TokenReader {
     return first && last ? { start: first.start, end: last.end } : this.fail(what);
   }
 
-  /** Parses a comma-separated list in parentheses. */
   list<Item>(read: () => Item): Item[] {
     this.expect('(');
     const items = [read()];

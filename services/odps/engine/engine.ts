@@ -46,7 +46,6 @@ export interface UsedSpace {
 /** Creates the engine, which runs queries in one in-process DuckDB. DuckDB is loaded on the first query. */
 export async function createSqlEngine(options: EngineOptions): Promise<SqlEngine & QueryPlanner & { used(): Promise<UsedSpace> }> {
   const { memoryMiB, threads, spillMiB, workflows, identity, ...others } = options;
-  // Remove what an earlier process left.
   await rm(options.scratchDirectory, { recursive: true, force: true });
   const directory = (name: string): string => join(options.scratchDirectory, name);
   for (const name of ['files', 'plans', 'results']) await mkdir(directory(name), { recursive: true, mode: 0o700 });

@@ -10,7 +10,7 @@ export interface PartitionedFiles {
   partitionIndexes: number[];
 }
 
-/** @param named the columns that the query references, in lowercase. @returns undefined if no partition can be pruned */
+/** Groups a table's files by partition. `named`: the columns that the query references, in lowercase. @returns undefined if none can be pruned */
 export function findPartitions(
   { files, columns, partitionedBy = [] }: Pick<Source, 'files' | 'columns' | 'partitionedBy'>,
   reading: TableReading,

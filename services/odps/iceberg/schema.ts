@@ -19,7 +19,6 @@ export const schemaOf = (columns: readonly TableColumn[], id: number): Schema =>
   })),
 });
 
-/** Whether Iceberg supports the types of all these columns. */
 export function isDescribable(columns: readonly Pick<TableColumn, 'name' | 'type'>[]): boolean {
   try {
     for (const column of columns) columnType({ id: 0, ...column });

@@ -40,5 +40,4 @@ export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<n
     .filter(([index]) => !needed || needed.has(first + index))
     .map(([index, type]) => [first + index, { sql: `${alias}.c${index}`, type }]);
 
-/** Drops the columns that were needed only to compare rows. */
 export const narrowed = (rows: Rows, needed: ReadonlySet<number>): Rows => selectFrom(rows, new Map(columnsOf(rows, 'r', needed)));

@@ -29,7 +29,7 @@ const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, ite
   return `(${[oid, quoted(name), bytes, item?.oid ?? 0, arrayOid, quoted(category)].join(', ')})`;
 });
 
-/** The base tables of the views, filled with the engine's tables, columns and schemas. */
+/** The base tables of the views, filled with the SQL engine's tables, columns and schemas. */
 export const OWN_TABLES = `create table own_tables
     (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
   create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar);

@@ -15,7 +15,6 @@ export interface TableSummary {
   isView: boolean;
 }
 
-/** Lists all tables and views, sorted by name. */
 export const listTables = (db: Queryable): Promise<TableSummary[]> =>
   rows(
     db,

@@ -54,7 +54,6 @@ export async function isReplacedSince(
   return found.length > 0;
 }
 
-/** Whether all these files still belong to the current version of their table. */
 export const areFilesCurrent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
   paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${texts(paths)})`)).length === paths.length;
 

@@ -20,7 +20,7 @@ export async function readTables(db: Queryable, names: readonly string[]): Promi
   return found.map((table) => ({ ...table, columns: withIds(table.columns) }));
 }
 
-/** Whether these versions are still current. */
+/** Whether these versions of tables are still current. */
 export async function areCurrent(db: Queryable, tables: readonly StoredTable[]): Promise<boolean> {
   if (tables.length === 0) return true;
   const known = tables.map(({ id, name, version, query }) => ({ id, name, version, query }));

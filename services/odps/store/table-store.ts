@@ -25,7 +25,6 @@ export interface Catalogue {
   list(): Promise<TableSummary[]>;
   /** Reads the current versions. Unknown names are skipped. */
   read(names: readonly string[]): Promise<StoredTable[]>;
-  /** Whether these versions are still current. */
   areCurrent(tables: readonly StoredTable[]): Promise<boolean>;
   /** Errors: UnknownTable, UnknownState. */
   readAt(name: string, choice: StateChoice): Promise<StoredTable>;

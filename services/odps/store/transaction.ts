@@ -62,7 +62,6 @@ export class Transaction {
     this.#files = new Map();
   }
 
-  /** Records that a query has read these tables. */
   addReads(tables: readonly Pick<StoredTable, 'id'>[]): void {
     if (this.#isolation !== 'serializable') return;
     for (const { id } of tables) if (this.#snapshot.tables.has(id)) this.#reads.set(id, this.#snapshot.tables.get(id)!);
