@@ -63,6 +63,7 @@ export interface CsvForm {
 
 export interface TableReading {
   columns: TableColumn[];
+  /** @default UTF-8 */
   encoding?: string;
   /** CSV: the distinct forms of the files. */
   forms?: CsvForm[];
