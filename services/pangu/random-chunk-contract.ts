@@ -4,13 +4,11 @@ import { PEER, WITH_TICKET } from './access-contract.ts';
 import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticketSchema } from './contract-fields.ts';
 
 /**
- * Chunk server methods for chunks of `random` files, which can be written at any offset and are never sealed. Part of `chunkServerService`.
- *
+ * Chunk server methods for chunks of random-access files, which are never sealed. Part of `chunkServerService`.
  * Every request has the version of the chunk that its caller knows. A server with another version refuses with `StaleVersion`: the server or the
  * caller missed that a replica was dropped. So a late write, or a replica that returns, can neither change data nor return old data. A server whose
- * replica has a lower stamp (write counter) than the request's `stampMin` refuses in the same way (core/random-replicas.ts).
- *
- * All stamps are optional, because released clients and servers have none.
+ * replica has a lower stamp (write sequence number) than the request's `stampMin` refuses in the same way (core/random-replicas.ts). All stamps are
+ * optional, because released clients and servers have none.
  */
 export const RANDOM_VERSION_MAX = 0xffff_ffff;
 /** Maximum size of one write, which is one record of the journal. */

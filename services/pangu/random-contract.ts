@@ -17,12 +17,11 @@ import { stampSchema } from './random-chunk-contract.ts';
 import { leaseFields } from './write-contract.ts';
 
 /**
- * Master methods for `random` files, which can be written at any offset. Part of `masterService`.
- *
+ * Master methods for random-access files. Part of `masterService`. `epoch` is the fencing number of the writer's lease.
  * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version
- * and a stamp (write counter), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of replicas for
- * `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still read from that
- * replica.
+ * and a stamp (write sequence number), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of
+ * replicas for `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still
+ * read from that replica.
  */
 export const RANDOM_LOCATION_MS = 2_000;
 /** After an outage, servers return one by one. Once the first is back, the others get this long before work continues without them. */
@@ -59,7 +58,7 @@ const openedSchema = z.object({
 export type RandomOpened = z.infer<typeof openedSchema>;
 
 const writerFields = { file: idSchema, epoch: bytesSchema };
-/** See `WriteOptions.quorum`. */
+/** Fail instead of writing to the only chunk server that is up. See `WriteOptions.quorum`. */
 const quorumSchema = z.boolean().optional();
 const cloneTarget = { to: pathSchema, parents: z.boolean() };
 

@@ -41,8 +41,8 @@ export const inodes = pangu.table(
     kind: text('kind', { enum: FILE_KINDS }).notNull().default('append'),
     size: count('size').notNull().default(0),
     /**
-     * The size to which writers of a `log` or `random` file may extend it without asking a master again. Null if no quota applies, and while
-     * there is no writer.
+     * The size to which writers of a log or random-access file may extend it without asking a master again. Null if no quota applies, and while there
+     * is no writer.
      */
     reserved: count('reserved'),
     chunkBytes: integer('chunk_bytes').notNull().default(0),
@@ -95,9 +95,9 @@ export const chunks = pangu.table(
     /** Bytes that readers may see: all of a sealed chunk, the synced ones of an open chunk. */
     length: count('length').notNull().default(0),
     state: text('state', { enum: CHUNK_STATES }).notNull().default('open'),
-    /** The version of a chunk of a `random` file. It increases whenever its replicas change. Replicas with another version are never read. */
+    /** The version of a random-access file's chunk. It increases whenever its replicas change. Replicas with another version are never read. */
     version: count('version').notNull().default(0),
-    /** Write counter of a `random` file's chunk. A replica with a lower stamp lacks acknowledged writes (core/random-replicas.ts). */
+    /** Write sequence number of a random-access file's chunk. A replica with a lower one lacks acknowledged writes (core/random-replicas.ts). */
     stamp: count('stamp').notNull().default(0),
     /** The node that orders the records, for a chunk of a `log` file. */
     primary: text('primary_node'),
@@ -211,8 +211,8 @@ export const logMarks = pangu.table(
 export const settings = pangu.table('settings', { name: text('name').primaryKey(), value: text('value').notNull() });
 
 /**
- * The parts of this storage and the last generation that each has confirmed (core/storage-mark.ts). Parts: `database`, whose row has the mark
- * that all others are given; `nuwa`; `temporal`; `disk/<id>`.
+ * The other parts of the cluster's state (`nuwa`, `temporal`, `disk/<id>`), and the last generation of the database that each has confirmed. The row
+ * `database` has the mark (id and generation) that all others are given. This detects parts from older copies (core/storage-mark.ts).
  */
 export const parts = pangu.table('parts', {
   name: text('name').primaryKey(),
@@ -226,7 +226,7 @@ export const parts = pangu.table('parts', {
   claimed: boolean('claimed').notNull().default(false),
 });
 
-// ---- healing (master/control) ----
+// ---- repair (master/control) ----
 
 /**
  * Missing chunk servers. Their replicas count for redundancy until `deadAt` is set. When a server comes back, its row is deleted and they count

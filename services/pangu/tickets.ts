@@ -10,7 +10,7 @@ export interface TicketKey {
 /** Valid tickets are cached, up to this number. */
 const CACHED_MAX = 10_000;
 
-/** Issues and verifies chunk tickets (core/ticket.ts). Tickets are signed with the current key and verified with any known key. */
+/** Issues and verifies tickets, a master's signed permissions to access a chunk (core/ticket.ts). Signs with the current key, verifies with any. */
 export class Tickets {
   #keys = new Map<string, Uint8Array>();
   #current: string | undefined;

@@ -13,7 +13,7 @@ import { FILE_KINDS, FILE_STATES } from './core/states.ts';
 export const leaseFields = {
   /** The id of the writer's client in Nuwa, below `WRITERS_PATH`. Absent: there is no lease, and any other writer may take over the file. */
   writer: idSchema.optional(),
-  /** The epoch that the writer got when it opened the file. ESTALE if the file has another epoch now. Absent: not checked. */
+  /** The fencing number that the writer got when it opened the file. ESTALE if the file has another epoch now. Absent: not checked. */
   epoch: bytesSchema.optional(),
 };
 

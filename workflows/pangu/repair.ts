@@ -6,7 +6,7 @@ import { CancellationScope, sleep, workflowInfo } from '@temporalio/workflow';
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
 import { quick, steps, WorkRun } from './work-run.ts';
 
-/** During a pause, the claim lasts this long and is renewed every half hour. */
+/** The claim tells the masters to leave repairs to this workflow. During a pause, it lasts this long and is renewed every half hour. */
 const PAUSE_CLAIM_MS = 3_600_000;
 /** Number of consecutive steps that may make no progress, with a pause after each. A server that restarts is back by then. */
 const IDLE_MAX = 6;

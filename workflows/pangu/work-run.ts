@@ -1,4 +1,7 @@
-/** Shared by repair, balance and drain: the plan, steps, continue-as-new, and the end of the workflow. */
+/**
+ * Shared by Pangu's repair, balance and drain workflows: makes the plan, runs steps (activities that copy replicas for some seconds), and continues
+ * as new. `long` provides pausing, the rate limit and progress reports.
+ */
 import {
   ActivityCancellationType,
   allHandlersFinished,

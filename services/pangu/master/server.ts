@@ -23,7 +23,7 @@ import { reportMaster } from './report-metrics.ts';
 
 export interface MasterOptions {
   garbage?: GarbageOptions;
-  /** `off`: this master never runs the control loop. */
+  /** `off`: this master never stands for election to run the control loop, which repairs and cleans up replicas. */
   control?: ControlOptions | 'off';
   leases?: LeaseOptions;
   trash?: TrashOptions;

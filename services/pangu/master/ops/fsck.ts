@@ -48,7 +48,7 @@ export async function fsckFiles(context: MasterContext, request: { path: string;
   return {
     ...EMPTY,
     files: page.length,
-    // The size of the file, as `ls` shows it: chunks of a random file are recorded with their capacity.
+    // The size of the file, as `ls` shows it: chunks of a random-access file are recorded with their capacity.
     bytes: page.reduce((sum, { size }) => sum + size, 0),
     problems: await withPaths(
       context,
@@ -137,7 +137,7 @@ async function withPaths({ db }: MasterContext, found: { file: string; chunk?: s
   });
 }
 
-/** SQL condition: file `i` is at or below the path. The root includes hidden files, which have no parent. */
+/** SQL condition: file `i` is at or below the path. The root includes hidden files (not yet at their path), which have no parent. */
 async function below({ db }: MasterContext, path: string): Promise<SQL> {
   const inode = await find(db, path);
   if (inode.id === ROOT_ID) return sql`true`;
@@ -194,7 +194,7 @@ async function readReplicas(
   return bytes;
 }
 
-/** Compares the replicas of `random` files, which can each be intact and still differ. Sealed chunks never change, so checksums suffice there. */
+/** Compares the replicas of random-access files, which can each be intact and still differ. For sealed chunks, checksums suffice. */
 async function compareReplicas(
   context: MasterContext,
   page: readonly ChunkRow[],

@@ -3,6 +3,7 @@ import { rows } from '../../../base/database.ts';
 import type { LedgerEntry } from '../../healing-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 
+/** Returns a page of the ledger, the log of replica losses and repairs, newest first (`feitian fs ledger`). */
 export async function ledger({ db }: MasterContext, request: Request<'ledger'>): Promise<{ entries: LedgerEntry[]; more: boolean }> {
   const { sinceMs, kinds, node, chunk, before, limit } = request;
   const where: SQL[] = [sql`true`];

@@ -5,6 +5,7 @@ import { NODES, SETTLED } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { lacksReplicas } from '../replicas/lacks-replicas.ts';
 
+/** Lists the replicas on a node, for drain and balance. `lacking`: under-replicated. Chunks that no writer manages count as sealed. */
 export async function heldReplicas(
   context: MasterContext,
   { node, after = '', limit }: Request<'heldReplicas'>,

@@ -5,7 +5,10 @@ import { locateChunks } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { settleLog } from '../logs/settle-log.ts';
 
-/** Returns the current locations of a file's chunks, by file id, for a reader that already has it open. */
+/**
+ * Returns the current locations of a file's chunks, by file id, for a reader that already has it open. `settle`: a log's open chunk whose length the
+ * reader could not get from its primary replica; `settled` says whether the master has determined it.
+ */
 export async function locate(context: MasterContext, { file, near, settle }: Request<'locate'>) {
   const inodes = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);
   if (inodes.length === 0) throw new PanguError('ENOENT', 'the file was removed');

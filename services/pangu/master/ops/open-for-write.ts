@@ -6,6 +6,7 @@ import type { MasterContext } from '../context.ts';
 import { recoverFile } from '../files/recover-file.ts';
 import { reopen } from '../files/reopen.ts';
 
+/** Opens an existing append-only file for a new writer. If the last writer has failed, `recoverFile` closes the file first. */
 export function openForWrite(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<Opened> {
   return reopen(context, request, {
     check: ({ kind }) => {

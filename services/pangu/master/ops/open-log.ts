@@ -9,7 +9,7 @@ import { addLogChunk, lockLog, openChunkOf, placeLogChunk, toLogChunkLocation } 
 import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/** Opens a log, and creates it if needed. The unique key of (parent, name) decides which of several callers creates it. */
+/** Opens a log file for appending records, and creates it if needed. The unique key of (parent, name) decides which of several callers creates it. */
 export async function openLog(context: MasterContext, request: Request<'openLog'>, owner = ''): Promise<LogLocation> {
   const { db } = context;
   const { path, file, replicas, minReplicas, parents } = request;

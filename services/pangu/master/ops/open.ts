@@ -5,7 +5,7 @@ import { chunksOf, type FoundChunk, toLocatedChunks } from '../chunks/chunks.ts'
 import type { MasterContext } from '../context.ts';
 import { atEnd, statOf, walkToEnds } from '../tree/inodes.ts';
 
-/** An extra column for `walkToEnds`, so that one statement resolves the path and finds the chunks of the file. */
+/** An extra column for `resolveLastInodes`, so that one statement resolves the path and finds the chunks of the file. */
 export const CHUNKS = sql`, case when i.type = 'file' then ${chunksOf(sql`i.id`)} else '[]' end as chunks`;
 
 export interface WithChunks {

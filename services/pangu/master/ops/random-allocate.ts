@@ -19,7 +19,7 @@ const MAKE_TIMEOUT_MS = 10_000;
 const TRIES = 3;
 
 /**
- * Returns a chunk of a `random` file, and creates it if needed: inserts the rows with length 0 (invisible to readers), creates the chunk on its
+ * Returns a chunk of a random-access file, and creates it if needed: inserts the rows with length 0 (invisible to readers), creates the chunk on its
  * servers, drops those that fail, and activates it. If the master fails in between, the next call continues, or recovery deletes the rows.
  */
 export async function randomAllocate(

@@ -12,7 +12,10 @@ const LENGTH_MAX = sql.raw(`
     select from pangu.quotas_above(i.parent) as above (directory) join pangu.quotas q on q.directory = above.directory where q.bytes_max is not null
   ) then greatest(i.size, i.reserved) end`);
 
-/** Records the size and stamps of a `random` file, and optionally closes it. The size only grows here, so a delayed call changes nothing. */
+/**
+ * Records a random-access file's size and each chunk's stamp (last write sequence number), and optionally closes it. The size only grows here, so a
+ * delayed call changes nothing. `grow`: the bytes are not written yet, so a quota may refuse them.
+ */
 export async function randomCommit(
   { db }: MasterContext,
   { file, epoch, size, close, grow = false, stamps = [] }: Request<'randomCommit'>,
@@ -29,7 +32,7 @@ export async function randomCommit(
     const destination = close && inode.target ? await clearTarget(tx, inode.target) : undefined;
     const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
-    // A hidden file that becomes visible now is checked against the quota with its whole size.
+    // A file that only now appears at its path is checked against the quota with its whole size.
     const acknowledged = grow || destination ? sql`` : sql`from ${ACKNOWLEDGED}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,

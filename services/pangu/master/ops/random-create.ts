@@ -8,7 +8,7 @@ import type { MasterContext, Request } from '../context.ts';
 import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/** Creates a file like `create`, but without a chunk: chunks are created by the first write to them. */
+/** Creates a random-access file, like `create` but without a chunk: chunks are created by the first write to them. */
 export async function randomCreate({ db }: MasterContext, request: Request<'randomCreate'>, owner = ''): Promise<RandomOpened> {
   const { file, path, mode, replicas, minReplicas, writer = null } = request;
   const parsed = parsePath(path);

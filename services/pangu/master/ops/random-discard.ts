@@ -6,7 +6,7 @@ import { assertEpoch } from '../files/lease.ts';
 import { retire } from '../random/retire.ts';
 import { lockFile } from './random-truncate.ts';
 
-/** Deletes chunks of a `random` file. They are removed from their servers before this returns, so clients with cached locations cannot read them. */
+/** Deletes chunks of a random-access file. They are gone from their servers when this returns, so clients with cached locations cannot read them. */
 export async function randomDiscard(
   context: MasterContext,
   { file, epoch, chunks }: Request<'randomDiscard'>,

@@ -4,7 +4,7 @@ import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
 import { locationOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
 
-/** Reads size and locations in one statement, so that they are consistent. */
+/** Returns a random-access file's size and the locations of the chunks at `indexes`. One statement reads both, so that they are consistent. */
 export async function randomLocate(context: MasterContext, { file, indexes }: { file: string; indexes: number[] }) {
   const found = await rows<{ size: number; state: string } & Partial<RandomRow>>(
     context.db,

@@ -9,7 +9,10 @@ import { keepReplicas } from '../random/random-replicas.ts';
 import { findRandomChunk, locationOf, type RandomRow, withStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
-/** Adds a replica to a chunk of an open `random` file: begins the copy without `target`, commits it with one (random/random-copy.ts). */
+/**
+ * Repairs a chunk of an open random-access file by adding a replica. Its writer calls twice: without `target` to begin the copy, then with it to
+ * commit (random/random-copy.ts). `place`: the chunk's new location.
+ */
 export async function randomMend(context: MasterContext, { target, ...request }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
   const row = withStamp(await chunkOfFile(context, request), request.stamp);
   // A replica on a draining server is removed when the new one is valid.
@@ -23,7 +26,7 @@ export async function randomMend(context: MasterContext, { target, ...request }:
 }
 
 /**
- * Lists under-replicated chunks of a `random` file; replicas on draining or dead servers do not count. Returns a limited number, those with the
+ * Lists under-replicated chunks of a random-access file; replicas on draining or dead servers do not count. Returns a limited number, those with the
  * fewest replicas first; the caller asks again after it has repaired them.
  */
 export async function randomShort(context: MasterContext, { file }: { file: string }): Promise<{ indexes: number[] }> {
@@ -44,6 +47,7 @@ export async function randomShort(context: MasterContext, { file }: { file: stri
   return { indexes: short.map(({ index }) => index) };
 }
 
+/** Called by the writer after a replica failed: keeps only the `survivors` and raises the chunk's version, which fences the others. */
 export async function bumpVersion(context: MasterContext, request: Request<'bumpVersion'>): Promise<RandomLocation> {
   await chunkOfFile(context, request);
   if (request.quorum) await assertQuorum(context.db, context.chunkServers);

@@ -4,6 +4,7 @@ import type { MasterContext } from '../context.ts';
 import { reopen } from '../files/reopen.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
+/** Opens an existing random-access file for a new writer. If the last writer has failed, `recoverRandomFile` closes the file first. */
 export function randomOpen(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<RandomOpened> {
   return reopen(context, request, {
     check: ({ kind }) => {

@@ -14,10 +14,10 @@ interface Lease {
 }
 
 /**
- * Shortens a `random` file. One transaction sets the size, deletes the rows of chunks after the end, and stores in the row of the last chunk where it
- * must still be cut. The writer does this now, or a recovery of the file does it later. Until then those bytes are not read, because they are after
- * the end. The epoch increases, so that delayed reports of a larger size are refused. The deleted chunks are removed from their servers before this
- * returns, so that clients with cached locations cannot read them.
+ * Shortens a random-access file. One transaction sets the size, deletes the rows of chunks after the end, and stores in the row of the last chunk
+ * where it must still be cut. The writer does this now, or a recovery of the file does it later. Until then those bytes are not read, because they
+ * are after the end. The lease's epoch increases, so that delayed reports of a larger size are refused. The deleted chunks are removed from their
+ * servers before this returns, so that clients with cached locations cannot read them.
  */
 export async function randomTruncate(
   context: MasterContext,
@@ -67,6 +67,7 @@ export async function randomTruncate(
   return { epoch: done.epoch, cutting: done.cutting };
 }
 
+/** Called when the writer has truncated the last chunk on its servers: clears the pending truncation in the chunk's row. */
 export async function randomCutDone({ db }: MasterContext, { file, epoch, length }: Lease & { length: number }) {
   await inTransaction(db, async (tx) => {
     const inode = await lockFile(tx, file);

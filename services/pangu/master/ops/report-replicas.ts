@@ -11,13 +11,13 @@ import { findRandomChunk } from '../random/random-rows.ts';
 import { confirmedHolders, verifyReplica } from '../replicas/verify-replica.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
-/**
- * Handles reports of a chunk server about its own disks. Damaged replicas are verified as after a reader's report. For a lost one, the server is
- * asked once more, because its report may be outdated. Then its row is deleted if another replica has a file. Otherwise the row is kept, so that
- * the chunk is known to be unreadable: a disk may come back.
- */
 const AT_ONCE = 8;
 
+/**
+ * Handles a chunk server's report about its own disks. A `bad` replica is verified as after a reader's report. For a `lost` one, the server is asked
+ * once more, because its report may be outdated. Then its row is deleted if another replica has a file. Otherwise the row is kept, so that the chunk
+ * is known to be unreadable: a disk may come back.
+ */
 export async function reportReplicas(context: MasterContext, { node, lost, bad }: { node: string; lost: string[]; bad: string[] }) {
   await inParallel(
     lost,
@@ -34,7 +34,10 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
   return {};
 }
 
-/** Drops a replica whose file is confirmed missing, unless it is the last one. @returns whether a row was deleted */
+/**
+ * Drops a replica whose file is `missing` or whose disk has failed (`out`), unless it is the last one. Verifying 0 bytes only checks the file. For a
+ * random-access file, the other replicas are brought up to date first. `why` goes to the log of losses. @returns whether a row was deleted
+ */
 export async function dropLost(context: MasterContext, chunk: string, node: string): Promise<boolean> {
   if (!['missing', 'out'].includes((await verifyReplica(context, chunk, node, 0)).kind)) return false;
   const why = { kind: 'replicaLost', cause: `its file is no longer on ${node}` } as const;

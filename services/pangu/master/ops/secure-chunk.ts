@@ -8,8 +8,9 @@ import { verifyReplica } from '../replicas/verify-replica.ts';
 const SEAL_TIMEOUT_MS = 10_000;
 
 /**
- * Seals a chunk for adoption, and verifies it on one node after the other until a replica is completely valid. The others must have the same length
- * and are verified later by scrubbing. If each one has a damaged block, the rest of the chunk is still readable.
+ * Prepares a chunk that the database does not know for the recovery of its file (`feitian fs adopt`): seals it, and verifies it on one node after the
+ * other until a replica is completely valid. The others must have the same length and are verified later by scrubbing. If each one has a damaged
+ * block, the rest of the chunk is still readable.
  */
 export async function secureChunk(
   context: MasterContext,

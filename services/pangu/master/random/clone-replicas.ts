@@ -10,7 +10,7 @@ const PROBE_TIMEOUT_MS = 2_000;
 /** Enough for a checkpoint of the whole journal, and some syncs for each chunk. */
 const CLONE_TIMEOUT_MS = 30_000;
 
-/** A chunk of a clone, and the chunk of the source with its version, stamp and nodes. */
+/** A chunk of a clone, and the chunk of the source (`from`) with its nodes, and the version and stamp that identify its up-to-date replicas. */
 export interface ClonedChunk {
   chunk: string;
   from: string;
@@ -29,9 +29,8 @@ interface Cloning {
 }
 
 /**
- * Has each server clone its replicas. Servers that fail are left out, and repair makes those replicas later.
- * Errors: EIO (a chunk has fewer than `minReplicas`, or a server has a version without clones).
- * @returns the replicas that were not made
+ * Has each chunk server clone its replicas of a random-access file, and returns those that were not made; repair makes them later. Errors: EIO (a
+ * chunk has fewer than `minReplicas`, or a server runs a release without clones).
  */
 export async function cloneReplicas(context: MasterContext, cloning: Cloning): Promise<{ chunk: string; node: string }[]> {
   const { path, chunks, minReplicas } = cloning;

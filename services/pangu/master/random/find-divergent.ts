@@ -4,8 +4,8 @@ import { findRandomChunk } from './random-rows.ts';
 import { probeReplicas } from './replica-calls.ts';
 
 /**
- * Compares the readable replicas of a chunk of a closed file. If two differ, it is unknown which is right, so both are reported.
- * @returns for each node, the nodes whose replicas differ from its own
+ * For fsck: compares the readable replicas of a chunk of a closed random-access file. If two differ, it is unknown which is right, so both are
+ * reported. Returns, for each node, the nodes whose replicas differ from its own.
  */
 export async function findDivergent(context: MasterContext, chunk: string): Promise<Map<string, string[]>> {
   const row = await findRandomChunk(context.db, chunk);

@@ -15,19 +15,17 @@ import { probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.
 import { retire } from './retire.ts';
 
 /**
- * Creates one more replica of a chunk of a `random` file, or replaces one. A sealed chunk can be copied at any time (copy-replica.ts), but this one
- * may be written meanwhile. So there are two steps:
- *
+ * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), it may be written during the copy, so:
  * 1. Begin: a row in `copies` names the new replica. It fetches the current content (`randomPull`) with version 0, which clients never use.
- * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither
- *    version nor writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for an open file,
- *    only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
+ * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither the
+ *    chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for
+ *    an open file, only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
  */
 
 /** TTL of a row in `copies`, which expires if the writer or the master fails. Until then, the target's file is not treated as garbage. */
 const COPY_MS = 30_000;
 
-/** `row`: the chunk after its replicas were aligned. */
+/** `row`: the chunk after its existing replicas were brought up to date. */
 type Begun = { outcome: 'begun'; node: string; row: RandomRow } | CopyOutcome;
 
 /** `from`: this replica will be removed, so a new one is created even if there are enough. */

@@ -24,17 +24,15 @@ import { RANDOM_COLUMNS, type RandomRow, recordStamps } from './random-rows.ts';
 import { probeReplicas, pullReplica } from './replica-calls.ts';
 
 /**
- * Closes a `random` file whose writer has failed. Its last writes may be on some replicas and not on others, and readers must not see both states.
- *
+ * Closes a random-access file whose writer has failed. Its last writes may be on some replicas only, and readers must not see both states.
  * 0. Wait: if some of its servers have just come back, give the others time to follow.
- * 1. Claim, in one transaction: `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden file is removed
- *    at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
+ * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A file that
+ *    is not yet at its path is removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
  * 2. Fence: each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer.
- * 3. Equalise: the replica with the latest write is kept, and the others fetch the differences. A replica whose server is down stays in the rows with
- *    the old version, and is made equal when it is back.
+ * 3. Equalise: the replica with the highest stamp (write sequence number) is kept, and the others fetch the differences. A replica whose server is
+ *    down (`silent`) stays in the rows with the old version, and is made equal when it is back.
  * 4. Record, in one transaction and if the epoch is unchanged: size, stamps and state `closed`. Chunks that were never created are deleted.
- *
- * Every step can be repeated. A chunk that still has to be cut (its row is shorter than a normal chunk) is cut. The file ends at the last written
+ * Every step can be repeated. A pending truncation (the chunk's row is shorter than a normal chunk) is completed. The file ends at the last written
  * byte, so acknowledged writes after the size that a master knew are kept.
  */
 const CLAIM_MS = 60_000;
@@ -144,8 +142,8 @@ async function recoverChunk(context: MasterContext, found: RandomRow, dead: read
 }
 
 /**
- * Drops replicas that answer and cannot be made equal. Errors: those of `keepReplicas`, and any if a server has failed meanwhile; the next recovery
- * then starts without it.
+ * Drops replicas that answer and cannot be made equal. Errors: those of `keepOnlyReplicas`, and any if a server has failed meanwhile; the next
+ * recovery then starts without it.
  */
 async function makeAllEqual(context: MasterContext, fenced: Aligned, epoch: number): Promise<Aligned> {
   const { row, current } = fenced;

@@ -4,7 +4,7 @@ import type { RandomLocation } from '../../random-contract.ts';
 import { NODES, toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
-/** What the tables say about a chunk of a `random` file. */
+/** A chunk of a random-access file, as in the tables. Its `version` and `stamp` (write sequence number) expose stale replicas. */
 export interface RandomRow {
   chunk: string;
   file: string;

@@ -1,4 +1,4 @@
-/** A master's calls to the servers of a `random` file's chunk. None of them throws. */
+/** A master's calls to the servers of a random-access file's chunk; none throws. The chunk's version rises whenever its replicas change. */
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import type { ReplicaState } from '../../core/random-replicas.ts';
 import type { MasterContext } from '../context.ts';

@@ -13,9 +13,9 @@ const RETIRE_TIMEOUT_MS = 1_000;
 const WAIT_FACTOR = 1.25;
 
 /**
- * Deletes replicas whose rows are gone from their disks, so that clients with a cached location cannot read them. If a server does not answer,
- * this waits until no cached location is valid any more. While a backup holds deletions, a replica stays on disk with the highest possible version,
- * so that it refuses all readers except the backup. A backup that starts its hold later does not need it.
+ * Makes dropped replicas of a random-access chunk unreadable, for clients with a cached location, by deleting them. If a server does not answer, this
+ * waits until no cached location is valid any more. While a backup suspends deletions, a replica stays on disk with the highest possible version, so
+ * that it refuses all readers except the backup. A backup that starts later does not need it.
  */
 export async function retire(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;

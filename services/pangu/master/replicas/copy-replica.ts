@@ -20,14 +20,12 @@ import { DEAD } from './dead-nodes.ts';
 import { confirmedHolders, verifyReplica } from './verify-replica.ts';
 
 /**
- * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added,
- * so that a chunk never has fewer replicas than before.
- *
- *   1. a row in `copies` names the file that will be created (tables.ts, invariants 7 and 8). If there is already one, this call joins that copy
- *   2. the target copies the bytes from a replica. A damaged replica is reported, and another one is used
- *   3. one transaction, with the chunk's row locked, checks whether the copy is still wanted and still belongs to this call. Then rows change;
- *      otherwise the copy becomes garbage
- *
+ * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added, so
+ * that a chunk never has fewer replicas than before.
+ * 1. A row in `copies` names the file that will be created (tables.ts, invariants 7 and 8). If there is already one, this call joins that copy.
+ * 2. The target copies the bytes from a replica. A damaged replica is reported, and another one is used.
+ * 3. One transaction, with the chunk's row locked, checks whether the copy is still wanted and still belongs to this call. Then rows change;
+ *    otherwise the copy becomes garbage.
  * If the master fails in between, the row in `copies` remains. The next call continues with it, or it expires.
  */
 export interface CopyRequest {
@@ -39,7 +37,7 @@ export interface CopyRequest {
   source?: string;
   /** @default no limit */
   bytesPerSecond?: number;
-  /** The reason, for the ledger. */
+  /** The reason, for the ledger (the log of replica losses and repairs). */
   cause?: string;
   /** Seal the chunk if it is being written. */
   seal: boolean;
@@ -126,8 +124,8 @@ async function readChunk({ db }: MasterContext, id: string): Promise<Chunk | und
 }
 
 /**
- * Seals the replica to be moved of an open chunk. Every acknowledged byte is on every replica, so the sealed one has all of them. The writer gets an
- * error at its next append and continues in another chunk.
+ * For an open chunk: seals the replica that is to be moved. Every acknowledged byte is on every replica, so the sealed one has all of them. The
+ * writer gets an error at its next append and continues in another chunk.
  */
 async function freeze(
   { chunkServers, chunkServerAt, db }: MasterContext,

@@ -14,8 +14,8 @@ interface CopyRequest {
 const TIMEOUT_MS = 10_000;
 
 /**
- * Replaces incomplete replicas of a sealed chunk, one after the other, so that there is always a second one. @returns the nodes with a complete
- * replica now
+ * Deletes the too short replicas `to` of a sealed chunk and copies them again, one at a time, so that there is always a second replica. Returns the
+ * nodes where this succeeded.
  */
 export async function copyWhole(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
   const { chunkServers, chunkServerAt, log } = context;

@@ -2,7 +2,7 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import type { MasterContext } from '../context.ts';
 
-/** Nodes that have been missing for so long that their replicas no longer count. */
+/** SQL subquery: nodes that have been missing for so long that their replicas no longer count. */
 export const DEAD = sql`(select id from pangu.nodes where dead_at is not null)`;
 
 export async function deadNodes(db: Queryable): Promise<string[]> {

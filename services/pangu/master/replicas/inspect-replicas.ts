@@ -15,10 +15,10 @@ export interface InspectedChunk {
   nodes: readonly string[];
   /** Maximum length of the chunks of its file. */
   capacityBytes: number;
-  /** A chunk of a `random` file: its length in the tables says nothing about its file. */
+  /** A chunk of a random-access file. Its length in the tables says nothing about the size on disk; its `stamp` (write counter) is checked. */
   random: boolean;
   stamp: number;
-  /** If given, a replica of a `random` file with another version has a problem. */
+  /** If given, a replica of a random-access file with another version has a problem. */
   version?: number;
 }
 

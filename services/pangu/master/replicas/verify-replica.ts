@@ -17,8 +17,8 @@ export interface Verdict {
 const KINDS = { BadChecksum: 'bad', BadRange: 'bad', StaleVersion: 'bad', NoChunk: 'missing', DiskFailed: 'out' } as const;
 
 /**
- * Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk. `stampMin`
- * applies to a chunk of a `random` file.
+ * Verifies the first `length` bytes of a replica on its server. With 0, only checks that its file exists and belongs to this chunk. `stampMin`: for a
+ * random-access file, the write sequence number that the replica must have reached.
  */
 export async function verifyReplica(
   { chunkServers, chunkServerAt, log }: MasterContext,

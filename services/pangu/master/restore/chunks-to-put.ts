@@ -8,8 +8,8 @@ import type { ChunkOrigin } from '../../core/chunk-origin.ts';
 const BATCH = 1_000;
 
 /**
- * Looks up the chunks of a backup in the restored tables: the nodes that should have them, and the files to which they belong. Chunks that are in
- * no table are omitted.
+ * Looks up the chunks of a backup in the restored tables, for `restoreChunks`: the nodes that should have them, and the files to which they belong.
+ * Chunks that are in no table are omitted.
  */
 export async function* chunksToPut(db: Queryable, chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>): AsyncGenerator<ChunkToPut> {
   for await (const batch of inBatches(chunks, BATCH)) {

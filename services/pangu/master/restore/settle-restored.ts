@@ -8,20 +8,18 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
 
 /**
  * Tables that were just loaded from a backup still have the writers and chunk files of the old cluster. This corrects them, for the chunks that
- * `putChunks` writes, before any master starts:
- *
+ * `restoreChunks` writes, before any master starts:
  * - Closed files are unchanged.
  * - Open files are closed at the last sync; a log ends with the last record in the backup.
- * - Hidden files (mode `w`) are removed, because they were never visible.
- * - Old disks and pending work on them are forgotten, as are the confirmed generations of all parts of the storage.
- *
+ * - Hidden files (mode `w`, not yet at their path) are removed, because they were never visible.
+ * - Old disks and pending work on them are forgotten, as is which generation of the database the disks, Nuwa and Temporal had seen (`parts`).
  * Executed requests stay recorded, so that repeated work has the same result. Running this twice has the same effect as once.
  */
 const BATCH = 5_000;
 /** Settings that belong to masters and running work of the old cluster. */
 const OLD_CLUSTER_SETTINGS = ['control', 'lacking', 'repair-claim', 'deletion-holds'];
 
-/** `chunks`: all chunks in the backup. Call it before `chunksToPut`. */
+/** `chunks`: all chunks in the backup. Call it before `locateChunksToRestore`. */
 export async function settleRestored(db: Database, chunks: AsyncIterable<StoredChunk> | Iterable<StoredChunk>): Promise<void> {
   // For sealed chunks, the tables are already correct.
   for await (const batch of inBatches(chunks, BATCH)) {
@@ -51,7 +49,7 @@ export async function settleRestored(db: Database, chunks: AsyncIterable<StoredC
   });
 }
 
-/** Masters learn the length of a log or `random` file with a delay, so take it from the backup. */
+/** Masters learn the length of a log or random-access file with a delay, so take it from the backup. */
 async function recordEnds(tx: Queryable, chunks: readonly StoredChunk[]): Promise<void> {
   const ends = sql`jsonb_to_recordset(${JSON.stringify(chunks)}::jsonb) as s (chunk text, kind text, length bigint)`;
   await tx.execute(sql`

@@ -1,3 +1,4 @@
+/** Resolves paths to rows of the table `inodes`, which has one row for each file and directory (tables.ts explains the columns). */
 import { type SQL, sql } from 'drizzle-orm';
 import { type Database, type Queryable, retryConflicts, rows, TransactionConflict } from '../../../base/database.ts';
 import { CHUNK_BYTES_DEFAULT, PanguError } from '../../contract.ts';
@@ -90,10 +91,7 @@ export interface Found<I> {
   depth: number;
 }
 
-/**
- * Resolves all paths like `walk`, but only returns the last existing inode of each. `columns`: more columns of that inode `i`, starting with a
- * comma.
- */
+/** Like `walkPaths`, but only returns the last existing inode of each path. `columns`: more columns of that inode `i`, starting with a comma. */
 export async function walkToEnds<More extends object>(
   db: Queryable,
   paths: readonly (readonly string[])[],
@@ -128,7 +126,7 @@ export async function find(db: Queryable, path: string): Promise<Inode> {
   return inode;
 }
 
-/** The inode at the end of a path that was resolved with `walk`; undefined if it does not exist. Throws ENOTDIR if a parent is a file. */
+/** The inode at the end of a path that was resolved with `walkPaths`; undefined if it does not exist. Throws ENOTDIR if a parent is a file. */
 export function endOf<I extends Inode>(inodes: readonly I[], parsed: ParsedPath, path: string): I | undefined {
   const last = inodes.at(-1)!;
   const complete = inodes.length === parsed.names.length + 1;
@@ -145,7 +143,7 @@ export function parentOf(inodes: readonly Inode[], parsed: ParsedPath, path: str
   throw new PanguError('ENOENT', `the directory of ${path} does not exist`);
 }
 
-/** Changes the inode at a path with one statement, which must return a row if the inode still exists. Errors: those of `find`. */
+/** Changes the inode at a path with one statement, which must return a row if the inode still exists. Errors: those of `findInode`. */
 export function change(db: Database, path: string, statement: (inode: Inode) => SQL): Promise<void> {
   return retryConflicts(async () => {
     const changed = await rows(db, statement(await find(db, path)));

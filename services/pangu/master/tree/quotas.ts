@@ -3,8 +3,7 @@ import { type Queryable, rows, sqlState } from '../../../base/database.ts';
 import { PanguError, type Quota } from '../../contract.ts';
 
 /**
- * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas, so a quota does not depend on
- * the number of replicas. Directories do not count.
+ * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas. Directories do not count.
  *
  * Triggers on `inodes` in Postgres do the counting (migration 0006). So every change is counted in its own transaction, no operation can forget it,
  * and a crash cannot cause errors. A trigger goes from the changed directory up to the root, with one lookup by key per level, and updates each quota
@@ -12,11 +11,9 @@ import { PanguError, type Quota } from '../../contract.ts';
  * decrease, so a limit can be set below the current usage.
  *
  * A file must not be counted for one directory while a directory above it is moved. Two advisory locks prevent this:
- *
  * - The tree lock serialises operations that move a directory, remove one with its content, or set a quota.
  * - The quota lock is shared by transactions that update usage, from before they lock a row until the commit. It is exclusive for holders of the tree
  *   lock that change which quotas apply to some inodes.
- *
  * So moving a directory within the same quotas, or without any, only changes one row. If it moves into or out of a quota, all files in it are counted
  * under the exclusive lock; below a directory with its own quota, that usage is taken instead.
  *
@@ -24,9 +21,9 @@ import { PanguError, type Quota } from '../../contract.ts';
  * replaced file stops counting. The size is the one reported by sync and close. At each new chunk, a writer learns whether everything written so far
  * still fits, so it cannot exceed its quota by much (`assertWithinQuota`).
  *
- * Bytes of logs and random files are acknowledged before masters know them. So their writers reserve space in advance, which counts (reserve.ts). If
- * bytes were acknowledged before a quota was set, they are counted even above the limit (`ACKNOWLEDGED`), because otherwise the file could not be
- * closed.
+ * Bytes of logs and random-access files are acknowledged before masters know them. So their writers reserve space in advance, which counts
+ * (reserve.ts). Bytes acknowledged before a quota was set are counted even above the limit (`SKIP_QUOTA_LIMITS`), because otherwise the file could
+ * not be closed.
  */
 const OVER_QUOTA_STATE = 'PQ001';
 

@@ -5,7 +5,7 @@ import { growTo } from '../../core/reserve.ts';
 import { type Inode, walk } from './inodes.ts';
 import { lockTightest, overQuota } from './quotas.ts';
 
-/** The directory whose quotas apply to a file, and the size already counted. For a hidden file, that is the size of the file it will replace. */
+/** The directory whose quotas apply to a file, and the size already counted. For a hidden file (not yet at its path), that of the file it replaces. */
 export async function quotaPositionOf(
   db: Queryable,
   { parent, target, size }: Pick<Inode, 'parent' | 'target' | 'size'>,
@@ -19,9 +19,8 @@ export async function quotaPositionOf(
 }
 
 /**
- * Reserves quota for a file of kind `log` or `random` that will grow to `wanted` bytes. Call it in a transaction that has locked its row. Errors:
- * EDQUOT.
- * @returns the size up to which it may grow without another call; undefined if no quota limits its bytes
+ * Reserves quota for a log or random-access file that will grow to `wanted` bytes. Call it in a transaction that has locked its row. Returns the size
+ * up to which it may grow without another call; undefined if no quota limits its bytes. Errors: EDQUOT.
  */
 export async function reserve(
   tx: Queryable,

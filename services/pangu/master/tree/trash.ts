@@ -9,8 +9,8 @@ import { lockMove, lockTree } from './quotas.ts';
 import { detach, makeDirectories, move } from './tree.ts';
 
 /**
- * Moves an inode to the trash; a directory needs the tree lock. Files in the trash only count for quotas of the trash's own directories and of the
- * root. A file with the name of a trash directory is moved out of the way.
+ * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Files in the trash only count for quotas of the trash's own
+ * directories and of the root. A file with the name of a trash directory is moved out of the way.
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
   const paths = trashPaths(owner, nowMs, names, newId());
