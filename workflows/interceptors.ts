@@ -1,3 +1,7 @@
+/**
+ * Gives every workflow run a trace (see services/base/traceparent.ts): the one in the header `traceparent`, or a new one. Activities and child
+ * workflows get spans of it. This adds no commands to the history, so histories replay with and without it.
+ */
 import {
   defaultPayloadConverter,
   type WorkflowInboundCallsInterceptor,
@@ -8,10 +12,6 @@ import {
 } from '@temporalio/workflow';
 import { childTrace, traceIdOf, traceOfRun } from '../services/base/traceparent.ts';
 
-/**
- * Gives every workflow run a trace (see services/base/traceparent.ts): the one in the header `traceparent`, or a new one. Activities and child workflows get
- * spans of it. This adds no commands to the history, so histories replay with and without it.
- */
 type Headers = Record<string, ReturnType<typeof defaultPayloadConverter.toPayload>>;
 
 class Inbound implements WorkflowInboundCallsInterceptor {

@@ -54,10 +54,7 @@ export async function takeOverFinished(
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));
 }
 
-/**
- * Discards each task that the run `runId` took over and whose input has changed, and all tasks downstream of it. Idempotent. Failures: InputNotFound;
- * nothing is discarded then.
- */
+/** Discards the taken-over tasks of run `runId` whose input has changed, and all downstream ones. Idempotent. On InputNotFound nothing is discarded. */
 export async function dropOutdated(services: InputServices, runId: string, job: Job, finished: FinishedTasks): Promise<FinishedTasks> {
   const present = new Map<string, Fingerprints>();
   for (const name of Object.keys(finished.done)) present.set(name, (await findTaskInputs(services, job.tasks[name]!)).fingerprints);

@@ -251,10 +251,7 @@ async function assertDestinationIsFree({ pangu, ossFiles }: FuxiServices, job: J
   throw refuse('OutputExists', `${directory} already exists; remove it, or set "overwrite": true next to its filePattern`);
 }
 
-/**
- * In a shuffle, each source instance writes a part for each target instance. More target instances than this usually cost more than they gain, so they are
- * only created on request.
- */
+/** In a shuffle, each source instance writes a part for each target instance. More targets than this rarely pay off, so they must be requested. */
 const AUTO_INSTANCES_MAX = 500;
 /** Input bytes that one instance can merge within the memory of a default container. */
 const MERGED_BYTES = 64 << 20;

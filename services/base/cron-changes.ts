@@ -52,10 +52,7 @@ export function delayedTime(cron: Cron, change: ClockChange, startMs: number): n
   return startMs === lateStartMs(cron, change) && !isOwnRun ? timesWithin(cron, change)[0] : undefined;
 }
 
-/**
- * The local times around a change that Temporal's calendars get wrong. Unless exactly one whole hour is repeated, Temporal starts runs at wrong times
- * in the surrounding hours.
- */
+/** The local times that Temporal's calendars get wrong: the change itself, and the hours around a repeated range that is not one whole hour. */
 export function unreliableTimes(change: ClockChange): ClockChange {
   if (change.kind === 'missing' || isOneWholeHour(change)) return change;
   const [fromMs, untilMs] = [(Math.ceil(change.fromMs / HOUR_MS) - 1) * HOUR_MS, (Math.ceil(change.untilMs / HOUR_MS) + 1) * HOUR_MS];

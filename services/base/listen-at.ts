@@ -7,10 +7,7 @@ import { reachableHost } from './reachable-host.ts';
 const RETRY_MS = 1;
 const PORT_MS_MAX = 10_000;
 
-/**
- * Listens at `host:port`. Rejects if the port is in use. With `onPortTaken`, it first calls that once and retries for up to 10 s.
- * @returns the address for clients
- */
+/** Listens at `host:port` and returns the address for clients. If the port is in use, rejects, or calls `onPortTaken` once and retries for 10 s. */
 export async function listenAt(server: Server, listen: string, onPortTaken?: () => void): Promise<string> {
   const colon = listen.lastIndexOf(':');
   const host = listen.slice(0, colon).replace(/^\[(.*)\]$/, '$1');

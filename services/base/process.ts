@@ -43,10 +43,7 @@ async function startTimeFromProc(pid: number): Promise<string | undefined> {
   return startTicks === undefined ? undefined : `${await readBootId()}-${startTicks}`;
 }
 
-/**
- * The fields of `/proc/<pid>/stat` from the third one on: state, parent, group, … The second one is the program's name in brackets, which may itself contain spaces
- * and brackets.
- */
+/** The fields of `/proc/<pid>/stat` from the third on: state, parent, group, … The second, the program's name, may contain spaces and brackets. */
 export const statFields = (stat: string): string[] => stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 
 async function startTimeFromPs(pid: number): Promise<string | undefined> {

@@ -11,10 +11,7 @@ export interface S3Settings {
 
 /** Signatures need a region. Other services often accept any, and Amazon's redirects to the right one. */
 const ANY_REGION = 'us-east-1';
-/**
- * Services that accept only virtual-hosted-style URLs. Most others, including all self-hosted ones, use the path style, because they have no host
- * name per bucket.
- */
+/** Services that accept only virtual-hosted-style URLs. Most others, and all self-hosted ones, lack a host name per bucket and use the path style. */
 const HOST_STYLE_ONLY = /\.(aliyuncs|myqcloud)\.com$/;
 
 export const isPathStyle = (endpoint: string): boolean => !HOST_STYLE_ONLY.test(new URL(endpoint).hostname);

@@ -1,5 +1,6 @@
 import type { Role } from '../roles/contract.ts';
 
+/** Declares the role `fuxi-master`, the cluster's resource scheduler, for `feitian run`: what it needs, may do, and loads. */
 export const fuxiMasterRole = {
   name: 'fuxi-master',
   about: "shares out the nodes' resources",

@@ -33,10 +33,7 @@ export type CutTask = (query: TaskQuery) => Promise<TaskStages>;
 
 /** The SQL analysis that planning a job needs. */
 export interface SqlPlanner {
-  /**
-   * The columns that a query names, in lowercase, and whether it works row by row. Only then is the union of the instances' results the result for
-   * the whole input.
-   */
+  /** The columns that a query names, in lowercase, and whether it works row by row, so that instances can each run it on a part of the input. */
   facts(sql: string): Promise<{ columns: ReadonlySet<string>; isRowByRow: boolean }>;
   /** Finds the errors in a job's queries that can be detected without its input. */
   problems(job: Job): Promise<Problem[]>;

@@ -6,9 +6,7 @@ export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
   return [...indexes].map((index) => splits.files[index]!);
 }
 
-/**
- * Returns at most `max` paths that cover all the given ones. If there are more, the deepest paths are replaced by their parent directories until few enough are left.
- */
+/** Returns at most `max` paths that cover all the given ones, by replacing the deepest paths with their parent directories as often as needed. */
 export function narrowest(paths: readonly string[], max: number): string[] {
   let narrow = new Set(paths);
   while (narrow.size > max) {

@@ -33,10 +33,7 @@ export function fitsLine(
 
 const BLOCK_BYTES = 256 * 1024;
 
-/**
- * Encodes records as lines. Each block is new memory, so the receiver may keep it.
- * @throws whatever `refuse` throws for a record that can't be written as a line.
- */
+/** Encodes records as lines. Each block is new memory, so the receiver may keep it. `refuse` must throw: it is called if a record fits no line. */
 export function* encodeLines(groups: Groups, refuse: () => never, isVerbatim = false): Generator<Uint8Array> {
   let block = allocate(BLOCK_BYTES);
   let used = 0;

@@ -20,10 +20,7 @@ export class NodeRecords {
     return [...this.#nodes.keys()];
   }
 
-  /**
-   * Nodes that this task avoids, because several instances failed there and none succeeded. At most half of the known nodes: if it fails everywhere, the
-   * program is the cause.
-   */
+  /** Nodes to avoid, because several instances failed there and none succeeded. At most half of all: if it fails everywhere, the program is at fault. */
   bad(): string[] {
     const bad = [...this.#nodes].filter(([, { done, failedInstances }]) => done === 0 && failedInstances.size >= NODE_FAILURES_MAX);
     return bad.slice(0, Math.floor(this.#nodes.size / 2)).map(([node]) => node);

@@ -1,14 +1,13 @@
-/**
- * Reads records that DuckDB wrote as `key<tab>value` lines. A field that holds a tab, a quote or a newline is in quotes, with its quotes doubled. A line
- * without a tab is a key with an empty value.
- */
 const TAB = 0x09;
 const NEWLINE = 0x0a;
 const QUOTE = 0x22;
 
 export type OnPair = (block: Uint8Array, keyStart: number, keyEnd: number, valueStart: number, valueEnd: number) => void;
 
-/** Calls `onPair` for each record, unquoting fields in place. @returns the position after the last complete record. */
+/**
+ * Parses the `key<tab>value` lines that DuckDB wrote, and calls `onPair` for each. A field with a tab, quote or newline is in quotes, with its quotes
+ * doubled, and is unquoted in place. A line without a tab is a key with an empty value. @returns the position after the last complete record
+ */
 export function readPairs(block: Uint8Array, onPair: OnPair): number {
   for (let start = 0; ; ) {
     const keyEnd = endOfField(block, start);

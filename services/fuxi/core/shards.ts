@@ -8,10 +8,7 @@ export const SHARD_INSTANCES_MAX = 1_000;
  * the input sizes and preferred nodes of their instances from a file, so the plan of a smaller task has them inline.
  */
 export const INSTANCES_IN_JOB_MAX = 200;
-/**
- * How many TaskMasters of a task run at once. Each can use 200 containers. With more of them, most would wait for containers, and the job would get their
- * reports less often.
- */
+/** How many TaskMasters of a task run at once, with up to 200 containers each. More would mostly wait, and each would report to the job less often. */
 export const SHARDS_AT_ONCE = 20;
 
 export function shardsOf(instances: number): { from: number; to: number }[] {

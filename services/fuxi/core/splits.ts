@@ -34,10 +34,7 @@ const RECORDS_MAX = 50;
 /** With more ranges, the planner and the splits file would need too much memory. */
 export const RANGES_MAX = 1_000_000;
 
-/**
- * The minimum number of instances and the maximum number of ranges, computed without creating them. This protects the planner from documents that ask
- * for splits of one byte.
- */
+/** Bounds the numbers of instances and ranges without creating them, which protects the planner from documents that ask for splits of one byte. */
 export function sizeOfSplits(files: readonly InputFile[], instances: number | 'auto'): { instancesMin: number; rangesMax: number } {
   const rangesOf = ({ size, splitBytes, whole }: InputFile, round: (ratio: number) => number): number => {
     const splits = round(size / splitBytes);

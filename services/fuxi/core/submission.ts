@@ -60,10 +60,7 @@ export function fileAccessesOf(job: Job): FileAccess[] {
 
 const reads = (path: string): FileAccess => ({ operation: 'read', path });
 
-/**
- * Characters that may be part of a pattern in any glob syntax. If a plain name is taken for a pattern, the check asks for more access than necessary, never
- * for less.
- */
+/** Characters that are special in any glob syntax. If a plain name is taken for a pattern, the check asks for more access than needed, never less. */
 const WILDCARD = /[*?[\]{}()!+@|\\]/;
 
 /** The directory that contains all files that match a pattern. A path without wildcards is returned as it is. */

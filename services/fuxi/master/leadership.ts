@@ -20,10 +20,7 @@ import { FUXI_MASTER_SERVICE } from '../contract.ts';
 const EPOCH_PATH = '/fuxi/epoch';
 const HEALTH_CHECK_INTERVAL_MS = 500;
 const ANSWER_MS_MAX = 1_000;
-/**
- * Health checks after which a live leader that is not registered in Nuwa is replaced, because clients can't find it. A leader normally registers
- * within milliseconds of its election.
- */
+/** Health checks after which a live leader is replaced if it is not registered in Nuwa, where clients find it. Registering takes milliseconds. */
 const UNREGISTERED_MAX = 10;
 
 export interface CandidateOptions {

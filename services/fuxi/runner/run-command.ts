@@ -79,10 +79,7 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });
 }
 
-/**
- * Reads the command's output to its end. A background process may hold it open after the command has exited, and it is then unknown whether more output will
- * follow.
- */
+/** Reads the command's output to its end. If a background process holds it open after the command has exited, more output may or may not follow. */
 async function drain(stdout: Readable, exited: Promise<Exit>, onOutput: CommandOptions['onOutput']): Promise<void> {
   let exit: Exit | undefined;
   let timer: NodeJS.Timeout | undefined;

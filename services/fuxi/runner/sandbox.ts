@@ -5,10 +5,7 @@ import type { ImageOfTask, RunnerSandbox } from './messages.ts';
 /** Command prefix that starts a command in new namespaces, which end when it exits. */
 export const NAMESPACES = ['unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc'];
 
-/**
- * Script that runs as root in these namespaces: mounts a private /tmp, and starts the command as its user. The working directory is already open, so
- * it can be below the old /tmp.
- */
+/** Root's script in these namespaces: mounts a private /tmp, and starts the command as its user. The open working directory survives that mount. */
 const ENTER = `tmp=$0 uid=$1; shift
 mount --bind "$tmp" /tmp && exec setpriv --reuid "$uid" --regid "$uid" --clear-groups --no-new-privs --inh-caps=-all -- "$@"`;
 

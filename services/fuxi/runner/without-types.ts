@@ -2,10 +2,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 
-/**
- * Finds in esbuild's JavaScript output an import of a module other than Node's own, or a use of `import.meta` or `require`. A false match, such as in a string,
- * only costs speed.
- */
+/** Matches `import.meta`, `require`, or an import of a module other than Node's own, in esbuild's output. A false match only costs speed. */
 const NEEDS_MORE = /\bimport\s*[.(]|\b(?:import|from)\s*["'](?!node:)|\brequire\b/;
 
 interface Compiler {

@@ -1,3 +1,9 @@
+/**
+ * Issues each attempt a token, which Tubo delegates from its own. It allows the attempt to read its input, to write its private output and to find
+ * Pangu by name, and nothing else. It is valid for 15 minutes and renewed while the attempt runs. The attempts of a job share a key pair on each
+ * node, because making one takes longer than a short attempt. The token must not outlive the attempt: Tubo revokes it when it kills the attempt, and
+ * the workflow when it gives up the whole node. Both can compute its id (`tokenIdOf`).
+ */
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SplitsFile } from '../../datasets/contract.ts';
@@ -16,14 +22,6 @@ import { filesOfStage } from '../core/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
 
-/**
- * Each attempt has a token, which Tubo delegates from its own. It allows the attempt to read its input, to write its private output and to find Pangu by name, and
- * nothing else. It is valid for 15 minutes and renewed while the attempt runs. The attempts of a job share a key pair on each node, because making one takes
- * longer than a short attempt.
- *
- * The token must not outlive the attempt. Tubo revokes it when it kills the attempt, and the workflow revokes it when it gives up the whole node. Both can
- * compute its id (`tokenIdOf`).
- */
 const TOKEN_MS = 15 * 60_000;
 const RENEW_MS = 5 * 60_000;
 /** If the input has more files than this, the token names their directories instead. */
@@ -59,7 +57,7 @@ export class AttemptIdentities {
     this.#options = options;
   }
 
-  /** `renewed` is called with each new identity that replaces the first. */
+  /** Issues the identity of an attempt: a private key and its token. `renewed` is called with each new identity that replaces the first. */
   async begin(request: BatchRequest, attempt: AttemptId, renewed: (identity: AttemptIdentity) => void): Promise<RunningIdentity> {
     const { own, nuwa, log } = this.#options;
     const { keyPair, key } = this.#keyOf(attempt.runId);

@@ -1,7 +1,4 @@
-/**
- * Lists the running and ended attempts of this node, so that their logs can be found. It is kept in memory: after a restart of Tubo the logs still exist, but
- * the list is empty.
- */
+/** Lists this node's running and ended attempts, so that their logs can be found. Only in memory: a restart of Tubo empties it, but keeps the logs. */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 

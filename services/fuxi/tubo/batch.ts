@@ -205,10 +205,7 @@ class Batch {
     }
   }
 
-  /**
-   * Retries until the signal is delivered or the batch is over. The TaskMaster recognises duplicate results by their attempt number, but a missing result
-   * would be lost.
-   */
+  /** Retries until the signal is delivered or the batch is over. The TaskMaster ignores duplicate results, but a missing one would be lost. */
   async #sendPartial(): Promise<void> {
     const { workflows, log } = this.#services;
     const { container, batch, taskWorkflowId, taskRunId } = this.#request;

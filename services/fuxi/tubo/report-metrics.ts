@@ -8,6 +8,7 @@ export interface AttemptMetrics {
   stop(): void;
 }
 
+/** Exports Tubo's Prometheus metrics about attempts. Call `ended` for each attempt that ends on this node. */
 export function reportAttempts(table: AttemptTable): AttemptMetrics {
   const metrics = createMetrics(TUBO_METRICS);
   // Initialise the counters with zero: Prometheus shows an increase only if the counter existed before.

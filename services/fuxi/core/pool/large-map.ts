@@ -1,9 +1,9 @@
-/**
- * A sharded map for hundreds of thousands of entries. A `Map` pauses to rehash as it grows, which takes 20 ms for 100,000 entries. This one consists
- * of many small maps, so that each rehash is short.
- */
 const PARTS = 256;
 
+/**
+ * A sharded map for hundreds of thousands of entries. A `Map` pauses to rehash as it grows, which takes 20 ms for 100,000 entries. This class
+ * consists of many small maps, so that each rehash is short.
+ */
 export class LargeMap<V> {
   readonly #parts = Array.from({ length: PARTS }, () => new Map<string, V>());
 

@@ -82,10 +82,7 @@ export function endTurn(pool: Pool, requester: Requester): void {
   if (line) insert(line.requesters, requester);
 }
 
-/**
- * Higher priority goes first, then the job that was submitted first, so that many jobs finish one after the other instead of all at the end. The tasks of one job
- * take turns.
- */
+/** Higher priority goes first, then the older job, so that jobs finish one by one instead of all at the end. The tasks of one job take turns. */
 const compareInGroup = (a: Requester, b: Requester): number =>
   b.priority - a.priority || a.jobStartedAtMs - b.jobStartedAtMs || a.turn - b.turn;
 

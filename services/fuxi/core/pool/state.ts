@@ -74,7 +74,6 @@ export interface Requester extends TaskMasterRun {
   want: number;
   avoid: readonly string[];
   prefer: Readonly<Record<string, number>>;
-  /** The nodes in `prefer`. */
   preferred: readonly string[];
   /** `quotaGroup` and `resources` in the scheduler's internal form. */
   group: Group;
