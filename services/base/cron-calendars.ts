@@ -76,10 +76,7 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
   return { timezone: 'UTC', calendars: [{ minute: allOr(inUtc, 60), hour: '*' }], skip: [] };
 }
 
-/**
- * Builds the calendars in local time. `deduplicated`: the clock changes whose repeated times are excluded. `caughtUp`: those that get a catch-up run
- * at their end.
- */
+/** Builds local-time calendars. The changes in `deduplicated` have their repeated times excluded; those in `caughtUp` get a run at their end. */
 function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };

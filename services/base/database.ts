@@ -1,3 +1,7 @@
+/**
+ * Access to Postgres for services that have tables. The connection pool connects on demand and reconnects after a failure. While Postgres is down,
+ * calls fail with errors for which `isDatabaseUnavailable` returns true, and later calls try again.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { SQL } from 'drizzle-orm';
 import type { PgDatabase } from 'drizzle-orm/pg-core';
@@ -7,10 +11,6 @@ import { backoffMs } from './backoff.ts';
 import { FeitianError } from './errors.ts';
 import { type Random, systemRandom } from './random.ts';
 
-/**
- * Access to Postgres for services that have tables. The connection pool connects on demand and reconnects after a failure. While Postgres is down,
- * calls fail with errors for which `isDatabaseUnavailable` returns true, and later calls try again.
- */
 export type Queryable = Pick<PgDatabase<PostgresJsQueryResultHKT>, 'execute' | 'select' | 'insert' | 'update' | 'delete'>;
 export type Database = PgDatabase<PostgresJsQueryResultHKT>;
 

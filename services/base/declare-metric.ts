@@ -1,4 +1,5 @@
 /** Helpers that declare a metric in one line (see metrics.ts). Pure, so that dashboards and workflows can import the declarations. */
+
 type Name = `feitian_${string}`;
 
 const declare =

@@ -2,6 +2,7 @@
  * Named points in the code at which a test can stop a process, to check how the cluster reacts to a crash exactly there. Only tests enable them
  * (test/helpers/run-role.ts). Otherwise a fault point costs only a comparison.
  */
+
 let armed: { name: string; reached: () => void } | undefined;
 
 /** Calls `reached` once, the next time that the point is reached. */

@@ -1,6 +1,3 @@
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { SECONDS } from './seconds.ts';
-
 /**
  * Metrics are declared once and used in two places. The file `metrics.ts` of each service declares names, help texts and labels. It has no run-time imports,
  * so that dashboards and alert rules can read it too. The service itself creates the metrics from the declaration with `createMetrics`.
@@ -9,6 +6,9 @@ import { SECONDS } from './seconds.ts';
  * recommends. The labels `node`, `rack`, `role` and `instance` belong to the scrape target and come from service discovery. A metric has its own label
  * `node` only if one process reports values for many nodes.
  */
+import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { SECONDS } from './seconds.ts';
+
 export interface MetricSpec {
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly name: `feitian_${string}`;

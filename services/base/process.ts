@@ -73,7 +73,7 @@ export async function killProcessGroup(pid: number, startTime: string, signal: N
 }
 
 /**
- * Finds processes with `mark` in their environment, such as `NAME=value`, even if they have left their process group or session. It only works on Linux, and
+ * Finds processes with `envEntry` in their environment, such as `NAME=value`, even if they have left their process group or session. It only works on Linux, and
  * for processes of the same user.
  */
 async function processesMarked(mark: string): Promise<ProcessIdentity[]> {
@@ -109,7 +109,7 @@ export async function waitForExit(processes: readonly ProcessIdentity[], maxMs: 
 /** Number of scans. A process may have started another one just before it was killed. */
 const KILL_ROUNDS_MAX = 5;
 
-/** Kills all processes with `mark` in their environment. @returns those that are still running. */
+/** Kills all processes with `envEntry` in their environment. @returns those that are still running. */
 export async function killMarked(mark: string): Promise<ProcessIdentity[]> {
   for (let round = 0; round < KILL_ROUNDS_MAX; round++) {
     const marked = await processesMarked(mark);

@@ -3,6 +3,7 @@
  * and 2 digits. Each workflow run has one trace, whose id is the run id without dashes. So all log lines of a run can be found in every process by its run
  * id, without enabling tracing beforehand.
  */
+
 const PATTERN = /^00-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}$/;
 
 /** The trace id; undefined if the text is not a valid traceparent. Ids of only zeros are not valid. */

@@ -1,4 +1,5 @@
 /** Formats and parses sizes and durations. */
+
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const;
 
 /** Formats `1536` as `1.5 KiB`: at most three digits, without unnecessary decimals. */

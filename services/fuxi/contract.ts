@@ -1,12 +1,3 @@
-import { z } from 'zod';
-import { FeitianError } from '../base/errors.ts';
-import type { InputFormat, RecordFormat, Splits, TableFormat } from '../datasets/contract.ts';
-import { defineService, idempotentMethod } from '../kuafu/contract.ts';
-import { resourceOf } from '../kuafu/resource-contract.ts';
-import type { SortOrder } from './core/sort-options.ts';
-
-export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
-
 /**
  * Types and names shared by workflows, activities, FuxiMaster, Tubo and programs in containers, and Tubo's RPC service.
  *
@@ -17,6 +8,15 @@ export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
  *
  * Payloads carry paths of files in Pangu, never the data itself.
  */
+import { z } from 'zod';
+import { FeitianError } from '../base/errors.ts';
+import type { InputFormat, RecordFormat, Splits, TableFormat } from '../datasets/contract.ts';
+import { defineService, idempotentMethod } from '../kuafu/contract.ts';
+import { resourceOf } from '../kuafu/resource-contract.ts';
+import type { SortOrder } from './core/sort-options.ts';
+
+export { type TableOptions, tableOptionsSchema } from '../datasets/contract.ts';
+
 export const FUXI_CODES = [
   'InvalidJob', // the job document has errors; details.problems: { path, message }[]
   'InputNotFound', // a file pattern matches nothing, or cannot be read

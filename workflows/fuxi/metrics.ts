@@ -1,10 +1,10 @@
-import { metricMeter } from '@temporalio/workflow';
-import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
-
 /**
  * Metrics of jobs. The worker that runs the workflow exports them; they are not part of the history, and replay does not count again.
  * If a worker dies during a workflow task, some events may be counted twice.
  */
+import { metricMeter } from '@temporalio/workflow';
+import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
+
 type Name = keyof typeof JOB_METRICS;
 type Outcome = 'done' | 'failed' | 'cancelled';
 

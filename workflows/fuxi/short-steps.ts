@@ -7,7 +7,7 @@
  * this task, Temporal rejects the task, and the step runs again. So a short step must be idempotent, and its effects must never need undoing.
  *
  * Concurrent local activities can end in any order, but on replay they end in the order in which they started. So those of one workflow are
- * serialized (`Turns`). Otherwise the containers and results of one task could go to another.
+ * serialized (`StepQueue`). Otherwise the containers and results of one task could go to another.
  *
  * While a local activity runs, start no timer that its completion would cancel. On replay it can complete earlier, and the timer is then never
  * started, although the history has it.

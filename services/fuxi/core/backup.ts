@@ -1,10 +1,10 @@
-import { expectedMs, type Timings } from './timings.ts';
-
 /**
  * Backup attempts, or speculative execution (MapReduce, Dean and Ghemawat 2004, section 3.6; Fuxi, VLDB 2014, section 4.3.2): when most instances
  * have finished, an instance that takes much longer than they did for the same number of bytes gets a second attempt on another node. The attempt
  * that ends first wins.
  */
+import { expectedMs, type Timings } from './timings.ts';
+
 export interface BackupRule {
   enabled: boolean;
   /** An attempt is a straggler when it takes this many times the expected duration. */

@@ -1,11 +1,11 @@
-import { estimateOf, type Timings } from './timings.ts';
-
 /**
- * The intended duration of a batch: the instances that one activity runs in turn. An activity costs about 10 ms of the Temporal server's time and
+ * Chooses the size of a batch, the instances that one activity runs in turn. An activity costs about 10 ms of the Temporal server's time and
  * three history events, so instances shorter than a second are batched. Too large batches leave containers idle at the end of a task; so a batch is
  * at most half of an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and
  * Kuck 1987).
  */
+import { estimateOf, type Timings } from './timings.ts';
+
 const BATCH_TARGET_MS = 2_000;
 /** The longest planned duration of a batch. Enough for two instances of one second each. */
 const BATCH_MS_MAX = 2_500;

@@ -4,10 +4,7 @@ export interface Instance {
   readonly bytes: number;
   /** Nodes that store its input, nearest first. */
   readonly preferred: readonly string[];
-  /**
-   * `running`: at least one attempt is running. `awaiting-repair`: its input was lost and is being produced again. `done`: an attempt has succeeded,
-   * whose number is in `winner`.
-   */
+  /** `running`: an attempt is running. `awaiting-repair`: its input was lost and is being produced again. `done`: attempt `winner` succeeded. */
   state: 'waiting' | 'running' | 'awaiting-repair' | 'done';
   /** Number of the newest attempt. Numbers are never reused. */
   lastAttempt: number;

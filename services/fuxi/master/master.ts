@@ -14,10 +14,7 @@ export interface FuxiMasterOptions {
   log: Logger;
 }
 
-/**
- * The shell around the pure scheduler: applies each event to the pool (the scheduling state), schedules containers, and sends the resulting signals
- * to TaskMasters through the outbox.
- */
+/** Applies each event to the pool (the scheduler's pure state), schedules containers, and sends the resulting signals to TaskMasters. */
 export class FuxiMaster {
   readonly pool: Pool;
   readonly #outbox: Outbox;
