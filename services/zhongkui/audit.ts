@@ -1,10 +1,3 @@
-import { type Clock, systemClock } from '../base/clock.ts';
-import type { Logger } from '../base/log.ts';
-import { Repeats } from '../base/repeats.ts';
-import type { Caller } from '../kuafu/guard-contract.ts';
-import type { ZhongkuiError } from './contract.ts';
-import { truncate } from './core/resource.ts';
-
 /**
  * The audit log records who called, with which key, which operation, and whether it was allowed or why not. It never contains tokens, proofs or keys, only
  * fingerprints.
@@ -13,6 +6,13 @@ import { truncate } from './core/resource.ts';
  * written with the log level `debug`, because the processes of an idle cluster call each other all the time. They are counted by caller, method, operation and
  * prefix of the capability that allowed them, and written once per interval. If an interval has too many lines, the rest is summed up in a single line.
  */
+import { type Clock, systemClock } from '../base/clock.ts';
+import type { Logger } from '../base/log.ts';
+import { Repeats } from '../base/repeats.ts';
+import type { Caller } from '../kuafu/guard-contract.ts';
+import type { ZhongkuiError } from './contract.ts';
+import { truncate } from './core/resource.ts';
+
 export interface Audit {
   admitted(caller: Caller): void;
   /** A connection's credentials were rejected. `admitted` is the opposite; `allowed` and `refused` are about single calls. */

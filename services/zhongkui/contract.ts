@@ -1,6 +1,3 @@
-import { FeitianError } from '../base/errors.ts';
-import type { Identity } from '../kuafu/guard-contract.ts';
-
 /**
  * The types and limits of Zhongkui, which authenticates callers and checks their permissions.
  *
@@ -11,6 +8,9 @@ import type { Identity } from '../kuafu/guard-contract.ts';
  *
  * A token alone is useless: a caller must also prove for each connection that it holds the key.
  */
+import { FeitianError } from '../base/errors.ts';
+import type { Identity } from '../kuafu/guard-contract.ts';
+
 export const ZHONGKUI_CODES = [
   'TokenMalformed', // the token is missing, or not in a valid format
   'TokenForged', // a signature is not valid, or the issuer is not trusted

@@ -1,3 +1,10 @@
+/**
+ * Replaces a key by a new one with the same permissions and expiry. Both keys are valid from then on. Processes use the new key when the file changes, and
+ * the old key is accepted until it is revoked or expires.
+ *
+ * For a token from the issuer, the issuer signs a new one, so its key is needed. A delegated token can't be issued again, because it would then survive a
+ * revocation of its parent. Instead, the old key delegates it to the new one. The new token then depends on the old key, which must not be revoked.
+ */
 import { ZhongkuiError } from './contract.ts';
 import { issue } from './issuer.ts';
 import { type KeyDirectory, openIssuer } from './key-directory.ts';
@@ -8,13 +15,6 @@ import { decodeToken } from './tokens/decode-token.ts';
 import { type DelegateOptions, delegate, type IssuedToken } from './tokens/delegate.ts';
 import { verifyToken } from './tokens/verify-token.ts';
 
-/**
- * Replaces a key by a new one with the same permissions and expiry. Both keys are valid from then on. Processes use the new key when the file changes, and
- * the old key is accepted until it is revoked or expires.
- *
- * For a token from the issuer, the issuer signs a new one, so its key is needed. A delegated token can't be issued again, because it would then survive a
- * revocation of its parent. Instead, the old key delegates it to the new one. The new token then depends on the old key, which must not be revoked.
- */
 export interface Rotated {
   readonly name?: string;
   readonly previous: string;

@@ -1,13 +1,3 @@
-import { createPrivateKey } from 'node:crypto';
-import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
-import { unlessErrno } from '../../base/errno.ts';
-import { createFile, syncDirectory } from '../../base/replace-file.ts';
-import { ZhongkuiError } from '../contract.ts';
-import { assertPrivate, replaceFile } from './durable-file.ts';
-import { newPrivateKeyPem, spkiOf } from './encodings.ts';
-import { type HostCertificate, readHostCertificate } from './host-certificate.ts';
-
 /**
  * Keeps a host's certificate and key in two files, and replaces both consistently.
  *
@@ -20,6 +10,16 @@ import { type HostCertificate, readHostCertificate } from './host-certificate.ts
  * After a crash at any step, the files still contain a matching pair, and the renewal can continue with the next key. All processes of a host share
  * the files without a lock: if several renew at the same time, they use the same next key, and each of their certificates is valid.
  */
+import { createPrivateKey } from 'node:crypto';
+import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { unlessErrno } from '../../base/errno.ts';
+import { createFile, syncDirectory } from '../../base/replace-file.ts';
+import { ZhongkuiError } from '../contract.ts';
+import { assertPrivate, replaceFile } from './durable-file.ts';
+import { newPrivateKeyPem, spkiOf } from './encodings.ts';
+import { type HostCertificate, readHostCertificate } from './host-certificate.ts';
+
 export interface HostFiles {
   readonly certificateFile: string;
   readonly keyFile: string;

@@ -10,6 +10,7 @@
  *   signing     the latest root whose signing time has come
  *   superseded  a later root signs; this one is trusted until its last certificate has expired, and its private key is deleted
  */
+
 export interface RootTimes {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;

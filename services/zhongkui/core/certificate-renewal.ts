@@ -12,6 +12,7 @@
  *   2. after a failure before the end, the next attempt comes before the end, if more than a second is left;
  *   3. the urgency never decreases over time.
  */
+
 export interface Validity {
   readonly notBeforeMs: number;
   readonly notAfterMs: number;

@@ -7,6 +7,7 @@
  *
  * The signature of a token's link covers only base64url and dots, and never a NUL. So neither signature can be used as the other.
  */
+
 export const NONCE_BYTES = 32;
 export const PROOF_BYTES = 64;
 const PREFIX = 'feitian proof 1\0';

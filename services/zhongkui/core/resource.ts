@@ -1,6 +1,3 @@
-import { escapeSegment, unescapeSegment } from '../../base/escape-segment.ts';
-import { ZhongkuiError } from '../contract.ts';
-
 /**
  * Names of protected resources, such as `pangu://local/books/a.txt`. Names are compared as text, so each resource must have exactly one name. A name that
  * another program or a person could read differently is rejected and never corrected, because a correction could guess wrong.
@@ -16,6 +13,9 @@ import { ZhongkuiError } from '../contract.ts';
  *
  * `?`, `#`, `*` and spaces are ordinary characters: there are no queries, fragments or patterns.
  */
+import { escapeSegment, unescapeSegment } from '../../base/escape-segment.ts';
+import { ZhongkuiError } from '../contract.ts';
+
 export const RESOURCE_BYTES_MAX = 4096 + 128; // Pangu's longest path, and the scheme and cluster before it
 export const SEGMENT_BYTES_MAX = 255;
 

@@ -1,12 +1,12 @@
-import { z } from 'zod';
-import { CLOCK_SKEW_MS_MAX, REVOCATION_FRESH_MS } from '../contract.ts';
-
 /**
  * Revocations are ids of links and fingerprints of keys that are no longer valid. A token is invalid if any link or key in its chain is revoked. So one entry
  * also revokes everything that was delegated from there.
  *
  * If the list were not updated, revoked tokens would be accepted forever. So the list has an age: the time since it was last known to be complete.
  */
+import { z } from 'zod';
+import { CLOCK_SKEW_MS_MAX, REVOCATION_FRESH_MS } from '../contract.ts';
+
 export interface Revocation {
   /** All affected tokens have expired by then, so the revocation can be deleted. */
   readonly expiresAtMs: number;

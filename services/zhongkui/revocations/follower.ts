@@ -1,3 +1,10 @@
+/**
+ * Keeps a local copy of the revocations in Nuwa, and knows how old it is.
+ *
+ * Changes are pushed by Nuwa, but revocations are rare. So if no change arrives, there may be none, or the connection may be broken. To tell these apart, the
+ * follower sends a small linearizable read every few seconds, which asks for the revision at which the directory was last changed. `revoke` changes the
+ * directory together with each entry (see revoke.ts). When the local copy has reached that revision, it was complete at the time of the request.
+ */
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
@@ -8,13 +15,6 @@ import { REVOCATION_FRESH_MS, REVOCATIONS_PATH } from '../contract.ts';
 import { freshUntilMs, hasEnded, parseRevocation, type Revocation, type Revocations } from '../core/revocation.ts';
 import type { RevocationView } from './view.ts';
 
-/**
- * Keeps a local copy of the revocations in Nuwa, and knows how old it is.
- *
- * Changes are pushed by Nuwa, but revocations are rare. So if no change arrives, there may be none, or the connection may be broken. To tell these apart, the
- * follower sends a small linearizable read every few seconds, which asks for the revision at which the directory was last changed. `revoke` changes the
- * directory together with each entry (see revoke.ts). When the local copy has reached that revision, it was complete at the time of the request.
- */
 export interface FollowerOptions {
   nuwa: Pick<NuwaClient, 'follow' | 'get'>;
   log: Logger;
