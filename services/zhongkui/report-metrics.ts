@@ -29,7 +29,7 @@ export function countingAudit(audit: Audit): Audit {
       audit.rejected(error);
     },
     refused(caller, method, operation, resource, reason) {
-      // Label cardinality is bounded: calls to unknown services are rejected before authentication and never get here.
+      // Label cardinality is bounded: calls to unknown services never get here. An anonymous caller has no key; `ended`: its token is invalid.
       const code = caller.key === '' || caller.ended() !== undefined ? 'Unauthenticated' : 'PermissionDenied';
       refusals.inc({ service: method.slice(0, method.lastIndexOf('.')), code });
       audit.refused(caller, method, operation, resource, reason);

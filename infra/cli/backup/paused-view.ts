@@ -1,4 +1,4 @@
-/** Lists the work that a restore has paused in case the original cluster still runs. The suggested commands have `--dir`, to miss the original. */
+/** Lists what a restore has paused in case the original cluster still runs. Suggested commands have `--dir`, or they might find the original. */
 import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';

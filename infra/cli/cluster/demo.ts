@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { DemoOptions } from '../../demo/options.ts';
 
-/** Not `.feitian`, so that the demo does not touch a cluster that runs there. */
+/** The demo's own cluster directory. Not `.feitian`, so that the demo does not touch a cluster that runs there. */
 const DIRECTORY_DEFAULT = '.feitian-demo';
 
 export function register(program: Command): void {

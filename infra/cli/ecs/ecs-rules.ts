@@ -9,7 +9,7 @@ import { forEachGuest, runWork, summariesOf } from './work.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };
 
-/** `feitian ecs allow` and `deny`: firewall rules for guests. `NODES` and `OUTSIDE` are reserved source names: the cluster's nodes, and the router. */
+/** `feitian ecs allow` and `deny`: firewall rules for guests. As a source, `NODES` means jobs and services, and `OUTSIDE` the router's clients. */
 export function registerRules(ecs: Command): void {
   verb(
     ecs,

@@ -37,6 +37,7 @@ const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, 
 
 export const followJob: Following = { untilEnd };
 
+/** The status of a job, with its progress if a worker answers, and the reason if it has ended without success. */
 export async function statusOf(
   client: Client,
   cluster: ClusterInfo,

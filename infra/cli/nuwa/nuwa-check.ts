@@ -68,7 +68,7 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
     });
   }
 
-  // The `birth` file records how this server joined its group, and so which files must exist. Older versions did not write it.
+  // The `birth` file has the id of this server's data and its voting state. Older versions did not write it, and are recognized by other files.
   const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT'));
   const record = birth && decodeBirth(birth);
   const lost = record && missingFiles(record, { holds: true, reached });

@@ -8,7 +8,7 @@ import type { VerbOptions } from './verb.ts';
 
 export type LogOptions = VerbOptions & { follow?: boolean; lines: number; node?: string };
 
-/** For `feitian rds logs` and `ecs logs`: prints the keepers' logs. They run as the Dayu service `application`. `getRecord` throws if unknown. */
+/** For `rds logs` and `ecs logs`: prints the logs of keepers, which run as the Dayu service `application`. `getRecord` throws for an unknown name. */
 export async function printKeeperLogs(member: Membership, application: string, options: LogOptions, getRecord: () => Promise<unknown>) {
   const { follow = false, lines, node, json } = options;
   // A failed creation leaves logs but no record. Only fail for an unknown name if there are no logs.

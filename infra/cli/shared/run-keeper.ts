@@ -6,7 +6,7 @@ import { action, UsageError } from '../../terminal/action.ts';
 
 type LoadKeeper = () => Promise<(config: RoleConfig, start: KeeperStart) => Promise<RunningRole>>;
 
-/** Adds the internal command `rds keep` or `ecs keep`, with which Dayu's agent runs a keeper. `stopMsMax`: how long Postgres or the guest may take. */
+/** Adds the internal `rds keep` or `ecs keep`, with which Dayu's agent runs a keeper. `stopMsMax`: the time that Postgres or the guest has to stop. */
 export function registerKeep(parent: Command, role: string, stopMsMax: number, load: LoadKeeper): void {
   parent
     .command('keep <name> <id>', { hidden: true })

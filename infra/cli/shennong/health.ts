@@ -4,6 +4,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { findProblems, type HealthProblem } from './health-checks.ts';
 
+/** `feitian health`: runs all health checks, and prints the first problem with advice, or all of them. */
 export function register(program: Command): void {
   verb(
     program,

@@ -4,7 +4,7 @@ import type { Validity } from '../core/certificate-renewal.ts';
 import { hostLabelOf } from '../core/host-names.ts';
 import { canonicalAddress, certificatesIn, spkiOf } from './encodings.ts';
 
-/** A host's certificate with its key and the trusted roots, all verified to belong together. `machine` is the host's name. */
+/** A host's TLS certificate with its key and the authority's root certificates, all verified to belong together. `machine` is the host's name. */
 export interface HostCertificate extends Validity {
   readonly machine: string;
   readonly cluster: string;
