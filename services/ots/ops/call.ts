@@ -57,7 +57,7 @@ export async function tableOfItems(call: Call, right: 'read' | 'write', name: st
   return table;
 }
 
-/** Like `tableOfItems`, for calls on many items. @returns the table of each */
+/** Like `tableForItemCall`, for calls on many items. @returns the table of each */
 export async function tablesOfItems(call: Call, uses: readonly { tableName: string; right: 'read' | 'write' }[]): Promise<Table[]> {
   const found = new Map<string, Promise<Table>>();
   const tableOf = ({ tableName, right }: (typeof uses)[number]): Promise<Table> => {
