@@ -1,4 +1,4 @@
-/** Reads and formats the state of the database's WAL archive, for `feitian status` and `archive start`. Without an archive, there is no state. */
+/** Reads and formats the state of the WAL archive, for `feitian status` and `archive start`. `readArchive` returns undefined if there is none. */
 import type { ArchiveStatus } from '../../../services/archive/contract.ts';
 import { describeRanges } from '../../../services/archive/spans.ts';
 import { readArchiveSettings } from '../../backup/archive/settings.ts';

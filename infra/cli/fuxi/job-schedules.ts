@@ -130,7 +130,7 @@ export function registerSchedules(job: Command): void {
   );
 }
 
-/** Creates or replaces a schedule. New times can skip today's run (`leftOut`) or add a second one (`repeated`); the user is told of both. */
+/** Creates or replaces a schedule. New times can skip runs (`leftOut`) or add an extra one (`repeated`); the user is told of both. */
 async function apply(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ShownSchedule> {
   const { dir } = options;
   assertTakesSchedules(await clusterIn(dir));
