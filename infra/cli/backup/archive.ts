@@ -66,7 +66,7 @@ async function start(directory: string, { dir, keep: keepMs }: VerbOptions & { k
   }
 }
 
-/** A series is the WAL of one database history. A span is the time range that one base backup can restore. `moments` are the merged ranges. */
+/** A series is a period of uninterrupted archiving. A span is the time range that one base backup can restore. `moments` are the merged ranges. */
 async function list(directory: string) {
   const spans = spansOf(await readSeries(openStore(storeAddress(directory))));
   return { moments: mergeSpans(spans), baseBackups: spans.map(({ base }) => base), missing: spans.flatMap(({ missing }) => missing ?? []) };
