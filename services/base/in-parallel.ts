@@ -1,4 +1,4 @@
-/** Runs `work` on each item, `width` at a time, until all are done or `more` returns false. */
+/** Runs `work` on each item, at most `concurrency` at a time, until all are done or `shouldContinue` returns false. */
 export async function inParallel<T>(
   items: Iterable<T>,
   width: number,

@@ -1,3 +1,4 @@
+/** Schemas of quota groups, by which teams share the cluster, and of FuxiMaster's explanations of why a job waits for containers. */
 import { z } from 'zod';
 
 /** The quota group for jobs whose own group is not configured. */

@@ -1,3 +1,4 @@
+/** Signs job documents, so that a cluster can tell who submitted a job and check their permissions (see core/submission.ts). */
 import { createHash } from 'node:crypto';
 import type { Challenge, Identity } from '../kuafu/guard-contract.ts';
 import { parseJob } from './core/document.ts';

@@ -1,3 +1,4 @@
+/** The interfaces through which the activities that plan a job analyse its SQL tasks and cut them into stages. */
 import type { Problem } from '../base/problems.ts';
 import type { SplitsFile, TableFormat, TableOptions, TableReading } from '../datasets/contract.ts';
 import type { Job } from './core/job.ts';

@@ -1,3 +1,4 @@
+/** Determines the paths that an attempt's capability token must allow it to read. */
 import type { SplitsFile } from '../../datasets/contract.ts';
 
 /** The files that an instance reads, in whole or in part. The token of its attempts grants access to these. */

@@ -1,3 +1,4 @@
+/** Helps to report all problems of an invalid job document at once, each with its path in the document. */
 import type { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
 import { FILES_PATH, INPUT, type Pipe, pipeSchema, type TaskSpec, taskSchema, type UsableDocument } from './document-schema.ts';

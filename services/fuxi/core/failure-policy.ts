@@ -1,3 +1,4 @@
+/** The rules by which a TaskMaster retries failed attempts: which failures count, how long to wait, and which nodes to avoid. */
 import type { FuxiCode } from '../contract.ts';
 
 /**

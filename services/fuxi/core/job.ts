@@ -1,3 +1,4 @@
+/** The types of a parsed job: defaults are filled in, and the document's pipes have become the inputs and outputs of its tasks. */
 import type { Problem } from '../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../datasets/contract.ts';
 import { outputsOf, type Program, type Resources, type Shuffle, type TableOptions } from '../contract.ts';

@@ -1,3 +1,4 @@
+/** The types of a job's plan, which the activity `planJob` returns, and of the finished tasks that a failed run keeps for a retry. */
 import type { Splits } from '../../datasets/contract.ts';
 import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
@@ -15,7 +16,7 @@ export type Fingerprints = Record<string, string>;
 
 export interface PlannedTask extends InstanceFacts {
   instances: number;
-  /** The Pangu path of a JSON file with the `InstanceFacts` of a large task, which are then empty here. */
+  /** The Pangu path of a JSON file with the `InstanceInputs` of a large task, which are then empty here. */
   facts?: string;
   /** Set if the task reads files. */
   splits?: Splits;

@@ -1,3 +1,4 @@
+/** Creates and adds up the progress counters of a task, and paces the reports of its TaskMasters. */
 import type { TaskProgress } from '../contract.ts';
 
 export function noProgress(instances: number, bytesInTotal: number): TaskProgress {

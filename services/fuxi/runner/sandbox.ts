@@ -1,3 +1,4 @@
+/** Starts a task's program inside the sandbox: as a separate user and, where the node allows it, in its own Linux namespaces. */
 import type { SpawnOptions } from 'node:child_process';
 import { enterImage } from './enter-image.ts';
 import type { ImageOfTask, RunnerSandbox } from './messages.ts';

@@ -10,7 +10,7 @@ import { TUBO_METRICS } from '../metrics.ts';
 const CHECK_MS = 10_000;
 const BLOCK = Buffer.alloc(4_096, 'feitian ');
 
-/** Probes the disk every 10 s, and calls `onChange` when the node's problem appears, changes or clears. */
+/** Probes this node's disk every 10 s. Calls `onChange` when the reason why the node should get no new work appears, changes or clears. */
 export function watchHealth(health: NodeHealth, directory: string, log: Logger, onChange: (problem: string | undefined) => void): Loop {
   const path = join(directory, 'disk-check');
   let reported: string | undefined;

@@ -1,3 +1,4 @@
+/** Arithmetic on amounts of resources: cpu, memory, and virtual resources (any others that an operator defines, such as GPUs). */
 import type { Resources } from '../../contract.ts';
 
 /** Sums of fractions such as 0.1 cpu have small rounding errors. Comparisons of resource amounts ignore differences smaller than this. */

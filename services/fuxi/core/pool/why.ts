@@ -1,3 +1,4 @@
+/** Explains to users why a TaskMaster's request for containers is not granted. The pool is FuxiMaster's scheduling state. */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
