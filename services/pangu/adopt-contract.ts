@@ -1,11 +1,10 @@
+/** Master methods that recover files whose chunks are on disk but have no rows in the database (client/adopt.ts). Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN } from './access-contract.ts';
 import { bytesSchema, chunkBytesSchema, idSchema, nodeSchema, offsetSchema, pathSchema, REPLICAS_MAX } from './contract-fields.ts';
 import { FILE_KINDS } from './core/states.ts';
 import { chunkHeaderSchema, HEADERS_MAX } from './header-contract.ts';
-
-/** Master methods that recover files whose chunks are on disk but have no rows in the database (client/adopt.ts). Part of `masterService`. */
 
 const nodesSchema = z.array(nodeSchema).min(1).max(4096);
 

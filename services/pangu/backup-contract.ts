@@ -1,10 +1,10 @@
+/** Master methods for backups of the cluster. Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN } from './access-contract.ts';
 import { bytesSchema, idSchema, replicaSchema } from './contract-fields.ts';
 import { FILE_KINDS } from './core/states.ts';
 
-/** Master methods for backups of the cluster. Part of `masterService`. */
 export const HOLD_MS_MAX = 24 * 3600_000;
 
 const holdSchema = z.object({ holder: z.string(), untilMs: z.number() });

@@ -1,3 +1,9 @@
+/**
+ * The service of a chunk server. Pangu's client calls it to write and read, other chunk servers to forward writes along a chain, masters to
+ * verify and delete.
+ * Every request names the node that it is meant for. If another server now uses the old port, it answers `WrongNode` and does not write or delete
+ * the wrong node's data.
+ */
 import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method } from '../kuafu/contract.ts';
@@ -9,12 +15,6 @@ import { headerMethods } from './header-contract.ts';
 import { logChunkMethods } from './log-contract.ts';
 import { randomChunkMethods, stampSchema } from './random-chunk-contract.ts';
 
-/**
- * The service of a chunk server. Pangu's client calls it to write and read, other chunk servers to forward writes along a chain, masters to
- * verify and delete.
- * Every request names the node that it is meant for. If another server now uses the old port, it answers `WrongNode` and does not write or delete
- * the wrong node's data.
- */
 export const CHUNK_CODES = [
   'NoChunk', // this server does not have the chunk
   'BadChecksum', // the bytes on this server's disk do not match their checksum; details.offset

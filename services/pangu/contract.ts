@@ -1,12 +1,12 @@
+/**
+ * Pangu's public API. Paths are `pangu://<cluster>/a/b`, or `/a/b` for the client's own cluster; a directory may end with `/`.
+ * Sizes and offsets are in bytes. Names are 1 to 255 bytes of UTF-8 without `/` and NUL, and not `.` or `..`.
+ */
 import type { Readable, Writable } from 'node:stream';
 import { FeitianError } from '../base/errors.ts';
 import type { DiskSpace } from './core/disk-space.ts';
 import type { FileKind } from './core/states.ts';
 
-/**
- * Pangu's public API. Paths are `pangu://<cluster>/a/b`, or `/a/b` for the client's own cluster; a directory may end with `/`.
- * Sizes and offsets are in bytes. Names are 1 to 255 bytes of UTF-8 without `/` and NUL, and not `.` or `..`.
- */
 export const PANGU_CODES = [
   'ENOENT', // no such file or directory; details.file if the file was removed while it was being written
   'EEXIST', // the file or directory already exists

@@ -1,9 +1,9 @@
+/** Chunk server methods that read the headers of chunk files, for chunks that have no row in the database. Part of `chunkServerService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { PEER } from './access-contract.ts';
 import { bytesSchema, chunkBytesSchema, idSchema, nodeSchema, offsetSchema, originSchema } from './contract-fields.ts';
 
-/** Chunk server methods that read the headers of chunk files, for chunks that have no row in the database. Part of `chunkServerService`. */
 export const HEADERS_MAX = 2_000;
 
 export const chunkHeaderSchema = z.object({

@@ -1,3 +1,4 @@
+/** Master methods for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN, ADMIN_PATH } from './access-contract.ts';
@@ -6,7 +7,6 @@ import { FSCK_KINDS } from './core/fsck.ts';
 import { healingSchema } from './core/healing.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
 
-/** Master methods for redundancy ("healing"): the ledger (a log of replica losses and repairs), fsck, and running repairs. Part of `masterService`. */
 export const LEDGER_LIMIT_MAX = 5_000;
 export const FSCK_LIMIT_MAX = 10_000;
 

@@ -1,3 +1,4 @@
+/** Methods of chunk servers (`logChunkMethods`) and masters (`logMethods`) for log files. A chunk's primary replica orders the writers' records. */
 import { z } from 'zod';
 import { idempotentMethod, method } from '../kuafu/contract.ts';
 import { BY_FILE_ID, PEER, resourceOfPath, WITH_TICKET } from './access-contract.ts';
@@ -13,8 +14,6 @@ import {
   replicaSchema,
   ticketSchema,
 } from './contract-fields.ts';
-
-/** Methods of chunk servers (`logChunkMethods`) and masters (`logMethods`) for log files. A chunk's primary replica orders the writers' records. */
 
 /** Maximum size of the records in one call. Each append costs one disk sync, so records that arrive meanwhile are sent together. */
 export const LOG_CALL_BYTES_MAX = 1024 * 1024;

@@ -1,3 +1,8 @@
+/**
+ * The service of a master, for Pangu's client. Masters keep no state between calls, so any master can answer any call.
+ * Each call can be repeated after a lost reply: reads change nothing; files are created with an id that the caller chose; commits set absolute
+ * values; all others have a `requestId`, under which the first result is stored.
+ */
 import { z } from 'zod';
 import { defineService, idempotentMethod } from '../kuafu/contract.ts';
 import { ADMIN, BY_FILE_ID, PEER, READ_PATH, WRITE_PATH } from './access-contract.ts';
@@ -26,11 +31,6 @@ import { leaseFields, writeMethods } from './write-contract.ts';
 
 export type { ChunkServerState } from './namespace-contract.ts';
 
-/**
- * The service of a master, for Pangu's client. Masters keep no state between calls, so any master can answer any call.
- * Each call can be repeated after a lost reply: reads change nothing; files are created with an id that the caller chose; commits set absolute
- * values; all others have a `requestId`, under which the first result is stored.
- */
 export const READDIR_LIMIT_MAX = 5_000;
 
 /** Rate limit of one copy. @default no limit */

@@ -1,3 +1,4 @@
+/** Master methods for metadata other than names and bytes: owners, times, attributes, quotas, the trash. Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { wholeOf } from '../kuafu/resource-contract.ts';
@@ -8,7 +9,6 @@ import { formatPath } from './core/path.ts';
 import { pathResource } from './core/resources.ts';
 import { TRASH_NAME, trashUser } from './core/trash.ts';
 
-/** Master methods for metadata other than names and bytes: owners, times, attributes, quotas, the trash. Part of `masterService`. */
 const ownerSchema = z.string().max(255);
 /** Only a rough limit: the operation itself checks the name and returns a precise error. */
 const attributeNameSchema = z.string().max(4096);

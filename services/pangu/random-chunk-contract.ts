@@ -1,8 +1,3 @@
-import { z } from 'zod';
-import { idempotentMethod, method } from '../kuafu/contract.ts';
-import { PEER, WITH_TICKET } from './access-contract.ts';
-import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticketSchema } from './contract-fields.ts';
-
 /**
  * Chunk server methods for chunks of random-access files, which are never sealed. Part of `chunkServerService`.
  * Every request has the version of the chunk that its caller knows. A server with another version refuses with `StaleVersion`: the server or the
@@ -10,6 +5,11 @@ import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticket
  * replica has a lower stamp (write sequence number) than the request's `stampMin` refuses in the same way (core/random-replicas.ts). All stamps are
  * optional, because released clients and servers have none.
  */
+import { z } from 'zod';
+import { idempotentMethod, method } from '../kuafu/contract.ts';
+import { PEER, WITH_TICKET } from './access-contract.ts';
+import { chunkBytesSchema, crcSchema, idSchema, nodeSchema, offsetSchema, ticketSchema } from './contract-fields.ts';
+
 export const RANDOM_VERSION_MAX = 0xffff_ffff;
 /** Maximum size of one write, which is one record of the journal. */
 export const RANDOM_TRANSFER_BYTES_MAX = 1024 * 1024;

@@ -1,3 +1,10 @@
+/**
+ * Master methods for random-access files. Part of `masterService`. `epoch` is the fencing number of the writer's lease.
+ * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version
+ * and a stamp (write sequence number), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of
+ * replicas for `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still
+ * read from that replica.
+ */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { BY_FILE_ID, WRITE_PATH } from './access-contract.ts';
@@ -16,13 +23,6 @@ import { pathResource } from './core/resources.ts';
 import { stampSchema } from './random-chunk-contract.ts';
 import { leaseFields } from './write-contract.ts';
 
-/**
- * Master methods for random-access files. Part of `masterService`. `epoch` is the fencing number of the writer's lease.
- * Chunk n contains the bytes from n × chunkBytes on, and is created by the first write to it; missing chunks read as zeros. Each chunk has a version
- * and a stamp (write sequence number), and only replicas that have both are read (core/random-replicas.ts). Clients may cache the location of
- * replicas for `RANDOM_LOCATION_MS`. A write that a replica has missed is not acknowledged before this time is over, because a client might still
- * read from that replica.
- */
 export const RANDOM_LOCATION_MS = 2_000;
 /** After an outage, servers return one by one. Once the first is back, the others get this long before work continues without them. */
 export const RANDOM_RETURN_MS = 5_000;

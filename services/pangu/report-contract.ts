@@ -1,9 +1,8 @@
+/** Master methods with which chunk servers compare the rows of the database with the replicas on their disks. Part of `masterService`. */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { PEER } from './access-contract.ts';
 import { idSchema, nodeSchema } from './contract-fields.ts';
-
-/** Master methods with which chunk servers compare the rows of the database with the replicas on their disks. Part of `masterService`. */
 
 export const REPORT_MAX = 1_000;
 

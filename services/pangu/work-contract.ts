@@ -1,12 +1,12 @@
-import { z } from 'zod';
-import type { Problem } from '../base/problems.ts';
-
 /**
  * Arguments, queries and results of the workflows `panguRepair`, `panguBalance` and `panguDrain`. They move or create many replicas: planned
  * first, with a rate limit, and pausable.
  * A *step* is what one activity does in some seconds. Each copied replica is valid at once, so a workflow can end early without leaving anything
  * incomplete.
  */
+import { z } from 'zod';
+import type { Problem } from '../base/problems.ts';
+
 export const WORK_KINDS = ['repair', 'balance', 'drain'] as const;
 export type WorkKind = (typeof WORK_KINDS)[number];
 

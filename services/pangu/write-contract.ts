@@ -1,14 +1,13 @@
+/**
+ * Master methods for the writer's lease (master/files/lease.ts), for reopening files to write, and for the chunk size of directories. Part of
+ * `masterService`.
+ */
 import { z } from 'zod';
 import { idempotentMethod } from '../kuafu/contract.ts';
 import { BY_FILE_ID, WRITE_PATH } from './access-contract.ts';
 import { BLOCK_BYTES } from './contract.ts';
 import { bytesSchema, CHUNK_BYTES_MAX, idSchema, pathSchema, requestIdSchema } from './contract-fields.ts';
 import { FILE_KINDS, FILE_STATES } from './core/states.ts';
-
-/**
- * Master methods for the writer's lease (master/files/lease.ts), for reopening files to write, and for the chunk size of directories. Part of
- * `masterService`.
- */
 
 export const leaseFields = {
   /** The id of the writer's client in Nuwa, below `WRITERS_PATH`. Absent: there is no lease, and any other writer may take over the file. */

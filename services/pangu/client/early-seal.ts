@@ -25,7 +25,7 @@ export class EarlySeal {
     this.#end = end;
   }
 
-  /** Called after each sync that leaves the chunk open. `lacking`: the chunk is under-replicated. */
+  /** Called after each sync that leaves the chunk open. */
   synced(lacking: boolean): void {
     if (lacking && this.#lacking) return;
     if (!lacking) this.#delayMs = UNDER_REPLICATED_MS;

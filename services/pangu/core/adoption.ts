@@ -1,7 +1,3 @@
-import { tryOr } from '../../base/errors.ts';
-import { formatPath, NAME_BYTES_MAX, PATH_BYTES_MAX, parsePath } from './path.ts';
-import type { FileKind } from './states.ts';
-
 /**
  * Reconstructs files from stray chunk files, which have no row in the database because it is lost or older than the disks. Each chunk file records
  * its length and its origin: the file it belongs to, and its offset there (core/chunk-origin.ts).
@@ -10,6 +6,10 @@ import type { FileKind } from './states.ts';
  * used, otherwise the longest. A chunk ends where the next one begins. A range without a chunk is a gap. The original size of the file is unknown, so
  * it ends with the last chunk found.
  */
+import { tryOr } from '../../base/errors.ts';
+import { formatPath, NAME_BYTES_MAX, PATH_BYTES_MAX, parsePath } from './path.ts';
+import type { FileKind } from './states.ts';
+
 export interface StrayReplica {
   readonly node: string;
   readonly chunk: string;

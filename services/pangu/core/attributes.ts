@@ -1,9 +1,9 @@
-import { PanguError } from '../contract.ts';
-
 /**
  * Extended attributes are small metadata of a file or directory. The limits are those of Linux file systems, so that attributes can be copied
  * there.
  */
+import { PanguError } from '../contract.ts';
+
 export const ATTRIBUTE_NAME_BYTES_MAX = 255;
 export const ATTRIBUTE_BYTES_MAX = 4 * 1024;
 /** All names and values of an inode together. */

@@ -1,7 +1,3 @@
-import { BLOCK_BYTES } from '../contract.ts';
-import type { Crc } from './blocks.ts';
-import { type ChunkOrigin, writeOrigin } from './chunk-origin.ts';
-
 /**
  * The file of one chunk on a chunk server's disk.
  *
@@ -16,6 +12,10 @@ import { type ChunkOrigin, writeOrigin } from './chunk-origin.ts';
  * failure, the newest record whose blocks are all valid has the state of the chunk, and it is at least as new as the last sync.
  * All numbers are little-endian.
  */
+import { BLOCK_BYTES } from '../contract.ts';
+import type { Crc } from './blocks.ts';
+import { type ChunkOrigin, writeOrigin } from './chunk-origin.ts';
+
 export const IDENT_BYTES = 512;
 export const RECORD_BYTES = 512;
 export const RECORD_OFFSETS = [512, 1024] as const;

@@ -1,14 +1,14 @@
-import { z } from 'zod';
-import { tryOr } from '../../base/errors.ts';
-import { idSchema } from '../contract-fields.ts';
-import { FILE_KINDS } from './states.ts';
-
 /**
  * A chunk in a backup is one object: the chunk's bytes, then a footer of 512 bytes with a line of JSON that describes them. So an object can be
  * verified on its own, and `head -c <length>` returns the bytes without Feitian.
  * Its name has the chunk's id and length. Sealed chunks are immutable, and so are the first bytes of a chunk that grows, so an existing object need
  * not be written again. A chunk of a random-access file can change, so its name also has a digest of the content.
  */
+import { z } from 'zod';
+import { tryOr } from '../../base/errors.ts';
+import { idSchema } from '../contract-fields.ts';
+import { FILE_KINDS } from './states.ts';
+
 export const FOOTER_BYTES = 512;
 
 export const savedChunkSchema = z.object({

@@ -1,7 +1,7 @@
+/** Settings for re-replication and cleanup ("healing"), shared by all masters and stored in a table. */
 import { z } from 'zod';
 import { LEDGER_KEEP_MS_DEFAULT } from './ledger.ts';
 
-/** Settings for re-replication and cleanup ("healing"), shared by all masters and stored in a table. */
 const MIB = 1024 * 1024;
 
 export const healingSchema = z.object({

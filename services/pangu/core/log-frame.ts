@@ -1,5 +1,3 @@
-import type { Crc } from './blocks.ts';
-
 /**
  * Frames describe the records in a log's chunk, so that a chunk server knows them after a crash.
  *
@@ -8,6 +6,8 @@ import type { Crc } from './blocks.ts';
  * a crash, the chunk ends with the last frame that is valid, follows the previous one, and matches its data. So it never ends within a call, and
  * never has a call whose number is unknown.
  */
+import type { Crc } from './blocks.ts';
+
 export interface LogCall {
   readonly writer: string;
   /** The writer's own call counter. */

@@ -1,9 +1,9 @@
-import { PanguError } from '../contract.ts';
-
 /**
  * Paths are compared byte by byte, with `/` between names. Nothing is decoded, case-folded or normalised, and `.` and `..` are not allowed. So
  * each file has exactly one path, and whether a path is below another is a comparison of names.
  */
+import { PanguError } from '../contract.ts';
+
 export const NAME_BYTES_MAX = 255;
 export const PATH_BYTES_MAX = 4096;
 

@@ -1,12 +1,12 @@
-import type { Random } from '../../base/random.ts';
-import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from './placement.ts';
-import type { FileKind } from './states.ts';
-
 /**
  * Chooses the next under-replicated chunk to copy, its source and its target. Chunks with the fewest readable replicas come first, and among them the
  * oldest. Each node takes part in a limited number of copies. If all nodes of a chunk are busy, the next chunk is copied first, so that no disk is
  * idle. The same applies if all nodes in the preferred rack are busy: the chunk waits instead of getting two replicas in one rack.
  */
+import type { Random } from '../../base/random.ts';
+import { bestTargets, nodesWithSpace, type PlacementNode, pickWeighted } from './placement.ts';
+import type { FileKind } from './states.ts';
+
 export interface UnderReplicatedChunk {
   chunk: string;
   length: number;

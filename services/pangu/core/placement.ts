@@ -1,6 +1,3 @@
-import type { Random } from '../../base/random.ts';
-import type { FileKind } from './states.ts';
-
 /**
  * Chooses the nodes for the replicas of a new chunk.
  *
@@ -12,6 +9,9 @@ import type { FileKind } from './states.ts';
  * with twice the space gets twice as many. A busy node gets a lower weight: half with `BUSY_HALVING` running operations per disk. This number is some
  * seconds old, so it only shifts the probabilities.
  */
+import type { Random } from '../../base/random.ts';
+import type { FileKind } from './states.ts';
+
 export interface PlacementNode {
   id: string;
   rack: string;

@@ -1,7 +1,5 @@
-import type { Crc } from './blocks.ts';
-
 /**
- * The file of a chunk of a `random` file.
+ * The on-disk format of one chunk of a random-access file.
  *
  *     0        region 0    state (512 bytes, with a CRC), at 4096 the table
  *     R        region 1    the same
@@ -17,6 +15,8 @@ import type { Crc } from './blocks.ts';
  * A chunk that shares its data with others (chunk/random/shared-files.ts) has a *stub* instead of this file: only a state, with another magic
  * number, so that versions without clones refuse it. Its table and data are in the shared file, whose states it ignores.
  */
+import type { Crc } from './blocks.ts';
+
 export const RANDOM_BLOCK_BYTES = 4096;
 /** Version of a new chunk. Version 0 marks a copy that is not valid yet. */
 export const FIRST_VERSION = 1;

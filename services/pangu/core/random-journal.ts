@@ -1,6 +1,3 @@
-import type { Crc } from './blocks.ts';
-import { RANDOM_BLOCK_BYTES } from './random-format.ts';
-
 /**
  * Format of the write-ahead journal for chunks of random-access files. A checkpoint later copies its changes to the chunk files.
  *
@@ -15,6 +12,9 @@ import { RANDOM_BLOCK_BYTES } from './random-format.ts';
  * Reading ends at the first invalid record. Normally that is an incomplete write that was never acknowledged. But if a later record (`syncedBytes`)
  * or the header of the next generation (`previousBytes`) shows that more had been on disk, the journal is damaged.
  */
+import type { Crc } from './blocks.ts';
+import { RANDOM_BLOCK_BYTES } from './random-format.ts';
+
 export const SECTOR_BYTES = 512;
 /**
  * With a larger segment, checkpoints are rarer and blocks that change often are written to their file fewer times. But all of it is kept in

@@ -1,5 +1,3 @@
-import type { ChunkState } from './states.ts';
-
 /**
  * Determines the end of a file whose writer has failed. Its chunks are sealed now on every replica that answered. This decides which chunks
  * belong to the file, how long each is, and which replicas are valid.
@@ -11,6 +9,8 @@ import type { ChunkState } from './states.ts';
  *
  * Bytes that were not acknowledged yet are kept if they follow without a gap, like a file system that keeps what a killed program has written.
  */
+import type { ChunkState } from './states.ts';
+
 export interface FoundChunk {
   readonly chunk: string;
   /** Offset in the file. */

@@ -1,11 +1,11 @@
-import { z } from 'zod';
-
 /**
  * The storage mark detects parts of a cluster's state that do not belong together. The parts are Nuwa, Temporal and every disk. Each has a copy of
  * the database's mark: an id and a generation. The database increases the generation every minute and then sends it to the parts. So if a part has a
  * higher generation than the database, the database was restored from an older copy. If a part has a lower generation than it has confirmed, the part
  * was restored from an older copy.
  */
+import { z } from 'zod';
+
 export const storageMarkSchema = z.object({
   id: z.string().min(1).max(64),
   generation: z.int().min(0),

@@ -1,11 +1,11 @@
-import { PanguError } from '../contract.ts';
-import { formatPath, PATH_BYTES_MAX } from './path.ts';
-
 /**
  * Removed files are moved to `/.trash/<user>/<time>/<old path>`, and deleted permanently after the cluster's retention time. `rename` restores
  * them. `<time>` is the start of the ten minutes in which a file was removed, so files that were removed together share a directory, and the
  * trash of ten minutes is deleted as one directory. If the path already exists there, a directory with a more precise time is used.
  */
+import { PanguError } from '../contract.ts';
+import { formatPath, PATH_BYTES_MAX } from './path.ts';
+
 export const TRASH_NAME = '.trash';
 export const TRASH_PATH = `/${TRASH_NAME}`;
 export const TRASH_RETENTION_MS_DEFAULT = 24 * 3600_000;

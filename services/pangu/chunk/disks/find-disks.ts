@@ -1,9 +1,3 @@
-import { mkdir, readdir, realpath, stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { messageOf } from '../../../base/errors.ts';
-import type { DiskState } from '../../core/disk-space.ts';
-import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRecord, writeRecord } from './identity.ts';
-
 /**
  * Classifies a chunk server's disks at startup. A disk's identity is its `disk.json`; known disks are those in the server's `disks.json`.
  * - Configured, with this node's identity: used, wherever it is mounted now.
@@ -13,6 +7,12 @@ import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRec
  * - Known but not configured: `retiring` if it is accessible, so its chunks move to the other disks. So is `dataDir` if it has chunks.
  * If no disks are configured, the known ones are used, or else `dataDir`. An unusable disk is reported and does not stop the server.
  */
+import { mkdir, readdir, realpath, stat } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { messageOf } from '../../../base/errors.ts';
+import type { DiskState } from '../../core/disk-space.ts';
+import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRecord, writeRecord } from './identity.ts';
+
 export interface FoundDisk {
   id: string;
   path: string;

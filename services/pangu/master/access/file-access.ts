@@ -1,10 +1,3 @@
-import { sql } from 'drizzle-orm';
-import { rows } from '../../../base/database.ts';
-import { KuafuError } from '../../../kuafu/contract.ts';
-import { type Caller, NOBODY } from '../../../kuafu/guard-contract.ts';
-import { pathResource } from '../../core/resources.ts';
-import type { MasterContext } from '../context.ts';
-
 /**
  * Permissions apply to paths, but some requests name a file by its id, or by one of its chunks. So the current or future path of the file is
  * looked up for each such call, because directories can be moved, which changes the permissions of their files.
@@ -12,6 +5,13 @@ import type { MasterContext } from '../context.ts';
  * A removed file has no path to check. Its random id is only known to clients that opened it while they had permission. They can continue to read
  * it, but it cannot be written.
  */
+import { sql } from 'drizzle-orm';
+import { rows } from '../../../base/database.ts';
+import { KuafuError } from '../../../kuafu/contract.ts';
+import { type Caller, NOBODY } from '../../../kuafu/guard-contract.ts';
+import { pathResource } from '../../core/resources.ts';
+import type { MasterContext } from '../context.ts';
+
 export type FileRef = { file: string } | { chunk: string };
 
 /** Paths have at most 4,096 bytes, so at most half as many names. */

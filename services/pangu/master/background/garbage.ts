@@ -1,3 +1,15 @@
+/**
+ * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
+ * 0. Open chunks of removed logs are sealed (removed-logs.ts).
+ * 1. For inodes removed longer ago than the grace time: the children of a directory become removed inodes themselves; the replicas of a file become
+ *    rows of `garbage`, and the file's rows are deleted.
+ * 2. For rows of `garbage` whose chunk server is up, except spares (dropped replicas that may still be needed, spares.ts): the server deletes the
+ *    chunks, then the rows are deleted. This is suspended during a backup (hold-deletions.ts).
+ * 3. Replica copies that did not complete in time become rows of `garbage`.
+ * 4. Expired request ids are deleted.
+ * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server that
+ * is down stay until it is back.
+ */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
 import { type Database, inTransaction, isDatabaseUnavailable, type Queryable, rows } from '../../../base/database.ts';
@@ -11,18 +23,6 @@ import type { MasterContext } from '../context.ts';
 import { endRemovedLogs } from '../logs/removed-logs.ts';
 import { checkSpares, type Undecided } from './spares.ts';
 
-/**
- * Garbage collection: frees the space of removed files. Each step leaves the tables consistent:
- * 0. Open chunks of removed logs are sealed (removed-logs.ts).
- * 1. For inodes removed longer ago than the grace time: the children of a directory become removed inodes themselves; the replicas of a file become
- *    rows of `garbage`, and the file's rows are deleted.
- * 2. For rows of `garbage` whose chunk server is up, except spares (dropped replicas that may still be needed, spares.ts): the server deletes the
- *    chunks, then the rows are deleted. This is suspended during a backup (hold-deletions.ts).
- * 3. Replica copies that did not complete in time become rows of `garbage`.
- * 4. Expired request ids are deleted.
- * Every master runs this loop. Rows that another master is handling are skipped, and deleting a chunk twice does no harm. Rows of a chunk server that
- * is down stay until it is back.
- */
 export interface GarbageOptions {
   /** How long clients that have a removed file open can still read it. @default 30_000 */
   graceMs?: number;

@@ -1,3 +1,10 @@
+/**
+ * Closes the files of failed writers: at once when Nuwa reports that a writer is gone, and at intervals for missed ones, such as writers that failed
+ * while no master was running, and files that a master started to close but did not finish.
+ * Also seals open chunks of log files if a server was lost or is draining, or if they started with too few replicas. An active log moves on by
+ * itself, but an idle one would wait forever. Also seals chunks of logs that were moved below a quota (limit-logs.ts).
+ * Every master runs this loop. A claim in the file's row ensures that only one of them closes a file (recover-file.ts).
+ */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable, rows } from '../../../base/database.ts';
@@ -12,13 +19,6 @@ import { endOpenLogs } from '../logs/end-open-logs.ts';
 import { limitLogs } from '../logs/limit-logs.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
-/**
- * Closes the files of failed writers: at once when Nuwa reports that a writer is gone, and at intervals for missed ones, such as writers that failed
- * while no master was running, and files that a master started to close but did not finish.
- * Also seals open chunks of log files if a server was lost or is draining, or if they started with too few replicas. An active log moves on by
- * itself, but an idle one would wait forever. Also seals chunks of logs that were moved below a quota (limit-logs.ts).
- * Every master runs this loop. A claim in the file's row ensures that only one of them closes a file (recover-file.ts).
- */
 export interface LeaseOptions {
   /** Each round costs one query of an index that only has open files. @default 10_000 */
   intervalMs?: number;

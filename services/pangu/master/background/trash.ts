@@ -1,3 +1,7 @@
+/**
+ * Permanently deletes files that have been in the trash for the retention time. Every master runs this loop; each directory of the trash is
+ * deleted once.
+ */
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
@@ -5,10 +9,6 @@ import type { MasterContext } from '../context.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { emptyTrash } from '../tree/trash.ts';
 
-/**
- * Permanently deletes files that have been in the trash for the retention time. Every master runs this loop; each directory of the trash is
- * deleted once.
- */
 export interface TrashOptions {
   /** A tenth of the ten minutes that each directory of the trash covers. @default 60_000 */
   intervalMs?: number;

@@ -1,3 +1,9 @@
+/**
+ * Request batching. For small files, most of a master's work is the SQL statement: the round trip to Postgres, its plan and its commit. So concurrent
+ * requests are combined into one statement and committed with one sync. Each request is decided separately, on the state of the database at one point
+ * in time between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the unbatched
+ * operation, which handles all cases and reports errors.
+ */
 import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
 import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
@@ -11,12 +17,6 @@ import { CHUNKS, type WithChunks } from '../ops/open.ts';
 import { chunkBytesBelow, type Found, type Inode, walk, walkToEnds } from '../tree/inodes.ts';
 import { type CloseRequest, closeInBatch } from './batch-close.ts';
 
-/**
- * Request batching. For small files, most of a master's work is the SQL statement: the round trip to Postgres, its plan and its commit. So concurrent
- * requests are combined into one statement and committed with one sync. Each request is decided separately, on the state of the database at one point
- * in time between its call and its reply. Unusual cases (another request was faster, a quota is full, a lock is taken) are left to the unbatched
- * operation, which handles all cases and reports errors.
- */
 export interface BatchedOperations {
   readonly stat: Gather<Names, Found<Inode>>;
   readonly open: Gather<Names, Found<Inode & WithChunks>>;

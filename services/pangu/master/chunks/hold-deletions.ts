@@ -1,7 +1,3 @@
-import { sql } from 'drizzle-orm';
-import { type Database, type Queryable, rows } from '../../../base/database.ts';
-import type { DeletionHold } from '../../backup-contract.ts';
-
 /**
  * During a backup, chunk files stay on disk even if they are no longer needed, because the backup reads the chunks that its copy of the tables
  * names.
@@ -10,6 +6,10 @@ import type { DeletionHold } from '../../backup-contract.ts';
  * holds first. A new hold is written, and then waits once for the exclusive lock: deletions that started before have ended by then, and later
  * ones see the hold.
  */
+import { sql } from 'drizzle-orm';
+import { type Database, type Queryable, rows } from '../../../base/database.ts';
+import type { DeletionHold } from '../../backup-contract.ts';
+
 const HOLDS = 'deletion-holds';
 /** Key of the advisory lock: an arbitrary number, the same in every master of every version. */
 const DELETION_LOCK = 7_203_684;

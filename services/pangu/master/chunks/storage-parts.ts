@@ -1,12 +1,12 @@
+/**
+ * Access to `pangu.parts`. A part is the database, Nuwa, Temporal or a disk. Each has a mark (an id and a growing generation), which shows whether it
+ * was restored from an older copy or belongs to another cluster (core/storage-mark.ts).
+ */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
 import type { StorageMark } from '../../core/storage-mark.ts';
 
-/**
- * Access to `pangu.parts`. A part is the database, Nuwa, Temporal or a disk. Each has a mark (an id and a growing generation), which shows whether it
- * was restored from an older copy or belongs to another cluster (core/storage-mark.ts).
- */
 const DATABASE = 'database';
 
 const MARK = sql`storage as id, generation, (extract(epoch from at) * 1000)::float8 as "atMs"`;

@@ -1,3 +1,7 @@
+/**
+ * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of random-access
+ * files may have changed meanwhile. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
+ */
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { messageOf, unless } from '../../../base/errors.ts';
@@ -9,10 +13,6 @@ import { type InspectedChunk, inspectReplicas } from '../replicas/inspect-replic
 import type { ControlContext } from './context.ts';
 import type { Mismatches } from './mark-storage.ts';
 
-/**
- * Checks the replicas of a chunk server that has registered again. Its disk may be empty or rolled back to a snapshot, and chunks of random-access
- * files may have changed meanwhile. Readers refuse such replicas by themselves, but until they are read, they would count as redundancy.
- */
 const PAGE = 2_000;
 /** A page costs its server up to 0.6 s of processor time. */
 const PAGE_PAUSE_MS = 1_000;

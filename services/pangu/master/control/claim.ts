@@ -1,10 +1,10 @@
-import { sql } from 'drizzle-orm';
-import { type Queryable, rows } from '../../../base/database.ts';
-
 /**
  * A repair workflow, running or paused, claims the repair for a limited time and renews the claim. Meanwhile the control loop does not copy. When
  * the claim expires, the control loop continues by itself, so repairs do not depend on Temporal.
  */
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../../base/database.ts';
+
 const CLAIM = 'repair-claim';
 const NOW_MS = sql`(extract(epoch from clock_timestamp()) * 1000)::bigint`;
 

@@ -1,3 +1,8 @@
+/**
+ * The control loop: tasks that exactly one master must do. Nuwa elects this master (`/pangu/control`), and a row in the database fences it
+ * (fence.ts). It watches for missing servers, creates missing replicas, removes surplus ones, and compares disks with tables. All of its state is
+ * in the tables, so another master can continue. Each decision is checked again under the chunk's lock before it is applied.
+ */
 import { sql } from 'drizzle-orm';
 import { systemClock } from '../../../base/clock.ts';
 import { isDatabaseUnavailable } from '../../../base/database.ts';
@@ -23,11 +28,6 @@ import { repairChunks } from './repair-chunks.ts';
 import { type Suspects, sweep } from './sweep.ts';
 import { trimChunk } from './trim.ts';
 
-/**
- * The control loop: tasks that exactly one master must do. Nuwa elects this master (`/pangu/control`), and a row in the database fences it
- * (fence.ts). It watches for missing servers, creates missing replicas, removes surplus ones, and compares disks with tables. All of its state is
- * in the tables, so another master can continue. Each decision is checked again under the chunk's lock before it is applied.
- */
 export interface ControlOptions {
   /** Interval between checks for missing servers. @default 1_000 */
   watchMs?: number;

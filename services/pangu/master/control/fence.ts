@@ -1,11 +1,11 @@
-import { sql } from 'drizzle-orm';
-import { type Queryable, rows } from '../../../base/database.ts';
-
 /**
  * Fencing for the control loop (repair and cleanup). Nuwa elects one master to run it, but one that was suspended for longer than its session still
  * believes for a while that it is in control. So an elected master writes its name to a row. Each transaction of the control loop first checks this
  * row and locks it until its end. So decisions of an old master cannot be applied after a new one has started.
  */
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../../base/database.ts';
+
 const CONTROL = 'control';
 
 /** Another master is in control now. */

@@ -1,3 +1,7 @@
+/**
+ * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If one
+ * belongs to another cluster or point in time, an alert fires. Until this is resolved, no chunks are deleted there, not even as leftovers.
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf, unless } from '../../../base/errors.ts';
@@ -8,10 +12,6 @@ import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 import { healingMetrics } from './healing-metrics.ts';
 
-/**
- * Increases the generation in the database's storage mark (core/storage-mark.ts) and sends the mark to Nuwa and all disks, the "parts". If one
- * belongs to another cluster or point in time, an alert fires. Until this is resolved, no chunks are deleted there, not even as leftovers.
- */
 export const NUWA_MARK_PATH = '/pangu/storage';
 const MARK_TIMEOUT_MS = 10_000;
 /** The share of chunks that must be in the tables, so that a disk without a mark counts as a disk of this storage. */

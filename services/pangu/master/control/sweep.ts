@@ -1,3 +1,13 @@
+/**
+ * The sweep compares the chunk files on the disks with the tables, server by server.
+ * Rows are written before chunk files are created, and deleted after them (tables.ts, invariant 7). So a file without a row in `replicas`, `copies`
+ * or `garbage` is unknown: either a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
+ * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
+ * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
+ * - If the file's chunk is in the tables, the file becomes a spare: it is kept until another replica is verified (background/spares.ts).
+ * - Otherwise, after the grace time, the file is moved to the quarantine of its disk for some days.
+ * A replica that is sealed, or belongs to a log with records, is lost if it has no file. Its server is asked once more before it is dropped.
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
@@ -12,16 +22,6 @@ import { assertControl } from './fence.ts';
 import { healingMetrics } from './healing-metrics.ts';
 import type { Mismatches } from './mark-storage.ts';
 
-/**
- * The sweep compares the chunk files on the disks with the tables, server by server.
- * Rows are written before chunk files are created, and deleted after them (tables.ts, invariant 7). So a file without a row in `replicas`, `copies`
- * or `garbage` is unknown: either a delayed request created it, or the tables do not belong to the disk. Such files are not deleted:
- * - If the disk does not belong to this database, its files are not checked at all (mark-storage.ts).
- * - If many files are unknown, all are left alone and an alert fires; `feitian fs adopt` restores them.
- * - If the file's chunk is in the tables, the file becomes a spare: it is kept until another replica is verified (background/spares.ts).
- * - Otherwise, after the grace time, the file is moved to the quarantine of its disk for some days.
- * A replica that is sealed, or belongs to a log with records, is lost if it has no file. Its server is asked once more before it is dropped.
- */
 const PAGE = 2_000;
 const LIST_TIMEOUT_MS = 60_000;
 /** Enough to rename this many files on a busy disk. */

@@ -1,8 +1,3 @@
-import { sql } from 'drizzle-orm';
-import { type Queryable, rows } from '../../../base/database.ts';
-import { PanguError } from '../../contract.ts';
-import type { Inode } from '../tree/inodes.ts';
-
 /**
  * The writer's lease of a file, which ensures that there is only one writer at a time.
  *
@@ -12,6 +7,11 @@ import type { Inode } from '../tree/inodes.ts';
  * hour can continue if its lease was not taken over, and one whose file was just taken cannot. Its late writes to chunk servers are refused, because
  * the chunks were sealed before another writer could start (recover-file.ts).
  */
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows } from '../../../base/database.ts';
+import { PanguError } from '../../contract.ts';
+import type { Inode } from '../tree/inodes.ts';
+
 export interface Writers {
   /** Whether the writer's session has ended. True only if Nuwa has just confirmed it. Throws if Nuwa cannot be reached. */
   isGone(writer: string): Promise<boolean>;

@@ -1,3 +1,14 @@
+/**
+ * Closes an append-only file whose writer has failed, so that it can be read completely and written again.
+ * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden
+ *    file (not yet at its path) is removed at once, because only its writer knew it.
+ * 2. Freeze: seal open chunks at their current length on every replica that answers. An append needs all replicas, so no more are acknowledged.
+ * 3. Plan: core/recovery.ts determines the file from the lengths of the replicas, which do not change any more.
+ * 4. Seal: longer replicas are truncated to the planned length.
+ * 5. Record, in one transaction and if the epoch is unchanged: chunks, replicas, state `closed`, no writer.
+ * Every step can be repeated. If a master fails during this, its claim expires. The next master starts again with a higher epoch. As long as nothing
+ * was recorded, it finds the same chunks, or shorter ones. The outcome `missing` means that it must wait for chunk servers.
+ */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
@@ -20,17 +31,6 @@ import {
   unclaim,
 } from './recovery-claim.ts';
 
-/**
- * Closes an append-only file whose writer has failed, so that it can be read completely and written again.
- * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A hidden
- *    file (not yet at its path) is removed at once, because only its writer knew it.
- * 2. Freeze: seal open chunks at their current length on every replica that answers. An append needs all replicas, so no more are acknowledged.
- * 3. Plan: core/recovery.ts determines the file from the lengths of the replicas, which do not change any more.
- * 4. Seal: longer replicas are truncated to the planned length.
- * 5. Record, in one transaction and if the epoch is unchanged: chunks, replicas, state `closed`, no writer.
- * Every step can be repeated. If a master fails during this, its claim expires. The next master starts again with a higher epoch. As long as nothing
- * was recorded, it finds the same chunks, or shorter ones. The outcome `missing` means that it must wait for chunk servers.
- */
 /** Duration of a claim: enough for all steps, including timeouts of servers that do not answer. */
 const CLAIM_MS = 20_000;
 

@@ -1,3 +1,15 @@
+/**
+ * A log is a file with many concurrent writers. It has sealed chunks, and at most one open chunk to which they append records. One of that chunk's
+ * nodes, the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is
+ * ended with the same steps as a file of a failed writer (recover-file.ts):
+ * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
+ * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
+ * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
+ *    records are down, the chunk cannot be ended, and nothing can be appended.
+ * 4. Record, in one transaction: the chunk, its valid replicas, each writer's mark (the number and offset of its last call), and the next chunk.
+ * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
+ * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
+ */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { hasCode, messageOf, unless } from '../../../base/errors.ts';
@@ -16,18 +28,6 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
 import { reserve } from '../tree/reserve.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
-/**
- * A log is a file with many concurrent writers. It has sealed chunks, and at most one open chunk to which they append records. One of that chunk's
- * nodes, the primary, orders the records (chunk/log/). When the chunk is full, one of its nodes fails, or its primary is restarted, the chunk is
- * ended with the same steps as a file of a failed writer (recover-file.ts):
- * 1. Claim: the file's `epoch` increases, so that if several masters end the same chunk, only the last one records its result.
- * 2. Freeze: seal the chunk on every replica that answers. A record needs all replicas, so no more are acknowledged.
- * 3. Seal: truncate the replicas to the length of the acknowledged records, possibly with one more batch (core/log-end.ts). If the servers with these
- *    records are down, the chunk cannot be ended, and nothing can be appended.
- * 4. Record, in one transaction: the chunk, its valid replicas, each writer's mark (the number and offset of its last call), and the next chunk.
- * A writer that got no reply for its last call gets its mark together with the next chunk. If the mark is for that call, its records are in the log,
- * and it does not send them again. Otherwise they are not in the log and can no longer get into it, because the old chunk is sealed.
- */
 export interface OpenLogChunk {
   readonly file: Inode;
   /** `length`: what the primary has reported as acknowledged. `lengthMax`: the maximum length because of a quota; null if there is none. */

@@ -1,3 +1,7 @@
+/**
+ * Checks files and chunks page by page, without changing anything. A page compares one snapshot of the tables with the chunk servers. Changes between
+ * two pages may or may not be visible. With `verify`, pages are smaller, so that a call takes only seconds even for long chunks.
+ */
 import { type SQL, sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode } from '../../../base/errors.ts';
@@ -15,10 +19,6 @@ import { type InspectedChunk, type Inspection, inspectReplicas } from '../replic
 import { verifyReplica } from '../replicas/verify-replica.ts';
 import { find } from '../tree/inodes.ts';
 
-/**
- * Checks files and chunks page by page, without changing anything. A page compares one snapshot of the tables with the chunk servers. Changes between
- * two pages may or may not be visible. With `verify`, pages are smaller, so that a call takes only seconds even for long chunks.
- */
 const VERIFY_BYTES_MAX = 256 * 1024 * 1024;
 const VERIFY_AT_ONCE = 4;
 

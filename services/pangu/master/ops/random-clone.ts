@@ -1,3 +1,11 @@
+/**
+ * Clones a random-access file. The clone's chunks have their own ids, on the nodes of the source's. Only the chunk servers know what is shared.
+ * 1. Prepare: insert the rows, clone the replicas, then check that the source's lease epoch is unchanged, so that it was not written meanwhile.
+ * 2. Publish: one transaction gives the file its path.
+ * Until it is published, the clone is a removed file whose `deleted_at` is in the future, so garbage collection deletes it after any failure. The
+ * steps are two calls because a writer continues when `prepare` fails. An attempt that still runs then may see later writes, but no caller learns its
+ * id, so it is never published.
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
@@ -15,14 +23,6 @@ import { type ClonedChunk, cloneReplicas } from '../random/clone-replicas.ts';
 import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
-/**
- * Clones a random-access file. The clone's chunks have their own ids, on the nodes of the source's. Only the chunk servers know what is shared.
- * 1. Prepare: insert the rows, clone the replicas, then check that the source's lease epoch is unchanged, so that it was not written meanwhile.
- * 2. Publish: one transaction gives the file its path.
- * Until it is published, the clone is a removed file whose `deleted_at` is in the future, so garbage collection deletes it after any failure. The
- * steps are two calls because a writer continues when `prepare` fails. An attempt that still runs then may see later writes, but no caller learns its
- * id, so it is never published.
- */
 /** TTL of an unpublished clone: longer than one call to a chunk server, and than a client's attempts to publish. */
 const KEEP_MS = 60_000;
 const KEEP_UNTIL = sql`now() + make_interval(secs => ${KEEP_MS / 1000})`;

@@ -1,3 +1,10 @@
+/**
+ * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), it may be written during the copy, so:
+ * 1. Begin: a row in `copies` names the new replica. It fetches the current content (`randomPull`) with version 0, which clients never use.
+ * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither the
+ *    chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for
+ *    an open file, only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf, unless } from '../../../base/errors.ts';
@@ -13,14 +20,6 @@ import { keepReplicas, repairReplicas } from './random-replicas.ts';
 import { findRandomChunk, type RandomRow } from './random-rows.ts';
 import { probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retire } from './retire.ts';
-
-/**
- * Adds or replaces a replica of a random-access file's chunk. Unlike a sealed chunk (copy-replica.ts), it may be written during the copy, so:
- * 1. Begin: a row in `copies` names the new replica. It fetches the current content (`randomPull`) with version 0, which clients never use.
- * 2. Commit: it fetches the changes since then, and must have the same digest as a valid replica. Then, in one transaction and only if neither the
- *    chunk's version nor its writer has changed, the version increases and the new replica becomes valid. No write may happen during this step: for
- *    an open file, only its writer requests it and suspends its writes; for a closed one, the transaction detects whether it was opened.
- */
 
 /** TTL of a row in `copies`, which expires if the writer or the master fails. Until then, the target's file is not treated as garbage. */
 const COPY_MS = 30_000;

@@ -1,3 +1,15 @@
+/**
+ * Closes a random-access file whose writer has failed. Its last writes may be on some replicas only, and readers must not see both states.
+ * 0. Wait: if some of its servers have just come back, give the others time to follow.
+ * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A file that
+ *    is not yet at its path is removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
+ * 2. Fence: each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer.
+ * 3. Equalise: the replica with the highest stamp (write sequence number) is kept, and the others fetch the differences. A replica whose server is
+ *    down (`silent`) stays in the rows with the old version, and is made equal when it is back.
+ * 4. Record, in one transaction and if the epoch is unchanged: size, stamps and state `closed`. Chunks that were never created are deleted.
+ * Every step can be repeated. A pending truncation (the chunk's row is shorter than a normal chunk) is completed. The file ends at the last written
+ * byte, so acknowledged writes after the size that a master knew are kept.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
@@ -23,18 +35,6 @@ import { type Aligned, keepReplicas } from './random-replicas.ts';
 import { RANDOM_COLUMNS, type RandomRow, recordStamps } from './random-rows.ts';
 import { probeReplicas, pullReplica } from './replica-calls.ts';
 
-/**
- * Closes a random-access file whose writer has failed. Its last writes may be on some replicas only, and readers must not see both states.
- * 0. Wait: if some of its servers have just come back, give the others time to follow.
- * 1. Claim, in one transaction: the lease's `epoch` increases, so that requests of the old writer or of an earlier recovery are refused. A file that
- *    is not yet at its path is removed at once. If a chunk has fewer than `minReplicas` on registered servers, nothing more is done.
- * 2. Fence: each chunk gets the next version on the servers that answer, which then refuse late writes of the old writer.
- * 3. Equalise: the replica with the highest stamp (write sequence number) is kept, and the others fetch the differences. A replica whose server is
- *    down (`silent`) stays in the rows with the old version, and is made equal when it is back.
- * 4. Record, in one transaction and if the epoch is unchanged: size, stamps and state `closed`. Chunks that were never created are deleted.
- * Every step can be repeated. A pending truncation (the chunk's row is shorter than a normal chunk) is completed. The file ends at the last written
- * byte, so acknowledged writes after the size that a master knew are kept.
- */
 const CLAIM_MS = 60_000;
 const CUT_TIMEOUT_MS = 10_000;
 const PARALLEL_MAX = 8;

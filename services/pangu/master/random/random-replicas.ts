@@ -1,3 +1,15 @@
+/**
+ * Changes the replicas of a random-access file's chunk. A replica is *complete* if its stamp (write sequence number) shows that it has every
+ * acknowledged write, and *current* if it also has the version in the chunk's database row (core/random-replicas.ts).
+ * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about to
+ * miss it, if it is damaged, or if there are enough others; never just because its server is down. The steps:
+ * 1. Probe: enough of the remaining replicas must answer and be complete, or a good one could be given up for one that never comes back.
+ * 2. Raise: one transaction increases the chunk's version and deletes the rows of the others.
+ * 3. Align: the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first.
+ * 4. Retire: the dropped replicas are made unreadable (retire.ts).
+ * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
+ * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { quantity } from '../../../base/units.ts';
@@ -12,18 +24,6 @@ import { findRandomChunk, type RandomRow, withStamp } from './random-rows.ts';
 import { type Probed, probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
 import { retire } from './retire.ts';
 
-/**
- * Changes the replicas of a random-access file's chunk. A replica is *complete* if its stamp (write sequence number) shows that it has every
- * acknowledged write, and *current* if it also has the version in the chunk's database row (core/random-replicas.ts).
- * A write is acknowledged when all replicas in the rows have it, so any complete one is enough. A replica leaves the rows only if a write is about to
- * miss it, if it is damaged, or if there are enough others; never just because its server is down. The steps:
- * 1. Probe: enough of the remaining replicas must answer and be complete, or a good one could be given up for one that never comes back.
- * 2. Raise: one transaction increases the chunk's version and deletes the rows of the others.
- * 3. Align: the complete replicas with the highest version get the new one, and refuse delayed writes. The rest are made equal to them first.
- * 4. Retire: the dropped replicas are made unreadable (retire.ts).
- * A replica may not get the new version, because this master fails or its server is down. It refuses requests until it is aligned: for the next
- * writer, for a copy, after a reader's report, or when its server is back (control/check-returned.ts).
- */
 export interface BumpRequest {
   chunk: string;
   /** The version known to the caller. If it has changed, no replica is dropped. */

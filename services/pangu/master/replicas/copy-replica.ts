@@ -1,3 +1,12 @@
+/**
+ * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added, so
+ * that a chunk never has fewer replicas than before.
+ * 1. A row in `copies` names the file that will be created (tables.ts, invariants 7 and 8). If there is already one, this call joins that copy.
+ * 2. The target copies the bytes from a replica. A damaged replica is reported, and another one is used.
+ * 3. One transaction, with the chunk's row locked, checks whether the copy is still wanted and still belongs to this call. Then rows change;
+ *    otherwise the copy becomes garbage.
+ * If the master fails in between, the row in `copies` remains. The next call continues with it, or it expires.
+ */
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
@@ -19,15 +28,6 @@ import { findRandomChunk } from '../random/random-rows.ts';
 import { DEAD } from './dead-nodes.ts';
 import { confirmedHolders, verifyReplica } from './verify-replica.ts';
 
-/**
- * Copies one replica of a chunk to another node. With `from`, the old replica is removed in the same transaction in which the new one is added, so
- * that a chunk never has fewer replicas than before.
- * 1. A row in `copies` names the file that will be created (tables.ts, invariants 7 and 8). If there is already one, this call joins that copy.
- * 2. The target copies the bytes from a replica. A damaged replica is reported, and another one is used.
- * 3. One transaction, with the chunk's row locked, checks whether the copy is still wanted and still belongs to this call. Then rows change;
- *    otherwise the copy becomes garbage.
- * If the master fails in between, the row in `copies` remains. The next call continues with it, or it expires.
- */
 export interface CopyRequest {
   chunk: string;
   /** This replica will be removed. @default create an additional one */

@@ -1,11 +1,3 @@
-import { type SQL, sql } from 'drizzle-orm';
-import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { inBatches } from '../../../base/in-batches.ts';
-import type { StoredChunk } from '../../client/chunk-object.ts';
-import { FIRST_VERSION } from '../../core/random-format.ts';
-import { discardChunks } from '../chunks/chunks.ts';
-import { ACKNOWLEDGED } from '../tree/quotas.ts';
-
 /**
  * Tables that were just loaded from a backup still have the writers and chunk files of the old cluster. This corrects them, for the chunks that
  * `restoreChunks` writes, before any master starts:
@@ -15,6 +7,14 @@ import { ACKNOWLEDGED } from '../tree/quotas.ts';
  * - Old disks and pending work on them are forgotten, as is which generation of the database the disks, Nuwa and Temporal had seen (`parts`).
  * Executed requests stay recorded, so that repeated work has the same result. Running this twice has the same effect as once.
  */
+import { type SQL, sql } from 'drizzle-orm';
+import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
+import { inBatches } from '../../../base/in-batches.ts';
+import type { StoredChunk } from '../../client/chunk-object.ts';
+import { FIRST_VERSION } from '../../core/random-format.ts';
+import { discardChunks } from '../chunks/chunks.ts';
+import { ACKNOWLEDGED } from '../tree/quotas.ts';
+
 const BATCH = 5_000;
 /** Settings that belong to masters and running work of the old cluster. */
 const OLD_CLUSTER_SETTINGS = ['control', 'lacking', 'repair-claim', 'deletion-holds'];

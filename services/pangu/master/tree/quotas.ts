@@ -1,7 +1,3 @@
-import { sql } from 'drizzle-orm';
-import { type Queryable, rows, sqlState } from '../../../base/database.ts';
-import { PanguError, type Quota } from '../../contract.ts';
-
 /**
  * Quotas of directories limit the number and total size of all files below them. The size is logical, without replicas. Directories do not count.
  *
@@ -25,6 +21,10 @@ import { PanguError, type Quota } from '../../contract.ts';
  * (reserve.ts). Bytes acknowledged before a quota was set are counted even above the limit (`SKIP_QUOTA_LIMITS`), because otherwise the file could
  * not be closed.
  */
+import { sql } from 'drizzle-orm';
+import { type Queryable, rows, sqlState } from '../../../base/database.ts';
+import { PanguError, type Quota } from '../../contract.ts';
+
 const OVER_QUOTA_STATE = 'PQ001';
 
 /** EDQUOT for an error of a transaction that exceeded a quota; undefined for other errors. */

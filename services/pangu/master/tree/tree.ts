@@ -1,14 +1,13 @@
+/**
+ * Changes to the directory tree that several operations share. All run in a transaction that is retried on conflict, and check that the given inode
+ * is still where it was.
+ */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
 import { PanguError } from '../../contract.ts';
 import { formatPath } from '../../core/path.ts';
 import { type Inode, walk } from './inodes.ts';
-
-/**
- * Changes to the directory tree that several operations share. All run in a transaction that is retried on conflict, and check that the given inode
- * is still where it was.
- */
 
 /**
  * Removes an inode with everything below it from the tree, by changing a single row. The garbage loop deletes it (background/garbage.ts) after a
