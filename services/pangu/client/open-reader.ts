@@ -10,6 +10,7 @@ export interface OpenedReader extends PanguFile {
   refreshLength(): Promise<void>;
 }
 
+/** Opens a file with the reader for its kind: `RandomReader` for random-access files, `FileReader` for append-only files and logs. */
 export async function openReader(context: ClientContext, path: string, options: ReadOptions = {}): Promise<OpenedReader> {
   const opened = await context.masters.open({ path, near: context.node });
   if (options.id !== undefined && opened.file !== options.id) throw new PanguError('ENOENT', `${path} was replaced by another file`);

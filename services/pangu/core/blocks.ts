@@ -1,3 +1,4 @@
+/** Checksums of chunk data. Each block of 64 KiB has one CRC32C; a transferred range is cut into pieces at block boundaries, with one each. */
 import { BLOCK_BYTES } from '../contract.ts';
 
 /** The part of a byte range that is in one block (the 64 KiB that one checksum covers) of a chunk. */

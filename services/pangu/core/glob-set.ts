@@ -1,3 +1,4 @@
+/** Parses the bracket expressions ("sets") of glob patterns, such as `[a-z]` and `[![:digit:]]`. */
 import { PanguError } from '../contract.ts';
 
 /** `[:name:]` in a set, as defined by POSIX (IEEE 1003.1, 9.3.5), for all scripts. */

@@ -21,6 +21,7 @@ export async function appendRecords(
   return { offset };
 }
 
+/** On a secondary replica: writes one batch of records that the primary has sent. */
 export async function appendBatch(
   context: ChunkServerContext,
   request: Request<'appendBatch'>,

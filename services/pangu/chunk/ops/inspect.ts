@@ -1,3 +1,4 @@
+/** For fsck and the masters' checks of returning servers. `store` has ordinary and log chunks, `random` those of random-access files. */
 import { inParallel } from '../../../base/in-parallel.ts';
 import type { CallContext } from '../../../kuafu/contract.ts';
 import { ChunkError } from '../../chunk-contract.ts';

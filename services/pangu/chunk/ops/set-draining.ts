@@ -1,5 +1,6 @@
 import type { ChunkServerContext, Request } from '../context.ts';
 
+/** Starts or cancels draining: a draining chunk server takes no new chunks, so that its node can be emptied. */
 export async function setDraining(context: ChunkServerContext, request: Request<'setDraining'>) {
   const { draining, log } = context;
   if (draining.on !== request.draining) log.info({ draining: request.draining }, 'draining.set');

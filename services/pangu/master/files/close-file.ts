@@ -1,3 +1,4 @@
+/** The database steps that record a file's chunks and close it, shared by a writer's `commit` and by the recovery after a failed writer. */
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';

@@ -1,3 +1,4 @@
+/** Builds and inserts the rows of a new append-only file, for both the single and the batched `create`. */
 import { type SQL, sql } from 'drizzle-orm';
 import type { z } from 'zod';
 import { type Database, rows } from '../../../base/database.ts';

@@ -12,6 +12,7 @@ interface Response {
   replicasMaxPath?: string;
 }
 
+/** Lists the chunk servers that are up or still have replicas, with their usage, and the highest replication that any file asks for. */
 export async function servers({ db, chunkServers }: MasterContext): Promise<Response> {
   const [held, files] = await Promise.all([
     rows<{ node: string; replicas: number; bytes: number }>(

@@ -3,6 +3,7 @@ import { parsePath } from '../../core/path.ts';
 import type { MasterContext } from '../context.ts';
 import { atEnd, statOf, walkToEnds } from '../tree/inodes.ts';
 
+/** Returns the metadata of a file or directory. Concurrent calls share one SQL statement if the master batches requests. */
 export async function stat({ db, batched: together }: MasterContext, { path }: { path: string }) {
   const parsed = parsePath(path);
   const { names } = parsed;
