@@ -10,13 +10,13 @@ const between = { cluster: z.string(), from: z.string(), to: z.string() };
 
 const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
 
-/** A stream takes messages of at most 4 MiB, so larger deliveries are split into pieces. */
+/** A stream takes messages of at most 4 MiB, so a larger delivery (a batch of Raft messages) is split into pieces. */
 export const PIECE_BYTES_MAX = 1024 * 1024;
 /** `more`: the next piece belongs to the same delivery. */
 const pieceSchema = z.object({ bytes, more: z.boolean(), voter: z.boolean() });
 export type Piece = z.infer<typeof pieceSchema>;
 
-/** Calls between the servers of a group. `messages` are encoded PeerMessages (core/member/types.ts, peer/codec.ts). */
+/** Calls between the servers of Nuwa's Raft group. `messages` are encoded PeerMessages (core/member/types.ts, peer/codec.ts). */
 export const nuwaPeerService = defineService('nuwaPeer', {
   errors: NuwaError,
   methods: {
@@ -36,7 +36,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
       response: z.object({}),
       access: PEER,
     }),
-    /** Asks whether `from`, with this birth, may vote (core/founding.ts). */
+    /** At a new group's start: asks whether `from`, with this birth (the random id of its files), may vote under its name (core/founding.ts). */
     claim: method({
       request: z.object({ ...between, birth: z.string().min(1).max(64), members: z.array(z.string()).max(64) }),
       response: z.discriminatedUnion('kind', [

@@ -40,11 +40,13 @@ export interface NuwaOptions {
   ring?: RingBounds;
   /** Answer reads under a lease (core/raft/lease.ts); must be the same on every server of the group. @default the setting of the role, or false */
   leaseReads?: boolean;
-  /** @default openStorage */
   open?: typeof openStorage;
 }
 
-/** Starts a Nuwa server: opens its files, serves clients and peers, joins its group, and opens the ZooKeeper port if configured. */
+/**
+ * Starts a Nuwa server: opens its files, serves clients and peers, joins its Raft group, and opens the ZooKeeper port if configured. With new files
+ * (`birth` is their identity), an initial member first asks the others whether it may vote (`founder`).
+ */
 export async function startNuwa(
   config: Pick<RoleConfig, 'cluster' | 'dataDir' | 'listen' | 'nuwaServer' | 'guard' | 'identity'>,
   options: NuwaOptions = {},

@@ -48,7 +48,6 @@ export class TimeSlicer {
     this.#sliceMs = options.sliceMs ?? SLICE_MS;
   }
 
-  /** Number of queued workers. */
   get waiting(): number {
     return this.#queue.size;
   }

@@ -1,7 +1,7 @@
 import type { NuwaEvent } from './contract.ts';
 import { WatchIndex } from './core/watch-index.ts';
 
-/** The long polls that wait for a change at their path. */
+/** The long polls of Nuwa's watching clients that wait on this server for a change at their path. */
 export class Watchers {
   readonly #index = new WatchIndex<(unchangedTo: number) => void>();
   readonly #wakes = new Set<(unchangedTo: number) => void>();

@@ -35,7 +35,7 @@ import type { ServerId } from './raft/types.ts';
 export interface Claim {
   readonly from: ServerId;
   readonly birth: string;
-  /** The initial members of its group, according to its options. */
+  /** The initial members of the claiming server's group, according to its options. */
   readonly members: readonly ServerId[];
 }
 

@@ -2,9 +2,8 @@ import type { NuwaEvent } from '../contract.ts';
 import { parentPath } from './tree/path.ts';
 
 /**
- * Finds the watchers of a change by its path: those of the node itself, those of its parent's children, and those of everything below any node up
- * to the root. So the cost depends on the depth of the path and the number of watchers to notify, not on watchers of other nodes, even if there
- * are a million.
+ * Finds the watchers of a change in Nuwa's tree by its path: those of the node itself, those of its parent's children, and those of everything below
+ * any node up to the root. So the cost depends on the depth of the path and the number of watchers to notify, not on other watchers.
  *
  * It knows nothing about protocols, sessions or one-time watches. Callers remove a watch when they no longer need it.
  */
@@ -28,7 +27,6 @@ export class WatchIndex<Watcher> {
   readonly #below = new Map<string, Set<Watch<Watcher>>>();
   #size = 0;
 
-  /** Number of active watches. */
   get size(): number {
     return this.#size;
   }

@@ -2,7 +2,7 @@ import type { MemberEffects } from '../core/member/types.ts';
 
 type Messages = MemberEffects['afterWrite'];
 
-/** Holds back messages that depend on data that is not on disk yet. */
+/** Holds back Raft messages, such as votes and acknowledgements, until the disk write with the sequence number `seq` is done. */
 export class AfterWrite {
   #held: { seq: number; messages: Messages }[] = [];
 

@@ -2,8 +2,8 @@ import type { Acl, NuwaCode } from '../contract.ts';
 import type { Change, Check, Command } from '../core/tree/command.ts';
 
 /**
- * Limit for the size of a command. A log entry that does not fit into one message could not be replicated, and the group would get stuck. Normal
- * commands are far below the limit. Only thousands of paths and ACLs in one transaction can exceed it.
+ * Limit for the size of a client's command to Nuwa. A Raft log entry that does not fit into one message could not be replicated, and the group would
+ * get stuck. Only thousands of paths and ACLs in one transaction can exceed it.
  */
 export const COMMAND_BYTES_MAX = 5 * 1024 * 1024;
 

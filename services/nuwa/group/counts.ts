@@ -1,6 +1,6 @@
 import { Durations } from '../../base/durations.ts';
 
-/** Counters of a server in plain fields. report-metrics.ts turns them into metrics. */
+/** The counters of one Nuwa server, in plain fields. report-metrics.ts turns them into metrics. */
 export class GroupCounts {
   /** Changes and linearizable reads from this server's clients. */
   proposals = 0;

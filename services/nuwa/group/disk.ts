@@ -7,13 +7,13 @@ export interface DiskOptions {
   clock: Clock;
   /** All writes up to this one are on disk; `tookMs`: how long the last batch of writes took. */
   onWritten: (seq: number, tookMs: number) => void;
-  /** A write failed. Nothing more is written after that: see Storage. */
+  /** A write failed. Nothing more is written after that, because it is unknown what is on disk. */
   onFailed: (error: unknown) => void;
 }
 
 /**
- * Writes in order. Writes that arrive during a sync are collected and written with the next sync. So the busier the server, the more changes
- * share one sync (group commit).
+ * Queues a Nuwa server's writes to its Raft log, which are numbered by `seq`, and writes them in order. Those that arrive during a sync are written
+ * with the next one, so the busier the server, the more changes share one sync (group commit).
  */
 export class Disk {
   readonly #options: DiskOptions;
@@ -42,7 +42,7 @@ export class Disk {
     this.#issuedSeq = write.seq;
   }
 
-  /** Called at the end of a turn, so that all writes of the turn are written together. */
+  /** Called at the end of an event-loop turn, so that all writes of the turn are written together. */
   flush(): void {
     if (this.#busy || this.#failed || this.#waiting.length === 0) return;
     const writes = this.#waiting;

@@ -2,7 +2,7 @@ import type { ClaimAnswer } from '../core/founding.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import { RECOVERY_ADVICE } from '../log/damage.ts';
 
-/** This server must not join its group under this name, because it may have voted or acknowledged entries before it lost its files. */
+/** A Nuwa server started with new files, and its peer `by` refused its claim to the name `id`: it may have voted before it lost its old files. */
 export class FilesLost extends Error {
   override readonly name = 'FilesLost';
 

@@ -28,13 +28,16 @@ const RETRY_MS = 250;
 /** Interval between log warnings while servers have not answered. */
 const WARN_INTERVAL_MS = 10_000;
 
-/** Bootstraps a new group on this server: answers the other servers' claims to their names, and makes its own. The rules are in core/founding.ts. */
+/**
+ * Bootstraps a new Raft group on this server. Each initial member claims its name at all others with its birth (the random id of its files), and may
+ * vote once all have accepted, so that one that lost its files cannot vote again. This class makes and answers claims; core/founding.ts has the
+ * rules.
+ */
 export class Founder {
   readonly #options: FounderOptions;
   readonly #founding: Founding;
-  /** For each server, a function that cuts the retry delay short. */
   readonly #wake = new Map<ServerId, () => void>();
-  /** Why there is no answer, by server. */
+  /** Why a server has not answered, by its id. */
   readonly #problems = new Map<ServerId, string>();
 
   constructor(options: FounderOptions) {

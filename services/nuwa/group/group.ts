@@ -27,9 +27,9 @@ const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
 const BATCHED_TICKS_TTL_MS_MIN = 4_000;
 
 /**
- * Connects a member (core/member) to real sockets and files. It works in turns. Everything that arrives in one turn of the event loop, from peers,
- * clients, the disk and the clock, is collected and passed to the member. Then all effects are carried out together: one disk write, one call per
- * peer, then the replies to clients. So the busier the server, the more changes share one log entry, one sync and one call.
+ * Runs one Nuwa server in its Raft group: connects its pure state machine (`Member`) to real sockets and files. Everything that arrives in one turn
+ * of the event loop, from peers, clients, the disk and the clock, is collected and passed to the member. Then all effects are carried out together:
+ * one disk write, one call per peer, then the replies to clients. So the busier the server, the more changes share one log entry, sync and call.
  *
  * This class makes no decisions about the protocol. Messages, writes and ticks may be late or missing; the member is designed for that.
  */
@@ -53,7 +53,6 @@ export class Group implements NuwaGroup {
   #whyDown: string | undefined;
   #stopped: Promise<void> | undefined;
   #turnQueued = false;
-  // Events that arrived in this turn.
   #turnEvents: MemberEvent[] = [];
   #commands: Command[] = [];
   #answered: OnReply[] = [];
@@ -111,7 +110,7 @@ export class Group implements NuwaGroup {
     return this.#down !== 'unwritable';
   }
 
-  /** Aborts when this server no longer takes part, because it is stopping or cannot write. The reason is Refused if that is permanent. */
+  /** Aborts when this server no longer takes part, because it is stopping or cannot write. If the group refused it, the reason is RefusedByGroup. */
   get leaving(): AbortSignal {
     return this.#leaving.signal;
   }
@@ -164,7 +163,6 @@ export class Group implements NuwaGroup {
     this.#ticker.start();
   }
 
-  /** Starts an election. */
   campaign(): void {
     this.#enqueue({ kind: 'campaign' });
   }

@@ -1,7 +1,7 @@
+/** A minimal event emitter for one kind of event. */
 export class Listeners<Value> {
   readonly #listeners = new Set<(value: Value) => void>();
 
-  /** @returns a function that removes the listener */
   add(listener: (value: Value) => void): () => void {
     const own = (value: Value): void => listener(value);
     this.#listeners.add(own);

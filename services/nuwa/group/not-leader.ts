@@ -1,7 +1,7 @@
 import { NuwaError } from '../contract.ts';
 import type { Group } from './group.ts';
 
-/** The error for requests that only the leader can handle. */
+/** The error of a Nuwa follower for requests that only the Raft leader can handle, with the leader's address if it is known. */
 export function notLeader(group: Group): NuwaError {
   const { id, leader } = group;
   const address = leader === undefined ? undefined : group.addressOf(leader);

@@ -4,6 +4,7 @@ import type { Identity } from '../../kuafu/guard-contract.ts';
 import type { Member } from '../core/member/member.ts';
 import type { Storage } from '../log/port.ts';
 
+/** Options of `Group`, which runs one Nuwa server: `member` is its pure state machine, and `storage` its log and snapshots. */
 export interface GroupOptions {
   cluster: string;
   member: Member;

@@ -6,11 +6,14 @@ export type OnReply = (reply: Reply | undefined) => void;
 export type OnReadable = (ok: boolean) => void;
 export type OnAlive = (lives: boolean | undefined) => void;
 
-/** Pending client requests on this server, by the ids that its member uses. Each gets exactly one reply. */
+/**
+ * The callbacks of a Nuwa server's pending client requests, by the ids under which its state machine reports their results. Each is called exactly
+ * once: with the result, or with `undefined` or `false` if the request is "lost" (its result is unknown).
+ */
 export class PendingRequests {
   #nextId: WaitId = 1;
   readonly #changes = new Map<WaitId, { answered: OnReply; sinceMs: number }>();
-  /** All reads of one turn share an id, because they get the same result. */
+  /** All reads of one event-loop turn share an id, because they get the same result. */
   readonly #reads = new Map<WaitId, readonly OnReadable[]>();
   readonly #keepAlives = new Map<WaitId, OnAlive>();
   readonly #adminRequests = new Map<WaitId, (problem: string | undefined, lost: boolean) => void>();
@@ -46,7 +49,6 @@ export class PendingRequests {
     return sinceMs;
   }
 
-  /** @returns the number of reads */
   readable(id: WaitId): number {
     const reads = this.#reads.get(id)!;
     this.#reads.delete(id);

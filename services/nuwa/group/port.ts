@@ -6,9 +6,9 @@ import type { EventRing } from '../core/tree/event-ring.ts';
 import type { TreeState } from '../core/tree/state.ts';
 
 /**
- * The interface of a group for code that serves clients: the Kuafu operations (ops/) and the ZooKeeper protocol (zookeeper/). It uses callbacks,
- * because at tens of thousands of changes per second, promises would take a tenth of the time. Callbacks run in log order. All those of a batch
- * run in one turn of the event loop, after the whole batch was applied and after `onEvents`.
+ * What a Nuwa server's Raft group offers to code that serves clients: the Kuafu operations (ops/) and the ZooKeeper protocol (zookeeper/). It uses
+ * callbacks, because at tens of thousands of changes per second, promises would take a tenth of the time. Callbacks run in log order. All those of a
+ * batch (one log entry) run in one turn of the event loop, after the whole batch was applied and after `onEvents`.
  */
 export interface NuwaGroup {
   readonly id: ServerId;

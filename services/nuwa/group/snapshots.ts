@@ -14,7 +14,7 @@ export interface SnapshotsOptions {
   log: Logger;
   appliedIndex: () => number;
   onMade: (mark: SnapshotMark) => void;
-  /** Called with disk writes blocked (`Disk.hold`); the listener must release them. */
+  /** Called with disk writes blocked (`disk.hold`); the listener must release them. */
   onFetched: (loaded: LoadedSnapshot) => void;
   onFetchFailed: () => void;
 }
@@ -101,7 +101,7 @@ export class Snapshots {
     }
   }
 
-  /** Called repeatedly while a snapshot is needed. */
+  /** Fetches and installs a snapshot up to at least `index` from the server `from`. Called repeatedly while one is needed. */
   fetch(from: ServerId, address: string | undefined, index: number, kuafu: KuafuClient): void {
     if (this.#fetching) return;
     const { clock, log, onFetchFailed } = this.#options;

@@ -24,8 +24,8 @@ export function campaignWhileLeaderless(group: Group): void {
 }
 
 /**
- * Finds out whether a server with new files may join its group (core/founding.ts). Rejects with FilesLost if a running server refuses it. If some are
- * not running yet, this returns, and the server joins or is refused once they have answered.
+ * Has a server with new files ask the other initial members whether it may join (core/founding.ts), then calls `joinGroup`. Rejects with FilesLost if
+ * a running server refuses it. If some are not running yet, this returns, and the server joins or is refused once they have answered.
  */
 export async function beginGroup(founder: Founder, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};

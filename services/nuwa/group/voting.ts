@@ -5,7 +5,10 @@ import type { GroupConfig, ServerId } from '../core/raft/types.ts';
 import type { Birth } from '../log/birth.ts';
 import { RECOVERY_ADVICE } from '../log/damage.ts';
 
-/** Keeps a server that was added but not yet promoted from acting as a voter: see core/founding.ts. */
+/**
+ * Keeps a Nuwa server from voting until its birth record (the identity of its files, on disk) says that it may. So a server that lost its files, and
+ * with them its earlier votes, cannot act as the voter that its group knows under its name. See core/founding.ts.
+ */
 export class Voting {
   readonly #id: ServerId;
   readonly #birth: Birth;

@@ -7,7 +7,10 @@ import type { FileSystem } from './file-system.ts';
 import { BIRTH, type Listing, writeAll, writeAtomically } from './files.ts';
 import { Reached } from './reached.ts';
 
-/** Contents of the file `birth`: the random id of this incarnation of a server's files, and its voting state (see core/founding.ts). */
+/**
+ * Contents of the file `birth`. A birth is one incarnation of a Nuwa server's files, with a random id. A server that lost its files has a new birth,
+ * so its peers can keep it from voting twice under its old name (core/founding.ts).
+ */
 export interface BirthRecord {
   readonly id: string;
   /** Never changes back to false. */
@@ -48,9 +51,8 @@ export class Birth {
 }
 
 /**
- * Reads or creates the birth. It is created before the first snapshot and log, and marked as a voter after them. So if there is a birth that may
- * vote but no log, the log was lost. By that time there is also a file with the highest segment number (reached.ts), so if that is missing, the
- * end of the log may be lost.
+ * Reads or creates the birth. It is created before the first snapshot and log, and marked as a voter after them. So if there is a birth that may vote
+ * but no log, the log was lost. By then there is also a file `reached-<highest segment number>`; if that is missing, the end of the log may be lost.
  * Older versions wrote neither file. If both are missing, they are created, the segment number first.
  */
 export async function openBirth(

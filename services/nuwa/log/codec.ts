@@ -1,7 +1,7 @@
 import { Packr } from 'msgpackr';
 
 /**
- * Encodes records and snapshots as plain MessagePack: no record extension, and `undefined` fields are left out. Binary values are copied when
+ * Encodes parts of Nuwa's snapshots as plain MessagePack: no record extension, and `undefined` fields are left out. Binary values are copied when
  * decoded, because otherwise a small value would keep the whole file in memory.
  */
 const packr = new Packr({

@@ -1,5 +1,5 @@
 /**
- * Advice for when a server's files are damaged or missing. It must not be started again under the same name, neither empty nor from a copy,
+ * Advice for when a Nuwa server's files are damaged or missing. It must not be started again under the same name, neither empty nor from a copy,
  * because it would have forgotten what it acknowledged.
  */
 export const RECOVERY_ADVICE =

@@ -2,7 +2,7 @@ import { dirname, join, resolve } from 'node:path';
 import { type FileSystem, nodeFiles, type OpenFile } from './file-system.ts';
 
 /**
- * Files in a server's directory:
+ * Files in a Nuwa server's directory:
  *
  *   log-<number>                 a segment of the log, numbered consecutively
  *   snapshot-<index>-<number>    the state after that log index; the log continues in the segment with that number
@@ -80,7 +80,7 @@ export function missingSegment(
   return reached >= end ? { segment: end, why: 'it existed before' } : undefined;
 }
 
-/** Writes a file of a given size from pieces, and syncs it. Errors: the data ends too early, and those of `read`. */
+/** Downloads a snapshot of `bytes` bytes through `read` into a file, and syncs it. Errors: the data ends too early, and those of `read`. */
 export async function writePieces(
   path: string,
   bytes: number,

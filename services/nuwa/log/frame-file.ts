@@ -12,8 +12,8 @@ const READ_BYTES = 256 * 1024;
 const SYNC_BYTES = 4 * 1024 * 1024;
 
 /**
- * Reads all frames of a file, and reads ahead while the caller processes a frame. Only for files that are no longer written. The zeros with which
- * segments are preallocated count as their end.
+ * Reads the frames (checksummed records, see frame.ts) of a Nuwa log segment or snapshot, and reads ahead while the caller processes one. Only for
+ * files that are no longer written. The zeros with which segments are preallocated count as their end.
  */
 export class FrameFileReader {
   readonly path: string;
@@ -50,7 +50,6 @@ export class FrameFileReader {
     this.#zerosEnd = zerosEnd;
   }
 
-  /** Position of the next frame. */
   get offset(): number {
     return this.#offset;
   }
@@ -118,7 +117,7 @@ export class FrameFileReader {
   }
 }
 
-/** Writes frames to a new file. */
+/** Writes frames to a new file. `kind` is the file's type in its header; `salt` seeds the checksums. */
 export class FrameFileWriter {
   readonly #file: OpenFile;
   readonly #salt: Uint8Array;

@@ -16,7 +16,6 @@ import { crc32c } from '@node-rs/crc32';
  */
 export const FILE_HEADER_BYTES = 20;
 export const FRAME_HEADER_BYTES = 12;
-/** Length of a file's salt. */
 export const SALT_BYTES = 8;
 const KIND_BYTES = 8;
 const CHECKED_BYTES = 16;

@@ -6,7 +6,7 @@ import type { SnapshotMark } from '../core/raft/types.ts';
 import { runSnapshotter, type SnapshotRequest } from '../snapshotter/run.ts';
 import { type FileSystem, nodeFiles } from './file-system.ts';
 
-/** The file system, directory lock and snapshot process that a storage uses. Tests replace them. */
+/** What a Nuwa server's storage needs from the operating system: files, a directory lock and a snapshot process. Tests replace them. */
 export interface StorageHost {
   files: FileSystem;
   /** Locks the directory for this process. @returns a function that releases it */

@@ -17,7 +17,7 @@ export interface KeptOptions {
 }
 
 /**
- * Old snapshots that were replaced by a newer one. A snapshot that nobody reads is deleted at once, because it can be as large as the tree. One
+ * A Nuwa server's snapshots that were replaced by a newer one. One that nobody reads is deleted at once, because it can be as large as the tree. One
  * that is being read, by a server that catches up or for a backup, is kept for another minute.
  */
 export class KeptSnapshots {

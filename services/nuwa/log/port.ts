@@ -3,7 +3,7 @@ import type { DiskWrite, GroupConfig, RaftStored, SnapshotMark } from '../core/r
 import type { TreeState } from '../core/tree/state.ts';
 import type { Birth } from './birth.ts';
 
-/** A snapshot loaded into memory. `events`: the latest events before it, so that watchers can continue without a gap. */
+/** A snapshot in memory. `mark`: its last log entry. `events`: the latest changes before it, so that watchers can continue without a gap. */
 export interface LoadedSnapshot {
   mark: SnapshotMark;
   state: TreeState;
@@ -11,14 +11,13 @@ export interface LoadedSnapshot {
 }
 
 /**
- * A server's files: log segments, which also have the hard state, and snapshots.
+ * A Nuwa server's files: the segments of its Raft log, which also have the hard state (term and vote), and snapshots.
  *
- * A failed write to the log, or any failed sync, is final. It is then unknown what is on disk, because the kernel may discard the data and report
- * the error only once. So the storage accepts nothing more, and a restart reads what is really there. Nothing is written over the data after an
- * error.
+ * A failed write to the log, or any failed sync, is final. It is then unknown what is on disk, because the kernel may discard the data and report the
+ * error only once. So the storage accepts nothing more, and a restart reads what is really there. Nothing is written over the data after an error.
  */
 export interface Storage {
-  /** Identifies this set of files. */
+  /** The random id of this set of files, and whether the server may vote with them. */
   readonly birth: Birth;
   readonly stored: RaftStored;
   /** Contents of the newest snapshot, or an empty tree. Can be taken only once, because the caller modifies it. */

@@ -3,8 +3,8 @@ import type { FileSystem } from './file-system.ts';
 import { reachedFile, syncDir } from './files.ts';
 
 /**
- * Records the highest segment number of the log in the name of an empty file. Without it, a log whose last segments were lost would look
- * complete, and the server would start without votes and entries that it had acknowledged. The file is written after the segment itself is
+ * Records the highest segment number of Nuwa's log in the name of an empty file, `reached-<number>`. Without it, a log whose last segments were lost
+ * would look complete, and the server would start without votes and entries that it had acknowledged. The file is written after the segment itself is
  * durable, so the number is never too high.
  */
 export class Reached {

@@ -7,7 +7,7 @@ import { SEGMENT_KIND } from './read-log.ts';
 import { decodeRecords } from './record.ts';
 
 /**
- * Yields the valid entries of closed segments one by one, so that a large log need not be in memory.
+ * Yields the valid Raft entries of closed log segments one by one, so that a large log need not be in memory. Used to make snapshots.
  *
  * An entry invalidates earlier entries with the same or a higher index, so it is only known at the end which entries are valid. Therefore everything
  * is read twice: first to find the few truncations, where the index went back, then for the entries.

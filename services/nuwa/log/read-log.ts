@@ -10,7 +10,7 @@ export const SEGMENT_KIND = 'NUWALOG2';
 
 export interface ReadSegment {
   salt: Buffer;
-  /** Where the last intact frame ends. */
+  /** Where the last intact frame (a checksummed group of records) ends. */
   endOffset: number;
   fileBytes: number;
   frames: number;
@@ -20,7 +20,7 @@ export interface ReadSegment {
   maxIndex: number;
 }
 
-/** The contents of a log: its valid entries and the hard state. */
+/** Replays the segments of Nuwa's log at a server's start, and collects the valid Raft entries and the hard state (term and vote). */
 export class LogReader {
   /** Consecutive entries, starting after `afterIndex`. */
   readonly entries: Entry[] = [];

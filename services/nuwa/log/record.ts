@@ -1,8 +1,8 @@
 import type { DiskWrite, Entry, GroupConfig, HardState } from '../core/raft/types.ts';
 
 /**
- * The payload of a frame in a segment: the writes that were synced together, as consecutive records. The data of an entry is stored unchanged, so
- * it is encoded only once for the network, the logs and the tree.
+ * The payload of a frame (one checksummed write) in a segment of Nuwa's Raft log: the writes that were synced together, as consecutive records. The
+ * data of an entry is stored unchanged, so it is encoded only once for the network, the logs and the tree.
  *
  *   hard state   1 byte   1
  *                8        term

@@ -8,16 +8,7 @@ import { nodeHost, type StorageHost } from './host.ts';
 import type { LoadedSnapshot } from './port.ts';
 import { openStorage } from './storage.ts';
 
-/**
- * Turns a snapshot into the files of one server of a new group.
- *
- * The snapshot has the configuration of its old group. So the first entry after it has the configuration of the new group, because a server uses
- * the latest configuration in its log, committed or not (Ongaro, section 4.1). This entry is identical on all new servers, so their logs match
- * before they have communicated. They start in the term of the snapshot without a vote, because nobody in the new group has voted yet.
- *
- * While this runs, the files temporarily look like those of an empty server, and then like those of the old group. So a marker file exists until
- * all files are durable. While it exists, no server starts from the directory, and the restore can be repeated.
- */
+/** `index` and `bytes` are the snapshot's last log index and its size; `read` returns a range of its file. */
 export interface Restore {
   dir: string;
   /** Configuration of the new group. */
@@ -27,7 +18,16 @@ export interface Restore {
   read: (offset: number, bytes: number) => Promise<Uint8Array>;
 }
 
-/** Errors: the directory has files that do not come from a restore. After any other error, the restore can be repeated. */
+/**
+ * Turns a backed-up snapshot into the files of one Nuwa server of a new Raft group. Fails if the directory has files that do not come from a restore.
+ *
+ * The snapshot has the configuration of its old group. So the first entry after it has the configuration of the new group, because a server uses the
+ * latest configuration in its log, committed or not (Ongaro, section 4.1). This entry is identical on all new servers, so their logs match before
+ * they have communicated. They start in the term of the snapshot without a vote, because nobody in the new group has voted yet.
+ *
+ * While this runs, the files temporarily look like those of an empty server, and then like those of the old group. So a marker file exists until all
+ * files are durable. While it exists, no server starts from the directory, and the restore can be repeated.
+ */
 export async function restoreFiles(
   { dir, config, index, bytes, read }: Restore,
   log: Logger,
@@ -48,7 +48,8 @@ export async function restoreFiles(
   try {
     loaded = await storage.installSnapshot(index, bytes, read);
     const { term } = loaded.mark;
-    // Times of entries never decrease. This one is 0, so the first change sets the time.
+    // The entry's time is a sentinel (0) that marks the restore. Times of entries never decrease, so any real clock time can follow it.
+    // The birth record (the identity of the new files) is marked as a voter's, so that the server votes without asking its peers first.
     const entry = { index: index + 1, term, kind: 'config' as const, timeMs: RESTORED_MS, data: new Uint8Array(), config };
     await storage.birth.becomeVoter();
     await storage.write([{ seq: 1, hardState: { term, vote: undefined }, entries: [entry] }]);

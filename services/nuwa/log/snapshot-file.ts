@@ -33,10 +33,9 @@ const END = 5;
 export interface SnapshotHead {
   mark: SnapshotMark;
   revision: number;
-  /** See `TreeState.restored`. */
+  /** The group was restored from a backup, and has not yet skipped ahead to unused revisions. */
   restored?: true;
   sessions: number;
-  /** Number of nodes, including the root. */
   nodes: number;
   events: number;
 }
@@ -77,7 +76,7 @@ export async function loadSnapshot(path: string, files: FileSystem = nodeFiles):
   return { mark, state: restorer.finish(), events };
 }
 
-/** Reads only the head of a snapshot. */
+/** Reads only the head of a snapshot, and returns its `mark`: the index, term and group configuration of its last log entry. */
 export async function snapshotMark(path: string, files: FileSystem = nodeFiles): Promise<SnapshotMark> {
   const reader = await FrameFileReader.open(files, path, SNAPSHOT_KIND);
   try {

@@ -49,7 +49,10 @@ interface Segment {
   bytes: number;
 }
 
-/** Opens the files of a server, or creates new ones. Throws LogDamage if they are damaged. */
+/**
+ * Opens the files of a Nuwa server, or creates new ones: its log segments, its snapshot (whose last entry is `mark`), the `birth` record that
+ * identifies them, and `reached`, the highest segment number so far. Throws LogDamage if they are damaged.
+ */
 export async function openStorage(
   options: StorageOptions,
   log: Logger,

@@ -1,15 +1,14 @@
-/**
- * Limits how many calls are answered per turn of the event loop. Up to a hundred thousand reads may become ready at once. Sending all their replies
- * would take a second, in which no heartbeat is sent. So further answers wait for the next turns, in order, and peer messages and ticks are handled
- * in between. A delayed answer shows a newer state, which is just as correct.
- */
 const ANSWERS_PER_TURN = 256;
 
+/**
+ * Limits how many calls a Nuwa server answers per turn of the event loop. Up to a hundred thousand reads may become ready at once, and sending all
+ * their replies would take a second, in which no Raft heartbeat is sent. So further answers wait for the next turns, in order, and peer messages and
+ * ticks are handled in between. A delayed answer shows a newer state, which is just as correct.
+ */
 export class AnswerThrottle {
   readonly #nextTurn: (run: () => void) => void;
   readonly #perTurn: number;
   #waiting: (() => void)[] = [];
-  /** Index of the next answer in `#waiting`. */
   #head = 0;
   #given = 0;
   #turnDue = false;

@@ -6,6 +6,7 @@ import type { MemberChange, ServerId } from '../core/raft/types.ts';
 import type { Group } from '../group/group.ts';
 import { type NuwaContext, readTree } from './context.ts';
 
+/** The RPC handler that adds, promotes (from learner to voter), moves or removes a server of Nuwa's Raft group. */
 export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['changeMembers'] {
   const { group } = nuwa;
   return async ({ kind, id, address }) => {
@@ -41,8 +42,8 @@ function changeOf(kind: MemberChange['kind'], id: string, address: string | unde
 const CONSENT_TIMEOUT_MS = 2_000;
 
 /**
- * Before a learner is promoted, it must store that it may vote (core/founding.ts). Call this only on a confirmed leader, because other servers
- * may have an outdated configuration. Errors: BadMembers.
+ * Before a learner is promoted, it must consent: record on disk that it may vote (core/founding.ts). Call this only on a confirmed leader, because
+ * other servers may have an outdated configuration. Errors: BadMembers.
  */
 async function askConsent(group: Group, of: ServerId): Promise<void> {
   const peer = group.peer(of);

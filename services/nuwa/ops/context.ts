@@ -12,7 +12,7 @@ import type { Watchers } from '../watchers.ts';
 import type { RetryingListener } from '../zookeeper/retrying-listener.ts';
 import type { AnswerThrottle } from './answer-throttle.ts';
 
-/** The state of a server that its RPC handlers share. */
+/** The state of a Nuwa server that its RPC handlers share. The functions below are their common steps: submitting changes and reading the tree. */
 export interface NuwaContext {
   readonly group: Group;
   readonly watchers: Watchers;
@@ -63,10 +63,10 @@ function assertOwn({ id, holder, password }: Session, caller: Caller): undefined
     throw new NuwaError('NoSession', `session ${id} does not belong to the key of ${caller.name}`);
 }
 
-/** The key that owns a new session. */
+/** The `holder` field of a new session: the fingerprint of the caller's key, if the caller is authenticated. */
 export const holderOf = (caller: Caller): { holder?: string } => (caller === NOBODY ? {} : { holder: caller.key });
 
-/** Errors: those of the tree; Unavailable; Unwritable for a group of a single server. */
+/** Submits a command to the Raft group, and resolves when it is applied. Errors: those of the tree; Unavailable; Unwritable (single server). */
 export function submit({ group, answers }: NuwaContext, command: Command): Promise<Done> {
   return new Promise((resolve, reject) => {
     group.submit(command, (reply) =>

@@ -29,9 +29,9 @@ export function poll(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['po
     if (group.cutOff) throw unavailable(group);
     const waitedMs = Math.max(0, Math.min(waitMs, context.remainingMs() - MARGIN_MS));
     const unchangedTo = await watchers.wait(path, recursive, waitedMs, context.signal);
-    // The event ring may have dropped changes of other paths meanwhile, which do not matter here.
+    // The buffer of recent events may have dropped changes of other paths meanwhile, which do not matter here.
     const fromRevision = Math.max(immediate.revision, Math.min(unchangedTo, group.events.revision));
-    // If more changes arrived at once than the ring can keep, the caller learns that with its next poll.
+    // If more changes arrived at once than that buffer can keep, the caller learns that with its next poll.
     const afterWait = group.events.reaches(fromRevision) ? group.events.after(fromRevision, path, recursive, BATCH_BYTES_MAX) : immediate;
     if (afterWait.events.length === 0 && group.cutOff) throw unavailable(group);
     return afterWait;

@@ -2,6 +2,7 @@ import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import type { nuwaService, ServerStatus } from '../contract.ts';
 import type { NuwaContext } from './context.ts';
 
+/** The `status` RPC of a Nuwa server. If it has no other problem, it reports the initial members that it still waits for (`founder`). */
 export function status(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['status'] {
   const startedMs = nuwa.clock.monotonicMs();
   return async () => statusOf(nuwa, nuwa.clock.monotonicMs() - startedMs);

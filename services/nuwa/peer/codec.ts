@@ -6,11 +6,11 @@ import type { PeerMessage } from '../core/member/types.ts';
 import type { Entry, GroupConfig, RaftMessage } from '../core/raft/types.ts';
 
 /**
- * Encodes messages between servers: consecutive fields, followed by a CRC32C of everything. TCP's own checksum is weak, and a single wrong byte
- * here would end up in the log of every server.
+ * Encodes messages between Nuwa servers: Raft's own, changes that a follower forwards to the leader, and its ReadIndex requests (`ask`). Fields are
+ * consecutive, followed by a CRC32C of everything: TCP's checksum is weak, and one wrong byte here would end up in the log of every server.
  *
- * During an upgrade, the servers of a group run different versions. So a change of the format needs a new FORMAT, which must not be sent before
- * all servers can read it.
+ * During an upgrade, the servers of a group run different versions. So a change of the format needs a new FORMAT, which must not be sent before all
+ * servers can read it.
  */
 const FORMAT = 1;
 const CRC_BYTES = 4;
@@ -43,7 +43,6 @@ export function decodeMessages(bytes: Uint8Array): PeerMessage[] {
   return messages;
 }
 
-/** Approximate encoded size. */
 export function messageBytes(message: PeerMessage): number {
   if (message.kind === 'forward') return HEAD_BYTES + message.batch.length;
   if (message.kind !== 'raft' || message.message.kind !== 'append') return HEAD_BYTES;

@@ -8,7 +8,10 @@ import type { nuwaPeerService } from '../peer-contract.ts';
 import { decodeMessages } from './codec.ts';
 import { readPipe } from './pipe.ts';
 
-/** Receives the calls of peers. */
+/**
+ * The Nuwa server behind the handlers of its peers' calls. `claim`: a new server asks to vote under its name. `consent`: the leader is about to
+ * promote this one. The handler `pipe` is `deliver` as a stream, and `attend` answers only when this server stops.
+ */
 export interface PeerReceiver {
   readonly cluster: string;
   readonly id: ServerId;
@@ -17,7 +20,6 @@ export interface PeerReceiver {
   /** `voter`: whether `from` believes that this server is a voter. */
   receive(from: ServerId, address: string, messages: readonly PeerMessage[], voter: boolean): void;
   claim(claim: Claim): ClaimAnswer;
-  /** Records that this server may vote. */
   consent(): Promise<void>;
 }
 

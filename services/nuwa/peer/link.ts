@@ -39,10 +39,11 @@ const ATTEND_PAUSE_MS = 200;
 const PIPE_PAUSE_MS = 5_000;
 
 /**
- * The connection to one peer. The messages of one turn are sent in one call. Messages arrive in order, so that requests of a client are processed in
- * order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until one succeeds.
+ * The connection from one Nuwa server to a peer. The messages of one event-loop turn are sent in one call (a delivery). Messages arrive in order, so
+ * that requests of a client are processed in order. So when a call fails, the messages after it are dropped, and calls are sent one at a time until
+ * one succeeds.
  *
- * Once a call has succeeded, a stream (pipe.ts) replaces the calls. If it ends, calls are used again.
+ * Once a call has succeeded, a stream (the "pipe") replaces the calls. If it ends, calls are used again.
  *
  * There is always a pending call (`attend`) that the peer answers only when it stops. When this call ends, the peer is lost. Without it, this would
  * only be noticed after an election timeout.

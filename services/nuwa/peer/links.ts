@@ -28,8 +28,8 @@ interface LinksOptions {
 const LINKS_MAX = 32;
 
 /**
- * The links to all peers. A peer's address is the one that it last sent, because it may have moved and the configuration may be outdated, or this
- * server may not have a configuration yet. Without such a message, the address comes from the group's configuration.
+ * A Nuwa server's connections (links) to its Raft peers. A peer's address is the one that it last sent, because it may have moved and the
+ * configuration may be outdated, or this server may not have a configuration yet. Without such a message, the address comes from the configuration.
  */
 export class Links {
   readonly #options: LinksOptions;

@@ -5,7 +5,7 @@ import { type nuwaPeerService, PIECE_BYTES_MAX, type Piece } from '../peer-contr
 type Peer = ServiceClient<typeof nuwaPeerService>;
 type Opening = Parameters<Peer['pipe']>[0];
 
-/** Maximum pieces per delivery: enough for the largest request of a client. */
+/** Maximum pieces per delivery (one encoded batch of Raft messages): enough for the largest request of a client. */
 const PIECES_MAX = 16;
 
 /** The sending side of a stream of Raft messages. */
@@ -27,7 +27,7 @@ export class Pipe {
       );
   }
 
-  /** Call it for one delivery at a time. Resolves when there is credit for more, not when the messages have arrived. */
+  /** Sends one delivery; call it once at a time. `voter`: our log has the peer as a voter. Resolves when flow control allows more. */
   async send(messages: Uint8Array, voter: boolean): Promise<void> {
     for (let at = 0; at < messages.length; at += PIECE_BYTES_MAX) {
       const end = at + PIECE_BYTES_MAX;

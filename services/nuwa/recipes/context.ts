@@ -11,7 +11,7 @@ import type { Watches } from '../client/watches.ts';
 import { CompactedError, NuwaError, type NuwaEvent, type NuwaNode } from '../contract.ts';
 import type { RequestId } from '../core/tree/command.ts';
 
-/** The parts of the client that recipes use. */
+/** The parts of the Nuwa client that recipes (locks, elections, barriers and sequences, built on the tree's basic operations) use. */
 export interface RecipeContext {
   readonly rpc: NuwaRpc;
   readonly sessions: Sessions;
@@ -34,7 +34,7 @@ export async function removeOwn(context: RecipeContext, path: string): Promise<v
   await writeOwn(context, (id) => context.rpc.delete({ ...id, path })).catch(unless('NoNode', 'NoSession'));
 }
 
-/** Creates the container for the nodes of a recipe. It is deleted automatically some time after the last of them. */
+/** Creates the parent of a recipe's nodes as a container node, which is deleted automatically some time after its last child. */
 export async function ensureContainer(context: RecipeContext, path: string): Promise<void> {
   const make = (id: RequestId) => context.rpc.create({ ...id, path, value: new Uint8Array(), container: true, parents: true });
   await writeOwn(context, make).catch(unless('NodeExists'));

@@ -6,9 +6,9 @@ import { orAbort, type RecipeContext, withinSession, writeOwn } from './context.
 import { acquire, GrantedLock, modeOf } from './lock.ts';
 
 /**
- * An election is the exclusive lock of its path (lock.ts). The holder is the leader, and the value of its node is public, for example its
- * address. So tokens, order and failures are those of the lock, and `lock` and `elect` on the same path exclude each other. The leader is the
- * node with the lowest `createRevision`. Observers only read and create no nodes.
+ * Leader election for Nuwa's clients. An election is the exclusive lock of its path (lock.ts), with the lock's fencing tokens, order and failures;
+ * `lock` and `elect` on one path exclude each other. The holder is the leader, and the value of its node is public, for example its address. The
+ * leader is the node with the lowest `createRevision`. Observers only read and create no nodes.
  */
 export async function elect(
   context: RecipeContext,

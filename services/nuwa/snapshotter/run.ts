@@ -54,7 +54,7 @@ export async function runSnapshotter({
   try {
     const ended = endOf(child);
     const answered = answerOf(child);
-    child.send(order, () => {}); // if it has already exited, `endOf` reports that
+    child.send(order, () => {}); // if it has already exited, `untilExit` reports that
     const { problem } = await ended;
     const answer = answered();
     if (answer?.kind === 'made') return answer.mark;

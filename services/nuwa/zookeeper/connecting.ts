@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import type { Reader, Writer } from './wire.ts';
 
-/** A client's first packet, and the reply to it. */
+/** A ZooKeeper client's first packet, which opens a session or reconnects to one. */
 export interface ConnectRequest {
-  /** The last change that the client has seen, on any server. */
+  /** The id (zxid) of the last change that the client has seen, on any server. */
   readonly seenZxid: number;
   readonly timeoutMs: number;
   readonly sessionHex: string;

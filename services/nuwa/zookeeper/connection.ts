@@ -25,12 +25,12 @@ const CONNECT_BYTES_MAX = 1024;
 const IDENTITIES_MAX = 16;
 
 /**
- * The connection of a ZooKeeper client.
+ * The connection of a ZooKeeper client to a Nuwa server. In the protocol, `xid` identifies a request and `zxid` a change (Nuwa's revision).
  *
  *   greeting --connect request--> joining --session opened or found--> open --closeSession, violation, loss of the group--> closed
  *
- * Requests are processed and answered in order. Consecutive changes are passed to the group at once. A read is done when all earlier requests are
- * answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
+ * Requests are processed and answered in order. Consecutive changes are passed to the Raft group at once. A read is done when all earlier requests
+ * are answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
  * sees all its earlier changes, and never outdated data.
  */
 export class Connection implements Notified, Worker {

@@ -7,7 +7,7 @@ import type { Reader } from './wire.ts';
 /** Space is reserved only for incomplete requests larger than this. Smaller ones arrive with one or two reads from the socket. */
 const SMALL_BYTES = 64 * 1024;
 
-/** The incoming side of a connection, with its flow control (flow.ts). */
+/** The incoming side of a ZooKeeper client's connection: buffers packets, and pauses the socket at the memory limits of `FlowControl`. */
 export class Intake implements PausedConnection {
   readonly #socket: Socket;
   readonly #flow: FlowControl;
@@ -16,7 +16,7 @@ export class Intake implements PausedConnection {
   /** Space reserved for an incomplete packet, and since when. */
   #partialBytes = 0;
   #partialSinceMs = 0;
-  /** The amount that was last reported to the flow control. */
+  /** The number of bytes that were last reported to the flow control. */
   #countedBytes = 0;
   #ended = false;
 

@@ -1,4 +1,4 @@
-/** Minimum, mean and maximum time from a request to its answer since the start, for `stat` and `mntr`. */
+/** Minimum, mean and maximum time from a ZooKeeper request to its answer since the start, for the admin commands `stat` and `mntr`. */
 export class Latency {
   #count = 0;
   #sumMs = 0;

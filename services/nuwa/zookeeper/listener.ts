@@ -20,7 +20,7 @@ export interface ListenerShared {
   readonly flow: FlowControl;
   readonly slicer: TimeSlicer;
   readonly latency: Latency;
-  /** Total numbers of packets and answers. */
+  /** Total numbers of packets received and sent. */
   received: number;
   sent: number;
   opened(connection: Connection): void;
@@ -59,7 +59,7 @@ const CHECK_INTERVAL_MS = 500;
  */
 const LEADERLESS_MS_MAX = 2_000;
 
-/** Serves the ZooKeeper protocol for the tree of a group. @returns its address, and a function that stops it */
+/** Serves the ZooKeeper protocol on a TCP port, backed by the tree of this server's Raft group. @returns its address, and a function that stops it */
 export async function startZookeeperListener(options: ListenerOptions): Promise<ZookeeperListener> {
   const { group, listen, log, reads = 'linearizable', connectionsMax = CONNECTIONS_MAX } = options;
   const connections = new Set<Connection>();

@@ -9,7 +9,7 @@ import { Writer } from './wire.ts';
  */
 const FLUSH_BYTES = 128 * 1024;
 
-/** The outgoing side of a connection: sends all answers of a turn with one write, and stops when the client does not read. */
+/** The outgoing side of a ZooKeeper client's connection: one write for all answers of an event-loop turn; stalls if the client does not read. */
 export class Outbox {
   readonly #socket: Socket;
   readonly #flow: FlowControl;
@@ -19,7 +19,7 @@ export class Outbox {
   /** How much of `socket.writableLength` was reported to the flow control. */
   #countedBytes = 0;
   #stalledAtMs: number | undefined;
-  /** Size of the events since the client stopped getting answers. */
+  /** Size of the watch events since the client stopped getting answers. */
   #eventBytes = 0;
 
   /** `drained`: the client has read everything and gets answers again. */

@@ -2,7 +2,7 @@ import { Malformed, Reader } from './wire.ts';
 
 const LENGTH_BYTES = 4;
 
-/** Splits the incoming data of a connection into packets. The pieces of a packet are joined only once, when it is complete. */
+/** Splits a ZooKeeper client's bytes into length-prefixed packets. The received buffers (pieces) of a packet are joined once, when it is complete. */
 export class Packets {
   #pieces: Buffer[] = [];
   /** Number of processed bytes in the first piece. */
@@ -31,7 +31,7 @@ export class Packets {
     return this.#bytes;
   }
 
-  /** The next four bytes as text, for the four-letter commands. */
+  /** The next four bytes as text, for ZooKeeper's four-letter admin commands such as `ruok`. */
   get word(): string | undefined {
     if (this.#bytes < LENGTH_BYTES) return undefined;
     return this.#whole().toString('latin1', this.#at, this.#at + LENGTH_BYTES);

@@ -1,9 +1,9 @@
-/** A request that waits for its answer. */
+/** A ZooKeeper client's request that waits for its answer. */
 export interface Slot {
   ready: boolean;
   /** Reads the tree when its turn comes, so later changes must wait for it. */
   readonly isRead: boolean;
-  /** Passes a change to the group. */
+  /** Passes a change to Nuwa's Raft group. */
   submit?: (() => void) | undefined;
   answer: () => void;
   readonly bytes: number;
@@ -11,7 +11,7 @@ export interface Slot {
   readonly atMs: number;
 }
 
-/** Remove answered slots from the list when there are this many. */
+/** Remove answered requests from the list when there are this many. */
 const COMPACT_AT = 1_024;
 const ANSWERED: Slot = { ready: true, isRead: false, answer: () => {}, bytes: 0, atMs: 0 };
 

@@ -13,7 +13,7 @@ export interface RetryingListener {
   close(): Promise<void>;
 }
 
-/** The port may still be used by a server that is about to stop, as with the port for metrics. */
+/** The port may still be used by a server that is about to stop. */
 const RETRY_BACKOFF = { firstMs: 200, maxMs: 10_000 };
 
 /**

@@ -7,7 +7,7 @@ import { isSystemPath, SYSTEM_NAME, SYSTEM_PATH } from '../core/tree/system-path
 import { ERRORS } from './protocol.ts';
 
 /**
- * `/zookeeper` with its children `config` and `quota`, which ZooKeeper clients expect. They are not stored in the tree, but have fixed contents,
+ * `/zookeeper` with its children `config` and `quota`, which ZooKeeper clients expect. They are not stored in Nuwa's tree, but have fixed contents,
  * the same as on an idle ZooKeeper server. They cannot be changed: use `feitian nuwa members` to change the group; there are no quotas.
  */
 const ROOT = SYSTEM_PATH;

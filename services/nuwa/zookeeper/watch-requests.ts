@@ -5,7 +5,7 @@ import { type Read, readSetWatches } from './reads.ts';
 import type { ZkWatchKind } from './watches.ts';
 import type { Reader } from './wire.ts';
 
-/** Watch kinds by `AddWatchMode`; and for each `Watcher.WatcherType`, the kinds that it removes. */
+/** Kinds of watches by the numbers of ZooKeeper's `AddWatchMode`; and for each `Watcher.WatcherType`, the kinds that it removes. */
 const ADDED_KINDS: readonly ZkWatchKind[] = ['persistent', 'recursive'];
 const REMOVED_KINDS: Readonly<Record<number, readonly ZkWatchKind[]>> = {
   1: ['child'],
@@ -15,7 +15,7 @@ const REMOVED_KINDS: Readonly<Record<number, readonly ZkWatchKind[]>> = {
   5: ['recursive'],
 };
 
-/** Decodes a request about the connection's own watches or identities; undefined for other requests. */
+/** Decodes a ZooKeeper request about the connection's own watches or identities into a function that executes it; undefined for other requests. */
 export function readWatchRequest(op: number, reader: Reader): Read | undefined {
   switch (op) {
     case OPS.setWatches:
