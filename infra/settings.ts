@@ -1,4 +1,4 @@
-/** The settings that all roles have in common, or that several roles read. Those of a single role are declared in its `role.ts`. */
+/** The flags and variables of `feitian run` that several roles read. Those of a single role are declared in its `role.ts`. */
 import { availableParallelism, totalmem } from 'node:os';
 import { z } from 'zod';
 import { type Endpoint, type Setting, setting } from '../services/roles/contract.ts';
@@ -175,7 +175,7 @@ export const COMMON_SETTINGS = {
   ),
 } as const satisfies Readonly<Record<string, Setting>>;
 
-/** The settings of an address for clients outside of the cluster. */
+/** The settings of a role's endpoint: the address at which it serves clients outside the cluster, such as S3 clients. */
 export function endpointSettings({ flag, name, clients, tls }: Endpoint) {
   const variable = `FEITIAN_${flag.toUpperCase()}`;
   const file = (kind: string, what: string) => ({
@@ -222,7 +222,7 @@ export const ALL_SETTINGS: readonly Setting[] = [
   ]),
 ];
 
-/** Roles with an endpoint that is shown to users. */
+/** Roles whose endpoint for external clients is displayed to users and recorded in `cluster.json`. */
 export const SHOWN_ENDPOINTS = [...ROLES.values()].flatMap(({ name, endpoint }) =>
   endpoint?.shown ? [{ name, endpoint, shown: endpoint.shown }] : [],
 );

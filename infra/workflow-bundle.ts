@@ -64,7 +64,6 @@ function forOurSources(config: Configuration): Configuration {
   return config;
 }
 
-/** Whether the bundle is already in the cache. */
 export async function areWorkflowsCompiled(): Promise<boolean> {
   return existsSync(await cachePath());
 }

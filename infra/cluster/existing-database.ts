@@ -7,10 +7,7 @@ import { originalOf } from './home-file.ts';
 import type { Layout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 
-/**
- * The leading Pangu master rewrites the storage mark (the id and generation of the storage) once a minute. An older one means no cluster uses the
- * database.
- */
+/** The leading Pangu master rewrites the storage mark (id and generation) each minute. An older mark means that no cluster uses the database. */
 const MARK_MS_MAX = 3 * 60_000;
 /** Time for sessions of commands that have just ended, such as `feitian restore`, to disappear. */
 const SESSIONS_MS_MAX = 1_000;

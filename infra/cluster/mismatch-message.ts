@@ -31,10 +31,7 @@ const ADVICE: Record<PartName, Advice> = {
   },
 };
 
-/**
- * The error of `feitian up` when the database, Nuwa, Temporal and the disks do not belong together: the findings, the fix, and the cost of ignoring
- * it.
- */
+/** The error of `feitian up` when the database, Nuwa, Temporal and disks do not belong together: the findings, the fix, the cost of going on. */
 export function mismatchMessage(mismatches: readonly PartMismatch[], layout: Layout): string {
   const parts = mismatches.map(({ part }) => part);
   return [

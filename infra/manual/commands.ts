@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** Options of all commands, which the page describes by hand. */
+/** Options that all commands have. The manual describes them by hand. */
 const GLOBAL_OPTIONS = ['--dir', '--json', '--help'];
 /** An option with the same description in at least this many commands is listed only once. */
 const SHARED_BY_MIN = 8;
@@ -8,7 +8,7 @@ const SHARED_BY_MIN = 8;
 /** Markdown links to the pages that explain each command group. */
 export type PagesByGroup = Readonly<Record<string, string>>;
 
-/** Generates a Markdown reference of all commands of a program, purely from commander's help. */
+/** Generates the manual's reference of all `feitian` commands, as Markdown, purely from the help texts of the `commander` package. */
 export function describeCommands(program: Command, pagesOf: PagesByGroup): string {
   const commands = commandsOf(program);
   const overview = [...new Set(commands.map((each) => each.helpGroup()))].map((heading) => {
@@ -95,7 +95,7 @@ const commandsOf = (command: Command): Command[] =>
     .visibleCommands(command)
     .filter((each) => each.name() !== 'help');
 
-/** All subcommands, recursively. A group can have its own action, so it is listed before its commands. */
+/** All subcommands, recursively. A command group can have its own action, so it is listed before its subcommands. */
 const commandsBelow = (command: Command): Command[] => commandsOf(command).flatMap((each) => [each, ...commandsBelow(each)]);
 
 const pathOf = (command: Command): string => (command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name());

@@ -1,7 +1,7 @@
 import type { Role } from '../../services/roles/contract.ts';
 import { endpointSettings } from '../settings.ts';
 
-/** The entry of a role in the compose file, for roles that need nothing but the cluster. */
+/** For `npm run docs`: generates a role's entry in infra/compose.yaml. Only for roles that need nothing but the cluster. */
 export function describeContainer({ name, about, needs, endpoint }: Role): string {
   const environment = needs.database ? '[*environment, *database]' : '*environment';
   const address = endpoint ? [`      ${endpointSettings(endpoint).listen.variable}: 0.0.0.0:${endpoint.port}`] : [];

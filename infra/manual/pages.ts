@@ -1,14 +1,13 @@
+/**
+ * Generates the parts of the manual and of the compose file that derive from the code. Each part lies between the comments `generated: NAME` and
+ * `end`; the rest is written by hand. `npm run docs` rewrites them.
+ */
 import { readFile } from 'node:fs/promises';
 import { ROLES } from '../roles/all.ts';
 import { describeCommands, type PagesByGroup } from './commands.ts';
 import { describeContainer } from './containers.ts';
 import { describeRoles, describeSettings } from './settings.ts';
 import { loadProgram, ROLE_FACTS, SETTINGS } from './sources.ts';
-
-/**
- * Generates the parts of the manual and of the compose file that derive from the code. Each part lies between the comments `generated: NAME` and
- * `end`; the rest is written by hand. `npm run docs` rewrites them.
- */
 
 const ROOT = new URL('../../', import.meta.url);
 

@@ -1,9 +1,8 @@
+/** Formats the manual's tables of settings and roles, for `npm run docs`. */
 import { table } from './commands.ts';
 
 export interface Setting {
-  /** Such as `--rack`. */
   flag: string;
-  /** Such as `FEITIAN_RACK`. */
   variable: string;
   /** The default as the manual shows it. @default none */
   default?: string;

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { parse, stringify } from 'yaml';
 import { type AlertmanagerConfig, type Notify, withRecipients } from './notify.ts';
 
-/** Addresses (`host:port`) and files of a local cluster. */
+/** The addresses (`host:port`) and files that a local cluster puts into the configuration of Prometheus and Alertmanager. */
 export interface LocalEndpoints {
   shennong: string;
   /** Path of the alert rules. */

@@ -1,4 +1,4 @@
-/** The recipients of alerts besides Shennong, which become receivers in Alertmanager's configuration. */
+/** The people and chats that get alerts (`feitian events --notify`), as receivers in Alertmanager's configuration, next to Shennong's. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { unlessErrno } from '../../services/base/errno.ts';
@@ -69,7 +69,7 @@ function mailConfig(to: string, { host, user, passwordFile, from }: NonNullable<
   return { to, from: sender, smarthost: host, send_resolved: true, ...login, require_tls: startTls };
 }
 
-/** @returns what is wrong with a target, if anything */
+/** @returns what is wrong with a recipient's address, if anything */
 export function targetProblem(target: string, hasSmtp: boolean): string | undefined {
   const isWeb = (text: string): boolean => URL.canParse(text) && /^https?:$/.test(new URL(text).protocol);
   if (target.startsWith('mailto:')) {

@@ -1,8 +1,6 @@
 /**
- * Sends a test notification to each recipient and reports the result.
- *
- * A temporary Alertmanager sends it, because a client of ours would trust other certificates and log in differently. It has one receiver for each
- * address, and logs the outcome of each attempt.
+ * Sends a test notification to each recipient of alerts and reports the result. A temporary Alertmanager sends it, because a client of ours would
+ * trust other certificates and log in differently. It has one receiver for each address, and logs the outcome of each attempt.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { once } from 'node:events';

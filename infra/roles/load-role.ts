@@ -2,7 +2,7 @@ import { onDemand } from '../../services/base/on-demand.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { type RoleName, roleOf } from './all.ts';
 
-/** Starts a role in this process. Connects to Temporal when the role first asks for workflows, and disconnects when it stops. */
+/** Starts a role in this process. Connects to Temporal when the role first needs it, and disconnects at `stop` or `end` (a final stop). */
 export async function startRole(name: RoleName, config: RoleConfig): Promise<RunningRole> {
   const start = await roleOf(name).load();
   const port = onDemand(async () => (await import('../temporal/workflow-port.ts')).createWorkflowPort(config.temporal!));

@@ -9,8 +9,8 @@ import { exists } from '../exists.ts';
 const RETRYABLE_CODES: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
 
 /**
- * Provisions and removes nodes. In a local cluster (FEITIAN_DIR) the launcher does this through its control socket; in other clusters an operator
- * does. If the launcher is dead, the activity is retried until it is back, because nothing else can start nodes.
+ * Adds and removes nodes for Dayu's activities. In a local cluster (directory `dir`) the launcher does this through its control socket; in other
+ * clusters an operator does. If the launcher is dead, the activity is retried until it is back, because nothing else can start nodes.
  */
 export function createNodeProvider(dir: string | undefined): NodeProvider {
   const layout = dir === undefined ? undefined : layoutOf(dir);

@@ -2,5 +2,5 @@ import { icebergHandler } from '../../services/odps/client.ts';
 import { startOss } from '../../services/oss/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
 
-/** Role `oss`, which also serves the tables of ODPS to other engines. */
+/** Starts the role `oss`, which also serves the tables of ODPS in the Iceberg format, to engines such as Spark. */
 export const start: StartRole = (config) => startOss(config, icebergHandler);

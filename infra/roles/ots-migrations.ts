@@ -18,7 +18,7 @@ export async function migrateOts(url: string, { mayCreate }: { mayCreate: boolea
       const isMade = (await sql`select from pg_tables where schemaname = 'ots' and tablename = 'migrations'`).length > 0;
       if (!isMade && !mayCreate) return false;
       const applied = isMade ? (await sql`select name from ots.migrations`).map(({ name }) => name) : [];
-      // Writes nothing if all migrations are applied, so a frontend can start while the database is read-only.
+      // Writes nothing if all migrations are applied, so an OTS server can start while the database is read-only.
       for (const file of files.filter((each) => !applied.includes(each))) {
         await sql.unsafe(await readFile(join(folder, file), 'utf8'));
         await sql`create table if not exists ots.migrations (name text primary key)`;

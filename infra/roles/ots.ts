@@ -8,7 +8,7 @@ import { openPast, removeAbandonedCopies } from '../backup/archive/open-past.ts'
 import { readArchiveSettings } from '../backup/archive/settings.ts';
 import { migrateOts } from './ots-migrations.ts';
 
-/** Gives OTS access to the WAL archive and to migrations. Only a cluster of `feitian up` has a `clusterDir` and archives its database. */
+/** Gives the role `ots` point-in-time copies of its database, and migrations. Only a local cluster has a `clusterDir` and a WAL archive. */
 export const otsHost = (dataDir: string, clusterDir: string | undefined): OtsHost => ({
   ownArchive: () => (clusterDir ? readArchiveSettings(clusterDir) : undefined),
   openReplay: (request) => openPast(dataDir, request),

@@ -1,5 +1,6 @@
 import type { Role } from '../../services/roles/contract.ts';
 
+/** Declares the role `tubo`. `stops` is its tier in the shutdown order; `at` builds the URI of a resource in this cluster. */
 export const tuboRole = {
   name: 'tubo',
   about: 'runs jobs and services on a node',

@@ -23,10 +23,13 @@ import { prepareRuntime } from '../temporal/runtime.ts';
 import { traceActivities } from '../temporal/trace.ts';
 import { createWorkflowPort } from '../temporal/workflow-port.ts';
 
-/** More than the number of containers that a node ever has. FuxiMaster limits what runs here. */
+/** Limit of concurrent activities, each a batch of attempts. More than a node ever has containers: FuxiMaster limits what runs here. */
 const BATCHES_MAX = 2_000;
 
-/** Role `tubo`: the node's agents for jobs and for services, and a Temporal worker that polls the node's task queue. */
+/**
+ * Starts the role `tubo`: the node's agent for jobs, Dayu's agent for services, and a Temporal worker that polls the node's task queue. `stop` leaves
+ * the services running for the next Tubo; `end` stops them too.
+ */
 export async function start(config: RoleConfig): Promise<RunningRole> {
   const { temporal, node } = config;
   if (!temporal || !node) throw new Error('role tubo needs a node and the address of Temporal');

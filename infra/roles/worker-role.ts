@@ -1,5 +1,6 @@
 import type { Role } from '../../services/roles/contract.ts';
 
+/** Declares the role `worker`. `stops` is its tier in the shutdown order; `at` builds the URI of a resource in this cluster. */
 export const workerRole = {
   name: 'worker',
   about: 'runs the workflows of jobs, rollouts and backups',
@@ -11,7 +12,7 @@ export const workerRole = {
     { resource: at('pangu'), operations: ['read', 'write', 'admin'] },
     { resource: at('fuxi'), operations: ['read', 'write', 'run', 'admin'] },
     { resource: at('dayu'), operations: ['read', 'write', 'run', 'admin'] },
-    // To read alerts for remedies.
+    // To read the alerts that start automatic repairs.
     { resource: at('shennong'), operations: ['read'] },
     { resource: at('zhongkui', 'revoked'), operations: ['write'] },
   ],

@@ -7,8 +7,8 @@ import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { type CertificateAnswer, joinService, type RenewRequest, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
 
 /**
- * The host certificate, for all connections that this process serves or opens. It is loaded first, because no other process can be reached without
- * it, not even Nuwa, through which it is renewed. So at first the process only uses the certificate in the files. After `renewBy` it also renews it.
+ * The host's TLS certificate, for all connections that this process serves or opens. It is loaded first, because no other process can be reached
+ * without it, not even Nuwa, through which it is renewed. So renewal begins only later, when `renewBy` supplies the function for it.
  */
 export interface HostTlsHandle {
   renewBy(renew: Renew): void;
@@ -17,7 +17,7 @@ export interface HostTlsHandle {
 
 export type Renew = (request: RenewRequest) => Promise<CertificateAnswer>;
 
-/** Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
+/** Loads the certificate and switches this process's RPC to TLS. Errors: NoSuchKey, KeyMalformed, KeyUnsafe. */
 export async function openHostTls(files: NonNullable<SecurityConfig['tls']>, { log }: { log: Logger }): Promise<HostTlsHandle> {
   let renewBy: (renew: Renew) => void = () => {};
   const renewing = new Promise<Renew>((resolve) => {

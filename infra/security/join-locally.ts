@@ -12,11 +12,6 @@ import { authorityFiles } from '../../services/zhongkui/client.ts';
 import { join } from '../../services/zhongkui/ops/join.ts';
 import { createJoinContext } from '../../services/zhongkui/ops/join-context.ts';
 
-/**
- * Issues the certificate for the host that has the certificate authority. It works directly on the authority's files, with the same code as the
- * server. It cannot ask a server, because none is running yet, and because the host may have no certificate or one that expired while it was switched
- * off.
- */
 export interface LocalJoinOptions {
   /** Data directory of role `zhongkui`. If it has no authority, a new one is made. */
   directory: string;
@@ -27,12 +22,16 @@ export interface LocalJoinOptions {
   log?: Logger;
 }
 
-/** The token is used at once. */
+/** The join token (one-time permission to get a certificate) is used at once. */
 const TOKEN_TTL_MS = 60_000;
 /** Processes renew the certificate when a third of its lifetime is left. If less than this is left, they failed to do so. */
 const LEFT_SHARE_MIN = 1 / 4;
 
-/** Returns the host's certificate. Issues a new one if it is from another authority, has other addresses, is not valid yet, or expires soon. */
+/**
+ * Returns the TLS certificate of the host that has the certificate authority. Issues a new one if it is from another authority, has other addresses,
+ * is not valid yet, or expires soon. This works directly on the authority's files, with the server's code. It cannot ask the server, because none is
+ * running yet, and because the host may have no certificate, or one that expired while it was switched off.
+ */
 export async function joinLocally({
   directory,
   cluster,

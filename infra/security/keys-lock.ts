@@ -5,8 +5,8 @@ import { acquireLock } from '../../services/base/file-lock.ts';
 import { ClusterError } from '../errors.ts';
 
 /**
- * Lock for changing the keys of a directory. A change reads the existing files and then writes whole files, so two changes at the same time could
- * overwrite each other. Readers need no lock, because files are replaced atomically.
+ * The lock file for changing a directory of keys and tokens. A change reads the existing files and then writes whole files, so two changes at the
+ * same time could overwrite each other. Readers need no lock, because files are replaced atomically.
  */
 const LOCK = 'changes.lock';
 /** A change writes a few files. The longest, making the keys of a large deployment, takes seconds. */

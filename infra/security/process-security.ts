@@ -5,7 +5,7 @@ import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import { delegate, openGuard, openIdentity, reportToken } from '../../services/zhongkui/client.ts';
 import type { ProcessIdentity, SecurityConfig } from '../../services/zhongkui/contract.ts';
 
-/** The identity of this process, the guard that authenticates its callers, and the Nuwa client through which it learns about revocations. */
+/** The identity of a role's process, the guard that authenticates its callers, and the Nuwa client through which it learns of revoked keys. */
 export interface ProcessSecurity {
   identity: ProcessIdentity;
   guard: Guard;
@@ -34,7 +34,7 @@ export interface ProcessSecurityOptions {
   log: Logger;
 }
 
-/** Resolves when the revocations are known, so that the first callers after the registration are not refused. */
+/** Loads the process's key. Resolves when the revoked keys are known, so that the first callers after its registration are not refused. */
 export async function openSecurity(options: ProcessSecurityOptions): Promise<ProcessSecurity> {
   const { cluster, security, startsFirst, creator, log } = options;
   const identity = await openIdentity(security.identityFile, { log });

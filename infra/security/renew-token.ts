@@ -1,4 +1,4 @@
-/** A process gets a new token from `zhongkui` when its token is past half its lifetime, and reloads the key file as after a manual copy. */
+/** Keeps the token in a process's key file fresh: past half its lifetime, fetches a new one from `zhongkui`. The process then reloads the file. */
 import { systemClock } from '../../services/base/clock.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';

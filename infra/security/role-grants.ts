@@ -8,7 +8,7 @@ const member: Rights = (at) => [
   { resource: at('zhongkui', 'revoked'), operations: ['read'] },
 ];
 
-/** A role has only the rights that it needs. `peer` on a service means that the role is a part of that service. */
+/** The capabilities in a role's token: only those that it needs. The operation `peer` on a service means that the role is a part of that service. */
 export function roleGrants(role: RoleName, cluster: string): Capability[] {
   const at = (scheme: string, path = ''): string => `${scheme}://${cluster}/${path}`;
   return [...member(at), ...(roleOf(role).rights?.(at) ?? [])];

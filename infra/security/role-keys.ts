@@ -1,3 +1,7 @@
+/**
+ * Makes the keys of a multi-host deployment; in a local cluster, the launcher does this at each start. Every process gets its own key, with a token
+ * for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or have other rights.
+ */
 import { hasCode } from '../../services/base/errors.ts';
 import { ensureIdentity, ensureIssuer, keyDirectory, readTrustFile, writeTrustFile } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
@@ -5,10 +9,7 @@ import { isRoleName, ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { withKeysLock } from './keys-lock.ts';
 import { adminGrants, grantsOfAll } from './role-grants.ts';
 
-/**
- * Makes the keys of a multi-host deployment. In a local cluster, the launcher does this at each start (cluster/identities.ts). Every process gets its
- * own key, with a token for the rights of its roles. Running it again only renews tokens that are past half of their lifetime or have other rights.
- */
+/** A process that needs a key. */
 export interface KeyedProcess {
   /** The name after `service/`, such as `worker`, `nuwa/nuwa-1` or `node/m1`. */
   readonly name: string;

@@ -9,7 +9,7 @@ import { BUILDS_VARIABLE, buildIn, extensionsMissingIn, findBuild, installBuild 
 import { postgresUser } from './postgres-user.ts';
 import { findPython, pipInstall } from './python.ts';
 
-/** The keeper relies on details of this version (services/rds/keeper/patroni.ts). */
+/** The Patroni version. RDS's keeper (the controller of a database instance) relies on its details. */
 const PATRONI = '4.1.5';
 /** Dependencies of Patroni's server. Its other requirements are only for `patronictl`. */
 const PATRONI_NEEDS = ['kazoo==2.11.0', 'psycopg[binary]>=3.1,<4', 'psutil', 'PyYAML', 'urllib3', 'python-dateutil'];

@@ -14,7 +14,7 @@ const DOWNLOAD_MS_MAX = 5 * 60_000;
 const DOWNLOADER = fileURLToPath(new URL('./sdk-download.mjs', import.meta.url));
 
 /**
- * Uses the download of the Temporal SDK. The SDK has no function for downloading only, but a test environment with `cached-download` downloads
+ * Gets Temporal's CLI through the Temporal SDK. The SDK has no function for downloading only, but a test environment with `cached-download` downloads
  * the server that it starts. This runs in a child process, which is killed if nothing arrives.
  */
 export function fetchWithSdk(): Fetcher {

@@ -12,7 +12,7 @@ export interface Fetcher {
 
 export type Fetched = { path: string; title: string } | { tried: { title: string; reason: string }[] };
 
-/** Tries the fetchers in order, and keeps the first program that runs. */
+/** Gets a missing program into the cache: tries the fetchers in order, and keeps the first result that runs. Else returns why each failed. */
 export async function fetchProgram(cache: string, program: Program, fetchers: readonly Fetcher[]): Promise<Fetched> {
   const tried: { title: string; reason: string }[] = [];
   for (const fetcher of fetchers) {

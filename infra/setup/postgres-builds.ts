@@ -1,4 +1,4 @@
-/** Finds the builds of Postgres on this host, and installs one if none is suitable. */
+/** For RDS: finds the builds (installed sets of binaries) of a Postgres version on this host, and installs one if none is suitable. */
 import { existsSync } from 'node:fs';
 import { readdir, realpath } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** A program that may have to be downloaded. */
+/** An external program that may have to be downloaded, such as Temporal's CLI. */
 export interface Program {
   /** File name on PATH and in the cache. */
   name: string;

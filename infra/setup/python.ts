@@ -11,7 +11,7 @@ export interface Python {
 
 const VERSION_SCRIPT = 'import sys; assert sys.version_info >= (3, 9); print("%d.%d" % sys.version_info[:2], sys.executable)';
 
-/** The first Python of version 3.9 or newer that this user can run. */
+/** The first Python of version 3.9 or newer that the user `runAs` can run. RDS needs it to install and run Patroni. */
 export async function findPython(runAs: UserIds | undefined): Promise<Python> {
   for (const candidate of await onPath('python3', process.env)) {
     const output = await runProgram(candidate, ['-c', VERSION_SCRIPT], { timeoutMs: 20_000, cwd: '/', ...runAs }).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** Child process of fetch-sdk.ts: `node sdk-download.mjs <directory>`. */
+/** Child process of fetch-sdk.ts, `node sdk-download.mjs <directory>`: makes Temporal's SDK download its CLI, by starting a test server once. */
 const [downloadDir] = process.argv.slice(2);
 try {
   const { TestWorkflowEnvironment } = await import('@temporalio/testing');

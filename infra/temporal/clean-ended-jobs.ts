@@ -1,4 +1,4 @@
-/** Removes the private files of jobs that were terminated in Temporal or exceeded a time limit of Temporal. Such a job cannot remove them itself. */
+/** A loop of each worker: removes the private Pangu files of jobs that Temporal terminated or timed out, which cannot remove them themselves. */
 import type { Client } from '@temporalio/client';
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode, messageOf } from '../../services/base/errors.ts';

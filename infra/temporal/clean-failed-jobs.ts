@@ -1,4 +1,4 @@
-/** Removes the files that failed jobs kept for a retry, once they are a day old. */
+/** A loop of each worker: removes the files that failed jobs kept in Pangu for a retry, once they are a day old. */
 import { systemClock } from '../../services/base/clock.ts';
 import type { Logger } from '../../services/base/log.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';

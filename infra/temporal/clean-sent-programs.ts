@@ -1,7 +1,7 @@
 /**
- * `feitian job submit` uploads programs to Pangu, and many jobs may use the same archive. An archive is removed when no job was submitted with it for
- * 60 days and every job that still runs began after that. Temporal's retention is shorter, so a job that can be reset still finds its programs.
- * Archives that a schedule refers to are kept.
+ * A loop of each worker that removes old program archives. `feitian job submit` uploads them to Pangu, and many jobs may use the same one. It is
+ * removed when no job was submitted with it for 60 days and every job that still runs began after that. Temporal's retention is shorter, so a job
+ * that can be reset still finds its programs. Archives that a schedule refers to are kept.
  */
 import { basename } from 'node:path/posix';
 import type { Client } from '@temporalio/client';

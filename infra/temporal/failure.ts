@@ -2,8 +2,8 @@ import { describeProblem } from '../../services/base/problems.ts';
 import { sanitizeText } from '../terminal/sanitize.ts';
 
 /**
- * Explains why a job failed. Temporal wraps a failure once for each boundary that it crosses (workflow, child workflow, activity). The useful one
- * is the first ApplicationFailure inside, which has a type and a message. The failures below it are its causes.
+ * Why a job or other workflow failed, for users. Temporal wraps a failure once for each boundary that it crosses (workflow, child workflow,
+ * activity). The useful one is the first ApplicationFailure inside, which has a type and a message. The failures below it are its causes.
  */
 export interface JobFailure {
   /** Such as `ProgramFailed`, or the name of the error if it has no type. */

@@ -51,7 +51,6 @@ export function lastProgress<Progress>(handle: WorkflowHandle): Promise<Progress
 }
 
 interface FollowOptions {
-  /** Time between two queries. @default 300 */
   intervalMs?: number;
   signal?: AbortSignal | undefined;
 }

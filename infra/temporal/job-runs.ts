@@ -1,4 +1,7 @@
-/** Finds the job runs that only Temporal knows: open runs, and runs that Temporal ended before they could report to Shennong. */
+/**
+ * Finds the job runs that Shennong's job history lacks, because only Temporal knows them: open runs, and runs that Temporal ended before they could
+ * report to Shennong. A run's identity includes its job's name, date and parameters; a `LedgerRun` adds its workflow and outcome.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
@@ -13,7 +16,6 @@ import { inputOf, OPEN, quoted } from './running-workflows.ts';
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
 /** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */
 const INPUTS_KEPT_MAX = 1_000;
-/** `HISTORY_EVENT_FILTER_TYPE_CLOSE_EVENT` */
 const CLOSE_EVENT = 2;
 
 export function createJobRuns(client: Client): JobRunsPort {

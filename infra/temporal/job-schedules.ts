@@ -1,4 +1,4 @@
-/** Jobs that run at certain times, as Temporal Schedules. There is one for each name of a job. */
+/** Jobs that run at certain times, as Temporal Schedules: one for each job name. `document` is the job's JSON document. */
 import type { Client, ScheduleDescription, ScheduleHandle, ScheduleOptions } from '@temporalio/client';
 import { msToTs, tsToMs } from '@temporalio/common';
 import { type Cron, parseCron } from '../../services/base/cron.ts';

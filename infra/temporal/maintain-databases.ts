@@ -69,7 +69,7 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
   };
 }
 
-/** A restored cluster never deletes backups outside Pangu that the original made, because the original may still run that database. */
+/** Drops the external backup location of a database that came with a restore, so that its purge spares the backups of the original cluster. */
 function ownPartOf(database: Database, restoredAt: string | undefined): Database {
   const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
   return isOriginals ? { ...database, backups: undefined } : database;

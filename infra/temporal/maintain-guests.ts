@@ -16,11 +16,11 @@ import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
 const POLL_MS = 2_000;
 const IDLE_POLL_MS = 15_000;
 
-/** Reports metrics of ECS guests, and starts the workflow `ecsCare` for guests that need recovery. Every worker runs this loop. */
+/** Reports metrics of ECS guests, and starts the maintenance workflow `ecsCare` for those that need recovery. Every worker runs this loop. */
 export function startGuestMaintenance(services: MaintenanceServices & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
   const report = createReport();
-  /** Pending action of each guest, by guest id. `dueMs` is when its workflow is started next. */
+  /** Pending action (`care`) of each guest, by guest id. `dueMs` is when its workflow is started next. */
   let needs = new Map<string, { care: Maintenance; dueMs: number }>();
 
   /** No boots during an upgrade, which restarts every node, or while the guests of a restored cluster wait for its operator. */

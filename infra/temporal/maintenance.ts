@@ -1,4 +1,4 @@
-/** What the workers' maintenance loops share. */
+/** Shared by the workers' background loops that start maintenance workflows, such as those for RDS and ECS. */
 import { type Client, WorkflowExecutionAlreadyStartedError, type WorkflowStartOptions } from '@temporalio/client';
 import type { Logger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';

@@ -1,6 +1,6 @@
 /**
- * The schedules and workflows that a restore has paused (backup/pause-work.ts). Temporal itself holds that state, so the Web UI shows and changes it
- * too. The pause reason distinguishes them from those that a user has paused.
+ * Lists, resumes and terminates the schedules and workflows that the restore of a backup has paused. Temporal itself holds that state, so the Web UI
+ * shows and changes it too. The pause reason distinguishes them from those that a user has paused.
  */
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';

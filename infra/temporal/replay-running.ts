@@ -1,6 +1,6 @@
 /**
- * Checks whether this version's workflow code can continue the running workflows, by replaying their histories. If the code takes another path than
- * the history records, the workflow would get stuck.
+ * Before an upgrade, checks whether this version's workflow code can continue the running workflows, by replaying their histories. If the code takes
+ * another path than the history records, the workflow would get stuck.
  */
 import { type Client, type HistoryAndWorkflowId, WorkflowNotFoundError } from '@temporalio/client';
 import { DefaultLogger, Runtime, Worker } from '@temporalio/worker';

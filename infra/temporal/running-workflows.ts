@@ -1,7 +1,7 @@
 import type { Client } from '@temporalio/client';
 import { tryOr } from '../../services/base/errors.ts';
 
-/** Visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
+/** Temporal visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
 export const OPEN = 'CloseTime IS NULL';
 
 /** Quotes a string for a visibility query. */

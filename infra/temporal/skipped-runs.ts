@@ -1,6 +1,7 @@
 /**
- * Finds the runs that a schedule skipped within the last day and that were not backfilled. After a schedule is changed, Temporal no longer knows its
- * earlier times. So the runs skipped until then, or by the change itself, are kept in the memo of its action.
+ * Finds the runs that a job's schedule skipped within the last day and that were not backfilled. After a schedule is changed, Temporal no longer
+ * knows its earlier times. So the runs skipped until then, or by the change itself (`leftOut`), are kept in the memo of its action. A timetable maps
+ * a job's scheduled times to dates; dates in the same period, such as the day of a daily job, count as the same run.
  */
 import type { Client } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';

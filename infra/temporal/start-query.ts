@@ -4,7 +4,7 @@ import { ODPS_QUERY, type QueryDocument, type QueryProgress, type RunningQuery }
 import { explainFailure } from './failure.ts';
 import { followProgress, queryProgress } from './follow-workflow.ts';
 
-/** Starts the workflow of a large query. */
+/** For ODPS: starts the workflow that runs a large SQL query as a job. `result` awaits it, reports progress, and cancels it on abort. */
 export async function startQuery(client: Client, workflowId: string, document: QueryDocument): Promise<RunningQuery> {
   const handle = await client.workflow.start(ODPS_QUERY, {
     taskQueue: FEITIAN_QUEUE,

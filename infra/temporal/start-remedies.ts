@@ -1,4 +1,4 @@
-/** Starts the remedy workflow for each firing alert that has one. Every worker does so, with the same workflow id, so that each firing gets only one. */
+/** Starts the remedy (an automatic repair workflow) for each firing alert that has one. All workers use the same workflow id, so it runs once. */
 import { systemClock } from '../../services/base/clock.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
@@ -24,7 +24,7 @@ export function startRemedies({ shennong, client, log }: Services): Loop {
     }
     started = new Set(events.map(remedyId));
   };
-  // A cluster need not have a Shennong.
+  // Expected errors, because a cluster need not have a Shennong.
   const isPassing = (error: unknown): boolean => hasCode(error, 'Unavailable', 'DeadlineExceeded');
   return startLoop({ name: 'remedies', intervalMs: POLL_MS, clock: systemClock, isPassing, log, round });
 }

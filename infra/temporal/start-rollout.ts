@@ -3,7 +3,7 @@ import type { RolloutDocument } from '../../services/dayu/contract.ts';
 import { describeRollout } from '../../services/dayu/core/details.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 
-/** Fails with `WorkflowExecutionAlreadyStartedError` if a rollout with this id is running. */
+/** Starts Dayu's rollout workflow. Fails with `WorkflowExecutionAlreadyStartedError` if a rollout with this id is running. */
 export const startRollout = (
   client: Client,
   workflowId: string,

@@ -3,7 +3,7 @@ import { defaultPayloadConverter } from '@temporalio/common';
 import type { ActivityInterceptors } from '@temporalio/worker';
 import { withTrace } from '../../services/base/trace.ts';
 
-/** Runs activities in the trace that their workflow sent (workflows/interceptors.ts), so that their Kuafu calls belong to it. */
+/** An activity interceptor for distributed tracing: runs each activity in its workflow's trace, so that its Kuafu calls belong to it. */
 export function traceActivities(_context: Context): ActivityInterceptors {
   return {
     inbound: {

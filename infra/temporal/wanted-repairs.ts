@@ -8,14 +8,14 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { MasterContract } from '../../services/pangu/master-contract.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.ts';
 
-/**
- * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
- * this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters repair by themselves.
- */
 const POLL_MS = 5_000;
 /** Minimum time between two repairs, so that one that could not copy everything is not started again at once. */
 const START_MS = 60_000;
 
+/**
+ * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
+ * this, and start the workflow with the same id, so that only one runs. While no worker polls, the masters repair by themselves.
+ */
 export function startWantedRepairs(
   { panguMaster, client, log }: { panguMaster: ServiceClient<MasterContract>; client: Client; log: Logger },
   { askMs = POLL_MS }: { askMs?: number } = {},

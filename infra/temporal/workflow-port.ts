@@ -17,7 +17,7 @@ interface Port extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, Workfl
   close(): Promise<void>;
 }
 
-/** Lets services start, signal, find and count workflows through a Temporal client. */
+/** Implements the interfaces (ports) through which services start, signal, find and count workflows without importing Temporal's client. */
 export async function createWorkflowPort(config: TemporalConfig): Promise<Port> {
   const client = await connectClient(config);
   return {
@@ -34,7 +34,7 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<Port> 
     async listRunning(workflowType, phase) {
       const running = [];
       const query = `WorkflowType = '${workflowType}' AND ${OPEN}${phase ? ` AND FeitianPhase = '${phase}'` : ''}`;
-      // A run that a restore has paused holds nothing and cannot answer, and signals to it would fill its history.
+      // Skips runs that a backup's restore has paused: they hold no containers and cannot answer, and signals would fill their history.
       const restored = await readRestored(process.env.FEITIAN_DIR);
       for await (const { workflowId, runId, status, startTime } of client.workflow.list({ query }))
         if (!(restored && status.name === 'PAUSED' && startTime < new Date(restored.at))) running.push({ workflowId, runId });
