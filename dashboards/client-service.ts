@@ -90,6 +90,7 @@ export function clientServiceDashboard(
   });
 }
 
+/** The panel for a service with quotas, such as OSS. */
 export function quotaPanel({ thing, contents }: ServiceWithQuotas, quotaShare: QuotaShareMetric): Graph {
   return graph({
     title: 'Used quota',
@@ -104,6 +105,7 @@ const WINDOW = '5m';
 const FAILED_SHARE = 0.01;
 const QUOTA_SHARE = 0.9;
 
+/** The alert for failing requests that OSS and OTS share, followed by the service's own alerts. */
 export function clientServiceAlerts(service: ClientService, metrics: ClientServiceMetrics, more: Alert[]): AlertGroup {
   const { name, about, clients, failingAlert } = service;
   return {

@@ -1,3 +1,4 @@
+/** Builders for the three kinds of Grafana panels that all dashboards use: graphs, single values (`stat`) and tables. */
 import type { Builder } from '@grafana/grafana-foundation-sdk/cog';
 import {
   BigValueColorMode,

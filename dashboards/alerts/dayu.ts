@@ -25,6 +25,7 @@ const meanSeconds = (window: string, offset = ''): string =>
     .map((part) => byService(`rate(${series(ROUTER_METRICS.requestSeconds, HAS_APPLICATION, part)}[${window}]${offset})`))
     .join(' / ');
 
+/** Alerts about deployed services and their rollouts. Dayu's agent on each node reports instances, and the router reports requests. */
 export const dayuAlerts: AlertGroup = {
   name: 'feitian-dayu',
   alerts: [

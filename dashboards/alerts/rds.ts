@@ -9,6 +9,7 @@ const DISK_LEVEL = max(series(KEEPER_METRICS.diskLevel), 'database');
 const BACKUP_SECONDS_MAX = 36 * 3_600;
 const LAG_BYTES_MAX = 64 * 1_048_576;
 
+/** Alerts about the managed Postgres databases. `KEEPER_METRICS` come from the keeper that runs each instance. */
 export const rdsAlerts: AlertGroup = {
   name: 'feitian-rds',
   alerts: [

@@ -1,9 +1,9 @@
 /**
- * Loads a dump into an empty database, in one transaction: either everything is there afterwards, or nothing. The tables are created as they were
- * at the time of the dump. Later migrations then run over the loaded rows, as they would have in the original database.
+ * Loads a backup's dump into an empty database, in one transaction: either everything is there afterwards, or nothing. The tables are created as they
+ * were at the time of the dump. Later migrations then run over the loaded rows, as they would have in the original database.
  *
- * Rows are loaded in any order, and they are not new data. So foreign keys are dropped during the load, and checked when they are restored.
- * Triggers are off, because they would count every file towards its quota again. The owner of the tables may do all this; no superuser is needed.
+ * Rows are loaded in any order, and they are not new data. So foreign keys are dropped during the load, and checked when they are restored. Triggers
+ * are off, because they would count every file towards its quota again. The owner of the tables may do all this; no superuser is needed.
  */
 
 import { Readable } from 'node:stream';

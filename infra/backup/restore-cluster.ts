@@ -139,7 +139,7 @@ export async function chooseSet(store: BackupStore, set: string | undefined, bef
   );
 }
 
-/** The finished steps of an interrupted restore of the backup `backupId`. Errors: BadConfig, if the directory has anything else in it. */
+/** The finished steps of an interrupted restore of the same backup. Errors: BadConfig, if the directory has anything else in it. */
 async function doneSteps(dir: string, stateFile: string, set: string): Promise<string[]> {
   const all = await contentsOf(dir).catch((error: Error) => {
     throw new ClusterError('BadConfig', `${dir} cannot be used: ${error.message}`, { cause: error });

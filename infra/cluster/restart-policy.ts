@@ -2,8 +2,8 @@ import { type BackoffOptions, backoffMs } from '../../services/base/backoff.ts';
 import type { Random } from '../../services/base/random.ts';
 
 /**
- * Restart backoff for a process that died. Short at first, because most crashes are isolated and work is waiting. It then grows, so that a crash loop
- * does not use up the CPU, and resets once the process has been up for a while.
+ * Backoff before the launcher restarts a process that died. Short at first, because most crashes are isolated and work is waiting. It then grows, so
+ * that a crash loop does not use up the CPU, and resets once the process has been up for `STABLE_MS`.
  */
 const RESTART: Required<Pick<BackoffOptions, 'firstMs' | 'maxMs'>> = { firstMs: 200, maxMs: 5_000 };
 const STABLE_MS = 10_000;

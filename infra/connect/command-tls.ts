@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
 
-/** The TLS certificate that a command uses: from the same environment variables as for roles, or else the cluster's. */
+/** The TLS certificate that a `feitian` command uses: from the same environment variables as for roles, or else the cluster's. */
 export function commandCertificate(cluster?: Pick<ClusterInfo, 'tls'>): ClusterInfo['tls'] {
   const { FEITIAN_TLS_CERTIFICATE: certificate, FEITIAN_TLS_KEY: key } = process.env;
   if (certificate && key) return { certificateFile: resolve(certificate), keyFile: resolve(key) };

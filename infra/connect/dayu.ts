@@ -1,3 +1,4 @@
+/** Gives `feitian` commands clients of Dayu's master and of its agents, one on each node. */
 import { messageOf, unless } from '../../services/base/errors.ts';
 import { childrenOf } from '../../services/dayu/client.ts';
 import {

@@ -15,8 +15,8 @@ export interface ExportedDisk {
 }
 
 /**
- * Writes a closed disk in Pangu, from `offset` on, to a new local file: as qcow2 if the name ends with .qcow2, else raw and sparse.
- * The file appears only when it is complete, and only its owner can read it. Errors: ProgramMissing, EBUSY.
+ * For ECS: exports a guest's disk or an image, a closed Pangu file, from `offset` on to a new local file: as qcow2 if the name ends with .qcow2, else
+ * raw and sparse. The file appears only when it is complete, and only its owner can read it. Errors: ProgramMissing, EBUSY.
  */
 export async function exportDisk(pangu: PanguClient, path: string, file: string, { offset = 0 } = {}): Promise<ExportedDisk> {
   const format = file.endsWith('.qcow2') ? 'qcow2' : 'raw';

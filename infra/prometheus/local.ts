@@ -1,3 +1,4 @@
+/** Adapts prometheus.yml and alertmanager.yml of this folder to a local cluster, at each of its starts. */
 import { readFile } from 'node:fs/promises';
 import { parse, stringify } from 'yaml';
 import { type AlertmanagerConfig, type Notify, withRecipients } from './notify.ts';

@@ -1,3 +1,4 @@
+/** Opens Temporal clients from a `TemporalConfig`, with its TLS files and API key. */
 import { readFile } from 'node:fs/promises';
 import { Client, Connection } from '@temporalio/client';
 import { backoffMs } from '../../services/base/backoff.ts';

@@ -1,3 +1,4 @@
+/** Helpers that ask Temporal about workflow runs: which are open, their input and their status. */
 import type { Client } from '@temporalio/client';
 import { tryOr } from '../../services/base/errors.ts';
 
