@@ -1,5 +1,6 @@
 import type { Role } from '../roles/contract.ts';
 
+/** Declares the role of the per-host RPC proxy. Its `peer` right lets it open connections through the proxies of other hosts. */
 export const kuafuProxyRole = {
   name: 'kuafu-proxy',
   about: 'one connection for all calls of a host, for large clusters',

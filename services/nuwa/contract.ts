@@ -130,9 +130,7 @@ export const REQUESTS_AHEAD_MAX = 512;
 /** Longest time that a poll waits for a change. A shorter time causes more calls, a longer one delays the detection of a lost connection. */
 export const POLL_WAIT_MS_MAX = 20_000;
 
-/** Maximum number of operations per transaction. */
 export const TRANSACTION_OPERATIONS_MAX = 1_000;
-/** Maximum total size of all values of a transaction. */
 export const TRANSACTION_BYTES_MAX = 2 * VALUE_BYTES_MAX;
 
 const sessionId = z.string().min(1).max(128);

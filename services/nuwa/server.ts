@@ -30,7 +30,6 @@ export const start: StartRole = (config) => startNuwa(config);
 const CLOSE_GRACE_MS = 2_000;
 /** Every watcher has a pending long poll, and there are many. The limits are high so that they never cause calls from peers to be refused. */
 const LIMITS = { callsPerConnectionMax: 16_384, callsMax: 131_072 };
-/** Default name of a server that runs without peers. */
 const ALONE_ID = 'nuwa-1';
 
 export interface NuwaOptions {

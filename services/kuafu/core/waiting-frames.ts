@@ -61,7 +61,6 @@ export class WaitingFrames<F extends Waiting> {
     this.bytes += bytes;
   }
 
-  /** Removes and returns the next frame to send. */
   shift(): F | undefined {
     for (const lane of this.#lanes) {
       const entry = lane.shift();

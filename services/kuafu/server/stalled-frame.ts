@@ -19,7 +19,6 @@ export class StalledFrameDetector {
     this.#channel = channel;
   }
 
-  /** Returns true if the frame makes no progress. */
   check(): boolean {
     const { partialFrameNumber = 0, receivedBytes } = this.#channel;
     const stalled =

@@ -7,7 +7,6 @@ import { tcpTransport } from './tcp.ts';
 import { tlsTransport } from './tls.ts';
 import { unixTransport } from './unix.ts';
 
-/** The transport for each scheme. */
 export interface Transports {
   tcp?: Transport;
   tls?: Transport;

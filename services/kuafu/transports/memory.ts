@@ -134,7 +134,6 @@ class MemoryChannel implements Channel {
 
   setReferenced(): void {}
 
-  /** Closes this end of the channel. */
   break(reason: string): void {
     if (this.#closedReason !== undefined) return;
     this.#closedReason = reason;

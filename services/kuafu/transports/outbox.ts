@@ -39,7 +39,6 @@ export class Outbox {
     this.bytes += HEADER_BYTES + body.length + attachmentBytes;
   }
 
-  /** Returns everything queued so far, in order. */
   take(): Uint8Array[] {
     this.#cut();
     this.#passOn();

@@ -6,6 +6,7 @@ import { FrameReader, readInto } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
 import { connectThrough, KEEP_ALIVE, listenThrough, portOf } from './sockets.ts';
 
+/** Kuafu's transport for `tcp://` addresses. `pauses`: a server stops reading from a peer that does not read its replies; a client never does. */
 export const tcpTransport: Transport = {
   async connect(address, signal) {
     const { host, port } = addressOf('tcp', address);

@@ -93,7 +93,6 @@ function outstanding({ connections }: ListenerShared): number {
   return count;
 }
 
-/** ZooKeeper reports whole milliseconds. */
 function wholeMs(ms: number): number {
   return Math.round(ms);
 }

@@ -49,7 +49,6 @@ export class Intake implements PausedConnection {
     return this.#socket.isPaused();
   }
 
-  /** Whether a request has been incomplete for too long. */
   overdue(nowMs: number): boolean {
     return !this.paused && this.#packets.partialBytes > 0 && nowMs - this.#partialSinceMs > this.#flow.bounds.requestMsMax;
   }

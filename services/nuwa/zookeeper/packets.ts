@@ -26,7 +26,6 @@ export class Packets {
     return this.#bytes >= this.#needed;
   }
 
-  /** Size of the unprocessed data. */
   get heldBytes(): number {
     return this.#bytes;
   }

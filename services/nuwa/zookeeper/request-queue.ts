@@ -40,7 +40,6 @@ export class RequestQueue {
     return this.#slots.length - this.#head;
   }
 
-  /** The total size of the unanswered requests. */
   get heldBytes(): number {
     return this.#heldBytes;
   }

@@ -158,7 +158,6 @@ export class ConnectionWatches {
     return this.#removals.has(kind + path);
   }
 
-  /** @returns whether the watch existed */
   remove(kind: ZkWatchKind, path: string): boolean {
     const key = kind + path;
     const remove = this.#removals.get(key);
@@ -180,7 +179,6 @@ function pathBytes(path: string): number {
   return 2 * path.length;
 }
 
-/** The encoded event for a change. */
 export function notificationOf(type: number, path: string): Buffer {
   const writer = new Writer();
   writeNotification(writer, type, path);
