@@ -2,7 +2,7 @@ import { reachedByMajority } from './quorum.ts';
 import type { LeaderState, Server } from './server.ts';
 
 /**
- * Reads under a lease (dissertation, section 6.4.1). Servers that answered a heartbeat give no votes for an election timeout. So for slightly
+ * Reads under a lease (Raft dissertation, section 6.4.1). Servers that answered a heartbeat give no votes for an election timeout. So for slightly
  * less than that time after a heartbeat was sent, no other leader can be elected, and this one may answer reads without asking the others. This
  * depends on clocks that run at nearly the same rate, which nothing else here does. So it is off by default (`RaftTiming.leaseMs`).
  *

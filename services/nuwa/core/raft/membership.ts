@@ -8,7 +8,7 @@ import { nameSuccessor } from './transfer.ts';
 import type { GroupConfig, MemberChange } from './types.ts';
 
 /**
- * Changes of the group, one server at a time (dissertation, chapter 4). A configuration is a log entry, and each server uses it as soon as it is
+ * Changes of the group, one server at a time (Raft dissertation, chapter 4). A configuration is a log entry, and each server uses it as soon as it is
  * in its log. If only one server changes, a majority of the old group and a majority of the new one always have a server in common. So two
  * leaders can never be elected side by side (4.1, figure 4.3), provided that
  *

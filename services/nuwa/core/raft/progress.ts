@@ -1,5 +1,5 @@
 /**
- * What a leader knows about another member, and how it replicates to it (dissertation, sections 3.5 and 10.2.1).
+ * What a leader knows about another member, and how it replicates to it (Raft dissertation, sections 3.5 and 10.2.1).
  *
  * - `probe`: it is unknown where the logs diverge. Send one append at a time, and learn from its answer.
  * - `replicate`: the logs agree up to `matchIndex`. Pipeline a limited number of appends; `nextIndex` is the next entry to send. A lost append is

@@ -107,7 +107,7 @@ function handle(server: Server, event: RaftEvent): void {
 }
 
 /**
- * Compares terms first (dissertation, section 3.3). A server adopts every newer term that it sees, with two exceptions, because those terms may
+ * Compares terms first (Raft dissertation, section 3.3). A server adopts every newer term that it sees, with two exceptions, because those terms may
  * never start: vote requests, which are handled separately, and granted pre-votes. The sender of an older term is told the newer one.
  */
 function receive(server: Server, from: ServerId, message: RaftMessage): void {

@@ -6,7 +6,7 @@ import type { LeaderState, Server } from './server.ts';
 import type { RaftEvent, ServerId } from './types.ts';
 
 /**
- * Linearizable reads without writing to the log (dissertation, section 6.4). A read must see every change that was acknowledged before it
+ * Linearizable reads without writing to the log (Raft dissertation, section 6.4). A read must see every change that was acknowledged before it
  * started. The leader knows all of these, up to its commit index, if
  *
  * 1. an entry of its own term is committed, because before that it may not know what its predecessors committed; and

@@ -2,7 +2,7 @@ import type { LeaderState, Server } from './server.ts';
 import type { ServerId } from './types.ts';
 
 /**
- * Leadership transfer (dissertation, section 3.10): the leader accepts no more proposals, brings the target's log up to date, and tells it to
+ * Leadership transfer (Raft dissertation, section 3.10): the leader accepts no more proposals, brings the target's log up to date, and tells it to
  * campaign at once. The target requests votes with `force`, because the others still hear from their leader (section 4.2.3). If it is not elected
  * within an election timeout, the old leader continues.
  */
