@@ -15,13 +15,13 @@ import { DATASOURCE, type Link, withoutPlacement } from './panels.ts';
 import type { Metric } from './promql.ts';
 
 /** The dashboards' settings that differ between deployments. */
-export interface Settings {
+export interface DashboardSettings {
   /** URL of Temporal's Web UI, as the users of the dashboards can reach it. */
   temporalUi: string;
   temporalNamespace: string;
 }
 
-export const SETTINGS: Settings = { temporalUi: 'http://127.0.0.1:8233', temporalNamespace: 'default' };
+export const DEFAULT_DASHBOARD_SETTINGS: DashboardSettings = { temporalUi: 'http://127.0.0.1:8233', temporalNamespace: 'default' };
 
 interface Contents {
   choices?: QueryVariableBuilder[];
@@ -31,7 +31,7 @@ interface Contents {
 }
 
 /** Creates a Grafana dashboard with what all of ours share: time range, Temporal variables, and links to the other dashboards. */
-export function board(uid: string, title: string, description: string, settings: Settings, contents: Contents): Dashboard {
+export function createDashboard(uid: string, title: string, description: string, settings: DashboardSettings, contents: Contents): Dashboard {
   const { choices = [], links = [], panels } = contents;
   const dashboard = new DashboardBuilder(`Feitian / ${title}`)
     .uid(`feitian-${uid}`)
@@ -74,20 +74,20 @@ export function labelVariable(name: string, label: string, metric: Metric): Quer
 }
 
 /** `raw` stops Grafana from escaping the URL. */
-const WORKFLOWS = `\${temporal_ui:raw}/namespaces/\${temporal_namespace:raw}/workflows`;
+const WORKFLOWS_URL = `\${temporal_ui:raw}/namespaces/\${temporal_namespace:raw}/workflows`;
 
 /** Link to the workflow in the label `workflow_id` of a series. */
-export const WORKFLOW_OF_SERIES: Link = { title: 'the workflow in the Web UI', url: `${WORKFLOWS}/\${__field.labels.workflow_id}` };
+export const WORKFLOW_OF_SERIES: Link = { title: 'the workflow in the Web UI', url: `${WORKFLOWS_URL}/\${__field.labels.workflow_id}` };
 /** Link to the workflow in the column `title` of a table row. */
 export const workflowOfRow = (title: string): Link => ({
   title: 'the workflow in the Web UI',
-  url: `${WORKFLOWS}/\${__data.fields["${title}"]}`,
+  url: `${WORKFLOWS_URL}/\${__data.fields["${title}"]}`,
 });
 
 /** Link to the list of workflows of a type in the Web UI. With `status`, it shows only those: Running, Completed, Failed, … */
 export function workflowList(title: string, type: string, status?: string): Link {
   const query = [`WorkflowType="${type}"`, ...(status ? [`ExecutionStatus="${status}"`] : [])].join(' AND ');
-  return { title, url: `${WORKFLOWS}?query=${encodeURIComponent(query)}` };
+  return { title, url: `${WORKFLOWS_URL}?query=${encodeURIComponent(query)}` };
 }
 
 function webLink({ title, url }: Link): DashboardLinkBuilder {

@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import type { ClientService, ClientServiceMetrics, QuotaShareMetric, ServiceWithQuotas } from '../services/base/client-service.ts';
 import type { Alert, AlertGroup } from './alerts/alert.ts';
-import { board, labelVariable, type Settings } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 
@@ -18,13 +18,13 @@ const capitalize = (text: string): string => text[0]!.toUpperCase() + text.slice
 export function clientServiceDashboard(
   service: ClientService,
   metrics: ClientServiceMetrics,
-  settings: Settings,
-  more: Graph[],
+  settings: DashboardSettings,
+  extras: Graph[],
 ): Dashboard {
   const { name, title, about, clients, thing, contents, counted } = service;
   const chosen = { [thing]: like(`$${thing}`) };
   const things = `${thing}s`;
-  return board(name, title, `${capitalize(about)}: requests of ${clients}, and what is in the ${things}.`, settings, {
+  return createDashboard(name, title, `${capitalize(about)}: requests of ${clients}, and what is in the ${things}.`, settings, {
     choices: [labelVariable('action', 'action', metrics.requests), labelVariable(thing, thing, metrics.bytes)],
     panels: [
       stat({
@@ -85,7 +85,7 @@ export function clientServiceDashboard(
         unit: 'bytes',
         queries: [{ expression: top(10, max(series(metrics.bytes, chosen), thing)), legend: `{{${thing}}}` }],
       }),
-      ...more,
+      ...extras,
     ],
   });
 }
@@ -106,7 +106,7 @@ const FAILED_SHARE = 0.01;
 const QUOTA_SHARE = 0.9;
 
 /** The alert for failing requests that OSS and OTS share, followed by the service's own alerts. */
-export function clientServiceAlerts(service: ClientService, metrics: ClientServiceMetrics, more: Alert[]): AlertGroup {
+export function clientServiceAlerts(service: ClientService, metrics: ClientServiceMetrics, extras: Alert[]): AlertGroup {
   const { name, about, clients, failingAlert } = service;
   return {
     name: `feitian-${name}`,
@@ -119,7 +119,7 @@ export function clientServiceAlerts(service: ClientService, metrics: ClientServi
         summary: `{{ $value | humanizePercentage }} of the requests to ${about} fail`,
         description: `${clients} get answers with status 5xx. They repeat these requests for some time, and then fail.`,
       },
-      ...more,
+      ...extras,
     ],
   };
 }

@@ -1,6 +1,6 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { DAYU_AGENT_METRICS, DAYU_MASTER_METRICS, ROLLOUT_METRICS } from '../services/dayu/metrics.ts';
-import { board, labelVariable, type Settings, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings, WORKFLOW_OF_SERIES, workflowList, workflowOfRow } from './board.ts';
 import { graph, stat, table } from './panels.ts';
 import { count, like, type Matchers, max, orZero, quantile, rate, series, sum, top } from './promql.ts';
 import { requestPanels } from './router.ts';
@@ -14,10 +14,10 @@ const distinctInstances = (matchers: Matchers<typeof DAYU_AGENT_METRICS.instance
   max(series(DAYU_AGENT_METRICS.instances, matchers), 'application', 'service', 'version', 'state', 'node');
 
 /** Dashboard of the deployed services: the versions on each node and their health, and rollouts. */
-export function dayuDashboard(settings: Settings): Dashboard {
+export function dayuDashboard(settings: DashboardSettings): Dashboard {
   const age = max(series(DAYU_MASTER_METRICS.rolloutSeconds, SELECTED), 'application', 'version', 'workflow_id');
   const instances = (state: string) => orZero(sum(distinctInstances({ ...SELECTED, state })));
-  return board('dayu', 'Dayu', 'Services: the versions on each node, rollouts and requests.', settings, {
+  return createDashboard('dayu', 'Dayu', 'Services: the versions on each node, rollouts and requests.', settings, {
     choices: [labelVariable('application', 'application', DAYU_MASTER_METRICS.placements)],
     links: [ROLLOUTS],
     panels: [

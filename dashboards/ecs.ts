@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { GUEST_METRICS, GUEST_RECORD_METRICS } from '../services/ecs/metrics.ts';
 import { BOOTS_MAX, DISK_WAIT_SECONDS_MAX, RECENT_BOOTS } from './alerts/ecs.ts';
-import { board, type Settings } from './board.ts';
+import { createDashboard, type DashboardSettings } from './board.ts';
 import { graph } from './panels.ts';
 import { max, rate, series, sum } from './promql.ts';
 
@@ -10,8 +10,8 @@ const OPERATION = '{{machine}}: {{operation}}';
 const DISK_REQUESTS = sum(rate(GUEST_METRICS.diskRequests), 'machine', 'operation');
 
 /** Dashboard of ECS guests. The label `machine` is a guest's name. */
-export function ecsDashboard(settings: Settings): Dashboard {
-  return board('ecs', 'VMs and containers', 'Virtual machines and system containers: state, load, disks and quotas.', settings, {
+export function ecsDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('ecs', 'VMs and containers', 'Virtual machines and system containers: state, load, disks and quotas.', settings, {
     panels: [
       graph({
         title: 'Running',

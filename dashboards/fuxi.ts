@@ -1,10 +1,10 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { FUXI_MASTER_METRICS, JOB_METRICS, TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, labelVariable, type Settings, workflowList } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings, workflowList } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, orZero, quantile, rate, series, sum } from './promql.ts';
-import { executions, jobsRunning } from './running.ts';
+import { workflowCount, jobsRunning } from './running.ts';
 
 const SELECTED = { node: like('$node') };
 const MASTER = FUXI_MASTER_METRICS;
@@ -24,8 +24,8 @@ const usageGraph = (
   });
 
 /** Dashboard of jobs: outcomes, waiting container requests, and the nodes where they run. Its "backups" are speculative attempts. */
-export function fuxiDashboard(settings: Settings): Dashboard {
-  return board('fuxi', 'Fuxi jobs', 'Jobs: outcomes, waiting requests, and the nodes where they run.', settings, {
+export function fuxiDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('fuxi', 'Fuxi jobs', 'Jobs: outcomes, waiting requests, and the nodes where they run.', settings, {
     choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],
     links: [JOBS, FAILED_JOBS],
     panels: [
@@ -35,14 +35,14 @@ export function fuxiDashboard(settings: Settings): Dashboard {
         description: 'Successful jobs that Temporal still stores.',
         unit: 'short',
         link: workflowList('jobs that are done, in the Web UI', 'fuxiJob', 'Completed'),
-        expression: executions('fuxiJob', 'Completed'),
+        expression: workflowCount('fuxiJob', 'Completed'),
       }),
       stat({
         title: 'Jobs failed',
         description: 'Failed jobs that Temporal still stores. Click to open the list in the Web UI.',
         unit: 'short',
         link: FAILED_JOBS,
-        expression: executions('fuxiJob', 'Failed'),
+        expression: workflowCount('fuxiJob', 'Failed'),
       }),
       stat({
         title: 'Containers',

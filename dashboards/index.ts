@@ -1,6 +1,6 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { OSS, OSS_METRICS } from '../services/oss/metrics.ts';
-import type { Settings } from './board.ts';
+import type { DashboardSettings } from './board.ts';
 import { clientServiceDashboard, quotaPanel } from './client-service.ts';
 import { dayuDashboard } from './dayu.ts';
 import { ecsDashboard } from './ecs.ts';
@@ -17,7 +17,7 @@ import { temporalDashboard } from './temporal.ts';
 import { zhongkuiDashboard } from './zhongkui.ts';
 
 /** The builders of all Grafana dashboards, in the order of the menu. */
-export const DASHBOARDS: readonly ((settings: Settings) => Dashboard)[] = [
+export const DASHBOARDS: readonly ((settings: DashboardSettings) => Dashboard)[] = [
   overviewDashboard,
   nodesDashboard,
   panguDashboard,

@@ -1,14 +1,14 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { KUAFU_METRICS } from '../services/kuafu/metrics.ts';
-import { board, labelVariable, type Settings } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, not, quantile, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { role: like('$role') };
 
 /** Dashboard of the RPC calls between processes. "Credit" is the flow-control window of a stream; "breakers" are circuit breakers. */
-export function kuafuDashboard(settings: Settings): Dashboard {
-  return board('kuafu', 'Kuafu', 'Calls between processes.', settings, {
+export function kuafuDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('kuafu', 'Kuafu', 'Calls between processes.', settings, {
     choices: [labelVariable('role', 'role', KUAFU_METRICS.connections)],
     panels: [
       stat({

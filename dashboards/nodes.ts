@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { TUBO_METRICS } from '../services/fuxi/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, labelVariable, type Settings } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
 import { PROCESS_METRICS } from './external-metrics.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, not, rate, series, shareOf, sum } from './promql.ts';
@@ -11,10 +11,10 @@ const SELECTED = { node: like('$node') };
 const PROCESS = '{{role}} {{node}}';
 
 /** Dashboard of the resources of each node, and of how much each process uses. */
-export function nodesDashboard(settings: Settings): Dashboard {
+export function nodesDashboard(settings: DashboardSettings): Dashboard {
   const usedShare = (metric: typeof NODE_METRICS.diskBytes | typeof NODE_METRICS.memoryBytes, kind: string) =>
     `1 - ${shareOf(series(metric, { ...SELECTED, kind }), series(metric, { ...SELECTED, kind: 'total' }), 'kind')}`;
-  return board('nodes', 'Nodes', 'The resources of each node, and how much each process uses.', settings, {
+  return createDashboard('nodes', 'Nodes', 'The resources of each node, and how much each process uses.', settings, {
     choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],
     panels: [
       stat({

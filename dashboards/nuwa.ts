@@ -1,12 +1,12 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { NUWA_METRICS } from '../services/nuwa/metrics.ts';
-import { board, type Settings } from './board.ts';
+import { createDashboard, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { max, orZero, quantile, rate, series, sum } from './promql.ts';
 
 /** Dashboard of Nuwa's Raft group: its leader, whether the other servers keep up, and the load from clients. */
-export function nuwaDashboard(settings: Settings): Dashboard {
-  return board('nuwa', 'Nuwa', 'The coordination service: its servers, sessions and data.', settings, {
+export function nuwaDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('nuwa', 'Nuwa', 'The coordination service: its servers, sessions and data.', settings, {
     panels: [
       stat({
         title: 'Leader',

@@ -1,12 +1,12 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { ODPS_METRICS } from '../services/odps/metrics.ts';
-import { board, type Settings } from './board.ts';
+import { createDashboard, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { max, not, orZero, quantile, rate, series, sum } from './promql.ts';
 import { largeQueriesRunning } from './running.ts';
 
-export function odpsDashboard(settings: Settings): Dashboard {
-  return board('odps', 'SQL', 'SQL queries: their outcomes and resource usage.', settings, {
+export function odpsDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('odps', 'SQL', 'SQL queries: their outcomes and resource usage.', settings, {
     panels: [
       stat({
         title: 'Queries running',

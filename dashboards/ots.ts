@@ -1,13 +1,13 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { OTS, OTS_METRICS } from '../services/ots/metrics.ts';
-import type { Settings } from './board.ts';
+import type { DashboardSettings } from './board.ts';
 import { clientServiceDashboard } from './client-service.ts';
 import { graph } from './panels.ts';
 import { like, max, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { table: like('$table') };
 
-export function otsDashboard(settings: Settings): Dashboard {
+export function otsDashboard(settings: DashboardSettings): Dashboard {
   return clientServiceDashboard(OTS, OTS_METRICS, settings, [
     graph({
       title: 'Items by table',

@@ -6,14 +6,14 @@ import { KUAFU_METRICS } from '../services/kuafu/metrics.ts';
 import { NUWA_METRICS } from '../services/nuwa/metrics.ts';
 import { PANGU_CHUNK_METRICS, PANGU_MASTER_METRICS } from '../services/pangu/metrics.ts';
 import { NODE_METRICS, SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, type Settings, workflowList } from './board.ts';
+import { createDashboard, type DashboardSettings, workflowList } from './board.ts';
 import { PROMETHEUS_METRICS } from './external-metrics.ts';
 import { graph, stat, table } from './panels.ts';
 import { count, max, not, orZero, rate, series, sum } from './promql.ts';
 import { jobsRunning, rolloutsRunning } from './running.ts';
 
-export function overviewDashboard(settings: Settings): Dashboard {
-  return board('overview', 'Overview', 'The health of the cluster, with links to the details.', settings, {
+export function overviewDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('overview', 'Overview', 'The health of the cluster, with links to the details.', settings, {
     links: [workflowList('Jobs', 'fuxiJob'), workflowList('Failed jobs', 'fuxiJob', 'Failed'), workflowList('Rollouts', 'dayuRollout')],
     panels: [
       stat({

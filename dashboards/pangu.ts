@@ -1,7 +1,7 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { PANGU_CHUNK_METRICS, PANGU_HEALING_METRICS, PANGU_MASTER_METRICS, PANGU_SCRUB_METRICS } from '../services/pangu/metrics.ts';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, labelVariable, type Settings } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, not, rate, series, shareOf, sum } from './promql.ts';
 
@@ -12,8 +12,8 @@ const HEALING = PANGU_HEALING_METRICS;
 const SCRUB = PANGU_SCRUB_METRICS;
 
 /** Dashboard of Pangu: replicas of chunks, reads and writes, and the distribution of data. "Random files" are random-access files. */
-export function panguDashboard(settings: Settings): Dashboard {
-  return board('pangu', 'Pangu', 'The file system: replicas, traffic, and the distribution of data.', settings, {
+export function panguDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('pangu', 'Pangu', 'The file system: replicas, traffic, and the distribution of data.', settings, {
     choices: [labelVariable('node', 'node', SHENNONG_METRICS.nodeUp)],
     panels: [
       stat({ title: 'Files', description: 'Files in the tree.', unit: 'short', expression: max(series(MASTER.files)) }),

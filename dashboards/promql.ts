@@ -63,7 +63,7 @@ export const top = (n: number, expression: string): string => `topk(${n}, ${expr
 export const orZero = (expression: string): string => `${expression} or vector(0)`;
 
 /** PromQL for `part / whole`, two series that differ only in `label`, such as free bytes of all bytes. */
-export const shareOf = (of: string, whole: string, label: string): string => `${of} / ignoring(${label}) ${whole}`;
+export const shareOf = (part: string, whole: string, label: string): string => `${part} / ignoring(${label}) ${whole}`;
 
 function aggregate(aggregation: string, expression: string, by: readonly string[]): string {
   return `${aggregation}${by.length > 0 ? ` by (${by.join(', ')})` : ''} (${expression})`;

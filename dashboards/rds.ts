@@ -1,6 +1,6 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { DATABASE_METRICS, KEEPER_METRICS } from '../services/rds/metrics.ts';
-import { board, type Settings } from './board.ts';
+import { createDashboard, type DashboardSettings } from './board.ts';
 import { graph } from './panels.ts';
 import { max, rate, series, sum } from './promql.ts';
 
@@ -8,8 +8,8 @@ const DATABASE = '{{database}}';
 const INSTANCE = '{{database}} on {{node}}';
 
 /** Dashboard of RDS. `KEEPER_METRICS` come from the keeper that runs each Postgres instance. */
-export function rdsDashboard(settings: Settings): Dashboard {
-  return board('rds', 'Databases', 'Postgres databases: instances, load, disks and backups.', settings, {
+export function rdsDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('rds', 'Databases', 'Postgres databases: instances, load, disks and backups.', settings, {
     panels: [
       graph({
         title: 'Instances',

@@ -1,6 +1,6 @@
 import { type Dashboard, RowBuilder } from '@grafana/grafana-foundation-sdk/dashboard';
 import { SHENNONG_METRICS } from '../services/shennong/metrics.ts';
-import { board, type Settings, workflowList } from './board.ts';
+import { createDashboard, type DashboardSettings, workflowList } from './board.ts';
 import { TEMPORAL_SDK_METRICS as SDK, TEMPORAL_SERVER_METRICS as SERVER } from './external-metrics.ts';
 import { graph } from './panels.ts';
 import { max, not, quantile, rate, series, sum, top, unlike } from './promql.ts';
@@ -11,8 +11,8 @@ const NO_POLLS = unlike('Poll.*|GetWorkflowExecutionHistory');
 const OURS = { role: not('temporal') };
 
 /** Temporal: its workflows, load and latency, and whether Feitian's workers keep up. */
-export function temporalDashboard(settings: Settings): Dashboard {
-  return board('temporal', 'Temporal', 'The workflow engine, and the workers that run the workflows.', settings, {
+export function temporalDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('temporal', 'Temporal', 'The workflow engine, and the workers that run the workflows.', settings, {
     links: [workflowList('Jobs', 'fuxiJob'), workflowList('Rollouts', 'dayuRollout')],
     panels: [
       new RowBuilder('Workflows'),

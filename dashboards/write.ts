@@ -1,11 +1,11 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { SETTINGS, type Settings } from './board.ts';
+import { DEFAULT_DASHBOARD_SETTINGS, type DashboardSettings } from './board.ts';
 import { DASHBOARDS } from './index.ts';
 import { DATASOURCE } from './panels.ts';
 import { writeRules } from './rules.ts';
 
-export interface WriteOptions extends Settings {
+export interface WriteOptions extends DashboardSettings {
   /** URL under which Grafana reaches Prometheus. */
   prometheusUrl: string;
   /** Base URL of the runbooks; see rules.ts. */
@@ -27,7 +27,7 @@ export async function writeDashboards(out: string, options: Partial<WriteOptions
     written.push(path);
   };
   for (const build of DASHBOARDS) {
-    const dashboard = build({ ...SETTINGS, ...options });
+    const dashboard = build({ ...DEFAULT_DASHBOARD_SETTINGS, ...options });
     await write(join(folder, `${dashboard.uid}.json`), dashboard);
   }
   // Grafana and Prometheus read YAML, and JSON is valid YAML.

@@ -1,15 +1,15 @@
 import type { Dashboard } from '@grafana/grafana-foundation-sdk/dashboard';
 import { KUAFU_METRICS } from '../services/kuafu/metrics.ts';
 import { ZHONGKUI_METRICS } from '../services/zhongkui/metrics.ts';
-import { board, labelVariable, type Settings } from './board.ts';
+import { createDashboard, labelVariable, type DashboardSettings } from './board.ts';
 import { graph, stat } from './panels.ts';
 import { like, max, min, not, orZero, rate, series, sum, top } from './promql.ts';
 
 const SELECTED = { role: like('$role') };
 
 /** Dashboard of authentication: accepted and refused callers, and the remaining lifetime of tokens and certificates. */
-export function zhongkuiDashboard(settings: Settings): Dashboard {
-  return board('zhongkui', 'Zhongkui', 'Accepted and refused callers, and the remaining lifetime of tokens and certificates.', settings, {
+export function zhongkuiDashboard(settings: DashboardSettings): Dashboard {
+  return createDashboard('zhongkui', 'Zhongkui', 'Accepted and refused callers, and the remaining lifetime of tokens and certificates.', settings, {
     choices: [labelVariable('role', 'role', ZHONGKUI_METRICS.revocations)],
     panels: [
       stat({

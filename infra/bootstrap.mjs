@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
 const NODE_MIN = [20, 20];
-const STAMP = join(ROOT, 'node_modules', '.feitian-installed');
+const INSTALLED_HASH_FILE = join(ROOT, 'node_modules', '.feitian-installed');
 const RUNNER = ['--import', 'tsx', 'test/runner/main.ts'];
 
 /** Node's arguments for each command. */
@@ -25,7 +25,7 @@ const COMMANDS = {
 };
 
 /** Exit code for the signal that stopped this process; 0 if there was none. */
-let stoppedBy = 0;
+let signalExitCode = 0;
 
 async function main([name, ...args]) {
   if (!Object.hasOwn(COMMANDS, name)) fail(`usage: node infra/bootstrap.mjs ${Object.keys(COMMANDS).join('|')} [arguments]`, 2);
@@ -52,9 +52,9 @@ async function main([name, ...args]) {
 async function installPackages() {
   const lock = readFileSync(join(ROOT, 'package-lock.json'));
   const wanted = createHash('sha256').update(lock).update(`${process.platform}-${process.arch}`).digest('hex');
-  if (read(STAMP) === wanted) return 0;
-  if (holdsAll(JSON.parse(lock).packages)) {
-    writeFileSync(STAMP, wanted);
+  if (read(INSTALLED_HASH_FILE) === wanted) return 0;
+  if (isInstalled(JSON.parse(lock).packages)) {
+    writeFileSync(INSTALLED_HASH_FILE, wanted);
     return 0;
   }
   const startedMs = performance.now();
@@ -66,18 +66,18 @@ async function installPackages() {
   const ci = [...before, 'ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=error'];
   // The lock file fixes versions and hashes, so cached metadata is as good as new. Asking the registry would double the time.
   let code = await run(command, [...ci, '--prefer-offline'], { cwd: ROOT });
-  if (code !== 0 && !stoppedBy) {
+  if (code !== 0 && !signalExitCode) {
     console.log('Trying again without cached metadata …');
     code = await run(command, ci, { cwd: ROOT });
   }
-  if (stoppedBy) process.exit(stoppedBy);
+  if (signalExitCode) process.exit(signalExitCode);
   if (code !== 0) fail('npm ci failed, see the messages above. It needs access to a package registry.', 1);
-  writeFileSync(STAMP, wanted);
+  writeFileSync(INSTALLED_HASH_FILE, wanted);
   return Math.round(performance.now() - startedMs);
 }
 
 /** Whether exactly these packages are installed already: compares with the list that npm writes at the end of an installation. */
-function holdsAll(wanted) {
+function isInstalled(wanted) {
   const installed = JSON.parse(read(join(ROOT, 'node_modules', '.package-lock.json')) ?? '{}').packages;
   if (!installed) return false;
   return Object.entries(wanted).every(([path, { version, integrity, optional, devOptional, extraneous }]) => {
@@ -101,7 +101,7 @@ function run(command, args, options) {
   return new Promise((resolve) => {
     const child = spawn(command, args, { stdio: 'inherit', ...options });
     const pass = (signal) => {
-      stoppedBy = exitCodeOf(signal);
+      signalExitCode = exitCodeOf(signal);
       // A terminal sends Ctrl-C to the child as well. A second one could make it stop without cleaning up.
       if (signal !== 'SIGINT' || !process.stdin.isTTY) child.kill(signal);
     };

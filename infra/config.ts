@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import type { RoleConfig } from '../services/roles/config-contract.ts';
 import type { Endpoint, RoleNeeds, Setting, SettingsOf } from '../services/roles/contract.ts';
 import type { SecurityConfig } from '../services/zhongkui/contract.ts';
-import { readRestored } from './backup/restored-file.ts';
+import { readRestoreRecord } from './backup/restored-file.ts';
 import { ClusterError } from './errors.ts';
 import { type RoleName, roleOf } from './roles/all.ts';
 import { COMMON_SETTINGS, endpointSettings } from './settings.ts';
@@ -21,7 +21,7 @@ type Settings = SettingsOf<typeof COMMON_SETTINGS>;
 type Scheme = 'tcp' | 'tls';
 
 /** The roles that find and read files outside Pangu. */
-const SHARING: readonly RoleName[] = ['worker', 'tubo', 'odps'];
+const ROLES_WITH_SHARED_DIRECTORIES: readonly RoleName[] = ['worker', 'tubo', 'odps'];
 
 /** One configuration for each role, in their order. With several roles in one process, each role has its own directory below `data`. */
 export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, env: Environment): Promise<RoleConfig[]> {
@@ -67,7 +67,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     );
   if (problems.length > 0) throw badConfig(problems);
 
-  const restored = roles.includes('dayu-master') && env.FEITIAN_DIR ? await readRestored(env.FEITIAN_DIR) : undefined;
+  const restored = roles.includes('dayu-master') && env.FEITIAN_DIR ? await readRestoreRecord(env.FEITIAN_DIR) : undefined;
   const paths = (all: readonly string[]): string[] => all.map((each) => resolve(each.trim()));
   return roles.map((role) => ({
     cluster,
@@ -88,7 +88,7 @@ export async function roleConfigs(roles: readonly RoleName[], flags: RoleFlags, 
     ...(httpToken ? { httpTokenFile: resolve(httpToken) } : {}),
     ...(proxy ? { proxy } : {}),
     ...(role === 'worker' && common.requireSubmitter ? { requireSubmitter: true } : {}),
-    ...(SHARING.includes(role) && common.sharedDirectories.length > 0 ? { sharedDirectories: paths(common.sharedDirectories) } : {}),
+    ...(ROLES_WITH_SHARED_DIRECTORIES.includes(role) && common.sharedDirectories.length > 0 ? { sharedDirectories: paths(common.sharedDirectories) } : {}),
     ...(database ? { databaseUrl: database } : {}),
     ...(temporal ? { temporal } : {}),
   }));

@@ -1,9 +1,9 @@
 import type * as client from './client.d.ts';
-import { inCluster, usePangu } from './connect/cluster.ts';
+import { withClusterConnection, usePangu } from './connect/cluster.ts';
 import { findCluster } from './connect/find-cluster.ts';
 
 /** Implementation of `feitian/client`. The type annotation makes the compiler check it against client.d.ts. */
 export const withCluster: typeof client.withCluster = (use, options = {}) =>
-  inCluster(options.dir ?? process.env.FEITIAN_DIR ?? findCluster('.feitian'), (member) =>
+  withClusterConnection(options.dir ?? process.env.FEITIAN_DIR ?? findCluster('.feitian'), (member) =>
     usePangu(member, (pangu) => use({ nuwa: member.nuwa, pangu })),
   );

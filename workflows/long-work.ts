@@ -26,7 +26,7 @@ import {
   type Workflow,
   workflowInfo,
 } from '@temporalio/workflow';
-import type { LongState } from '../services/base/long-state.ts';
+import type { LongWorkState } from '../services/base/long-state.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './fuxi/search-attributes.ts';
 import { rootCauseOf, rootFailureOf } from './root-cause.ts';
 
@@ -36,18 +36,18 @@ const pauseUpdate = defineUpdate<void>('pause');
 const resumeUpdate = defineUpdate<void>('resume');
 const setRateUpdate = defineUpdate<void, [perSecond: number | null]>('setRate');
 /** From the parent to its child: the current pause state and rate. */
-const followSignal = defineSignal<[Pace]>('follow');
+const followSignal = defineSignal<[PauseAndRate]>('follow');
 /** From the child to its parent: the answer to the child's query `progress`. */
 const childProgressSignal = defineSignal<[unknown]>('childProgress');
 
 const HOLD_AGAIN_MS = 1_800_000;
 
-interface Pace {
+interface PauseAndRate {
   paused: boolean;
   rate: number | null;
 }
 
-type State<Phase extends string> = Pick<LongState<Phase | 'failed' | 'cancelled'>, 'paused' | 'rate' | 'phase' | 'over' | 'ended'> & {
+type State<Phase extends string> = Pick<LongWorkState<Phase | 'failed' | 'cancelled'>, 'paused' | 'rate' | 'phase' | 'over' | 'ended'> & {
   progress(): unknown;
   /** Work without this field has no query `plan`. */
   plan?: unknown;
@@ -82,10 +82,10 @@ export class LongWork<Phase extends string> {
   readonly #steps = new Set<CancellationScope>();
   #child: ChildWorkflowHandle<Workflow> | undefined;
 
-  constructor(state: State<Phase>, shape: LongWorkOptions) {
+  constructor(state: State<Phase>, settings: LongWorkOptions) {
     this.#state = state;
-    this.#shape = shape;
-    const { unit, rateMax = Number.MAX_SAFE_INTEGER, withoutRate = 'no limit' } = shape;
+    this.#shape = settings;
+    const { unit, rateMax = Number.MAX_SAFE_INTEGER, withoutRate = 'no limit' } = settings;
     const validator = (): void => this.#assertRunning();
     setHandler(progressQuery, () => state.progress(), { description: 'The phase, what is done, and what remains' });
     if ('plan' in state) setHandler(planQuery, () => state.plan ?? null, { description: 'What will be done; null until the plan is made' });
@@ -100,7 +100,7 @@ export class LongWork<Phase extends string> {
       description: `Limit the work to this many ${unit} per second; null: ${withoutRate}`,
     });
     setHandler(followSignal, (pace) => this.#follow(pace));
-    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.user, value: shape.user }]);
+    upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.user, value: settings.user }]);
     this.record();
   }
 
@@ -129,14 +129,14 @@ export class LongWork<Phase extends string> {
    * Runs one step. `onResult` gets its result, even if it was cancelled. @returns undefined if a pause or a new rate cancelled it before it began;
    * the caller should then run it again
    */
-  async step<T>(run: () => Promise<T>, count: (done: T) => void): Promise<T | undefined> {
+  async step<T>(run: () => Promise<T>, onResult: (result: T) => void): Promise<T | undefined> {
     const scope = new CancellationScope();
     this.#steps.add(scope);
     try {
-      const done = await scope.run(run);
-      count(done);
+      const result = await scope.run(run);
+      onResult(result);
       if (CancellationScope.current().consideredCancelled) throw new CancelledFailure('cancelled');
-      return done;
+      return result;
     } catch (error) {
       if (!isCancellation(error) || CancellationScope.current().consideredCancelled) throw error;
       return undefined;
@@ -162,13 +162,13 @@ export class LongWork<Phase extends string> {
   async child<Progress>(
     type: string,
     options: ChildWorkflowOptions & { args: [unknown] },
-    seen: (progress: Progress) => void,
+    onProgress: (progress: Progress) => void,
   ): Promise<void> {
     // The child's options were built with the current rate.
     const { rate } = this.#state;
     await this.unpaused();
     setHandler(childProgressSignal, (progress) => {
-      seen(progress as Progress);
+      onProgress(progress as Progress);
       this.show();
     });
     const child = await startChild(type, { ...options, parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL });
@@ -225,11 +225,11 @@ export class LongWork<Phase extends string> {
   }
 
   #signalChild(): void {
-    const pace: Pace = { paused: this.#state.paused, rate: this.#state.rate ?? null };
+    const pace: PauseAndRate = { paused: this.#state.paused, rate: this.#state.rate ?? null };
     this.#child?.signal(followSignal, pace).catch(() => {}); // the child has just ended
   }
 
-  #follow({ paused, rate }: Pace): void {
+  #follow({ paused, rate }: PauseAndRate): void {
     if (this.#state.over) return;
     if (rate !== (this.#state.rate ?? null)) this.#setRate(rate);
     if (paused !== this.#state.paused) this.#pause(paused);

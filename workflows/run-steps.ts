@@ -20,7 +20,7 @@ const [FIRST_MS, STEP_MS] = [2_000, 15_000];
 /** Backoff after a step that reports an `obstacle`: a reason why the work has to wait. It doubles with each consecutive one. */
 const [WAIT_MS, WAIT_MS_MAX] = [2_000, 30_000];
 
-export interface Steps {
+export interface StepSource {
   /** Whether an earlier run has begun the work. */
   isContinued: boolean;
   step(summary: string, request: { stepMs: number; cursor?: string; objectsPerSecond?: number }): Promise<WorkStep>;
@@ -29,22 +29,22 @@ export interface Steps {
 }
 
 /** Runs steps until the work is done. `work` handles pauses and shows progress (`record`); `state.stepped` adds a step's result to the totals. */
-export async function runSteps(long: LongWork<SteppedState['phase']>, state: SteppedState, steps: Steps): Promise<void> {
+export async function runSteps(work: LongWork<SteppedState['phase']>, state: SteppedState, steps: StepSource): Promise<void> {
   let waitMs = WAIT_MS;
   for (let count = 1; ; count++) {
-    await long.unpaused();
+    await work.unpaused();
     const { cursor, rate } = state;
     const request = {
       stepMs: count <= FIRST_STEPS && !steps.isContinued ? FIRST_MS : STEP_MS,
       ...(cursor === undefined ? {} : { cursor }),
       ...(rate === undefined ? {} : { objectsPerSecond: rate }),
     };
-    const step = await long.step(
+    const step = await work.step(
       () => steps.step(`step ${count}`, request),
-      (done) => state.stepped(done),
+      (result) => state.stepped(result),
     );
-    if (step?.done) return long.end('done', step.message);
-    long.record();
+    if (step?.done) return work.end('done', step.message);
+    work.record();
     if (step?.obstacle === undefined) waitMs = WAIT_MS;
     else {
       await sleep(waitMs);

@@ -12,8 +12,8 @@ export async function instanceForRelease(
 ): Promise<Instance | undefined> {
   if (Object.keys(configuration.secrets ?? {}).length === 0) return undefined;
   const instances = await findInstances();
-  const current = placements.filter((placement) => placement.configuration === configuration.version).map(({ node }) => node);
-  const found = instances.find(({ state, node }) => state === 'healthy' && current.includes(node));
+  const upToDateNodes = placements.filter((placement) => placement.configuration === configuration.version).map(({ node }) => node);
+  const found = instances.find(({ state, node }) => state === 'healthy' && upToDateNodes.includes(node));
   if (found) return found;
   throw new Error(
     instances.length > 0

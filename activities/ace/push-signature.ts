@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type Push, pushId } from '../../services/ace/contract.ts';
-import { STATEMENT_MS } from '../../services/fuxi/client.ts';
+import { SIGNATURE_VALID_MS } from '../../services/fuxi/client.ts';
 import { quotaResource } from '../../services/fuxi/master-contract.ts';
 import type { Challenge, Identity } from '../../services/kuafu/guard-contract.ts';
 import { wholeOf } from '../../services/kuafu/resource-contract.ts';
@@ -18,7 +18,7 @@ function challengeOf(cluster: string, { pusher: _, ...signedFields }: Push, expi
 
 /** Signs the input of `acePush` with the user's identity, so that its activities can check who pushed. */
 export function signedPush(identity: Pick<Identity, 'present'>, push: Push): Push {
-  const expires = Math.floor((Date.now() + STATEMENT_MS) / 1000);
+  const expires = Math.floor((Date.now() + SIGNATURE_VALID_MS) / 1000);
   const { token, proof } = identity.present(challengeOf(push.cluster, push, expires));
   return { ...push, pusher: { token, proof: Buffer.from(proof).toString('base64url'), expires } };
 }

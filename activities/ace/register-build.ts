@@ -9,7 +9,7 @@ import { PACKAGES_DIRECTORY, packagePath } from '../../services/dayu/contract.ts
 import { PACKAGE_BYTES_MAX } from '../../services/dayu/core/archive.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { explainDayu } from '../dayu/failures.ts';
-import { explainPangu } from '../fuxi/failures.ts';
+import { asJobFailure } from '../fuxi/failures.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
@@ -28,7 +28,7 @@ export function createMeasureBuild({ pangu }: Pick<AceServices, 'pangu'>) {
       }
       return { digest: hash.digest('hex'), bytes };
     }).catch((error) => {
-      throw explainPangu(error, 'the package that was built cannot be read');
+      throw asJobFailure(error, 'the package that was built cannot be read');
     });
   };
 }

@@ -19,7 +19,7 @@ import { checkPusher } from './push-signature.ts';
 import type { AceServices } from './services.ts';
 import { signedIfNeeded } from './signed-if-needed.ts';
 
-interface Released {
+interface ReleaseRequest {
   push: Push;
   /** SHA-256 of the package. */
   digest: string;
@@ -33,7 +33,7 @@ const AGENT_TIMEOUT_MS = 3_000;
 
 /** Decides where the release command runs. Failure: ReleaseFailed, if no instance has the newest secrets. */
 export function createPlanRelease(services: AceServices) {
-  return async function planRelease({ push, digest }: Released): Promise<ReleasePlan> {
+  return async function planRelease({ push, digest }: ReleaseRequest): Promise<ReleasePlan> {
     await checkPusher(services, push);
     const { app, cluster, version, user } = push;
     const command = push.release!;
@@ -63,7 +63,7 @@ const UNPACK_AND_RUN = `cd "$(mktemp -d)" && trap 'rm -rf "$PWD"' EXIT && tar -x
 
 /** Runs the release command beside an instance. Its output may contain secrets, so it goes to Pangu, not Temporal. Failure: ReleaseFailed. */
 export function createReleaseBeside(services: AceServices) {
-  return async function releaseBeside({ push, digest, node, instance }: Released & { instance: string; node: string }): Promise<void> {
+  return async function releaseBeside({ push, digest, node, instance }: ReleaseRequest & { instance: string; node: string }): Promise<void> {
     const { app: application, cluster, version } = push;
     await checkPusher(services, push, { operation: 'run', resource: resourceOf('dayu', cluster, application) });
     const command = push.release!;

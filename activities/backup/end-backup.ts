@@ -2,7 +2,7 @@ import { ApplicationFailure } from '@temporalio/activity';
 import { finishSet, readBegun, readJson, readManifest, removeOldSets } from '../../services/backup/client.ts';
 import { type BackupStore, SAVE_STEPS } from '../../services/backup/contract.ts';
 import {
-  chunksPieceSchema,
+  chunkStepRecordSchema,
   type FilesPart,
   FORMAT,
   type Manifest,
@@ -10,7 +10,7 @@ import {
   partSchemas,
   type StoredFile,
 } from '../../services/backup/core/manifest.ts';
-import { isPiece, partFile, setPrefix } from '../../services/backup/core/sets.ts';
+import { isChunkStepFile, partFile, setPrefix } from '../../services/backup/core/sets.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { explainBackup } from './failures.ts';
 import { openSet } from './open-set.ts';
@@ -50,9 +50,9 @@ export function createEndBackup(services: BackupServices) {
 async function copiedFiles(store: BackupStore, set: string): Promise<FilesPart> {
   const all = { indexes: [] as StoredFile[], chunks: 0, bytes: 0, missing: 0 };
   const names: string[] = [];
-  for await (const { name } of store.list(`${setPrefix(set)}parts/`)) if (isPiece(name)) names.push(name);
+  for await (const { name } of store.list(`${setPrefix(set)}parts/`)) if (isChunkStepFile(name)) names.push(name);
   for (const name of names.sort()) {
-    const { index, chunks, bytes, missing } = (await readJson(store, name, chunksPieceSchema))!;
+    const { index, chunks, bytes, missing } = (await readJson(store, name, chunkStepRecordSchema))!;
     all.indexes.push(index);
     all.chunks += chunks;
     all.bytes += bytes;

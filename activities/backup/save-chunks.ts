@@ -1,10 +1,10 @@
 import { Context } from '@temporalio/activity';
 import { readJson, readLines, storeLines, writeJson } from '../../services/backup/client.ts';
 import type { ChunksStep } from '../../services/backup/contract.ts';
-import { type ChunksPiece, partSchemas } from '../../services/backup/core/manifest.ts';
-import { partFile, piecePart, setPrefix } from '../../services/backup/core/sets.ts';
+import { type ChunkStepRecord, partSchemas } from '../../services/backup/core/manifest.ts';
+import { partFile, chunkStepPart, setPrefix } from '../../services/backup/core/sets.ts';
 import { type ChunkToSave, type StoredChunk, saveChunks as save } from '../../services/pangu/client.ts';
-import { stepping } from '../pangu/stepping.ts';
+import { runStep } from '../pangu/run-step.ts';
 import { explainBackup } from './failures.ts';
 import { HOLD_MS, holderOf } from './hold-deletions.ts';
 import { openSet } from './open-set.ts';
@@ -26,7 +26,7 @@ export interface ChunksRequest {
 export function createSaveChunks(services: BackupServices) {
   return async function saveChunks({ to, set, position, stepMs, bytesPerSecond }: ChunksRequest): Promise<ChunksStep> {
     const { cancellationSignal } = Context.current();
-    return await stepping({ stepMs, bytesPerSecond: Number.POSITIVE_INFINITY }, async (step) => {
+    return await runStep({ stepMs, bytesPerSecond: Number.POSITIVE_INFINITY }, async (step) => {
       try {
         const store = await openSet(services, to, set);
         const { chunks: list } = (await readJson(store, partFile(set, 'postgres'), partSchemas.postgres))!;
@@ -47,8 +47,8 @@ export function createSaveChunks(services: BackupServices) {
         }
         let written = 0;
         const { kuafu, backupSources } = services;
-        const pace = bytesPerSecond === undefined ? {} : { bytesPerSecond };
-        const options = { kuafu, cluster: backupSources.cluster, chunks: wanted(), store, signal: cancellationSignal, ...pace };
+        const rateLimit = bytesPerSecond === undefined ? {} : { bytesPerSecond };
+        const options = { kuafu, cluster: backupSources.cluster, chunks: wanted(), store, signal: cancellationSignal, ...rateLimit };
         try {
           for await (const saved of save(options)) {
             const chunk = saved.outcome === 'failed' ? saved.chunk : saved.stored.chunk;
@@ -65,10 +65,10 @@ export function createSaveChunks(services: BackupServices) {
         const finished = Array.from({ length: end - position }, (_, i) => done.get(position + i)!);
         const stored = finished.filter((each): each is StoredChunk => 'object' in each);
         const lost = finished.flatMap((each) => ('object' in each ? [] : [each.reason]));
-        const piece = piecePart(position);
-        const index = await storeLines(store, `${setPrefix(set)}files/${piece}.jsonl.gz`, stored);
+        const recordName = chunkStepPart(position);
+        const index = await storeLines(store, `${setPrefix(set)}files/${recordName}.jsonl.gz`, stored);
         const bytes = stored.reduce((sum, { length }) => sum + length, 0);
-        await writeJson(store, partFile(set, piece), { index, chunks: stored.length, bytes, missing: lost.length } satisfies ChunksPiece);
+        await writeJson(store, partFile(set, recordName), { index, chunks: stored.length, bytes, missing: lost.length } satisfies ChunkStepRecord);
         return {
           position: end,
           chunks: stored.length,

@@ -24,14 +24,14 @@ export function createSaveParts(services: BackupServices) {
     return await withHeartbeats(async () => {
       try {
         const store = await openSet(services, to, set);
-        const known = await readParts(store, set, SAVE_STEPS[step]);
-        if (known) return summaries(known);
+        const recorded = await readParts(store, set, SAVE_STEPS[step]);
+        if (recorded) return summaries(recorded);
         const target = { store, prefixOf: (part: keyof Parts) => `${setPrefix(set)}${part}/` };
         const save = (): Promise<Partial<Parts>> => services.backupSources.save[step](target);
-        const namesChunks = step === 'databases' && files;
-        if (namesChunks) await services.flushDatabaseLogs();
+        const referencesChunks = step === 'databases' && files;
+        if (referencesChunks) await services.flushDatabaseLogs();
         // Hold deletions from before the tables are read until their chunks are copied.
-        const saved = await (namesChunks ? withDeletionsHeld(services, set, () => services.withClonedDisks(set, save)) : save());
+        const saved = await (referencesChunks ? withDeletionsHeld(services, set, () => services.withClonedDisks(set, save)) : save());
         for (const [part, each] of Object.entries(saved)) await writeJson(store, partFile(set, part), each);
         return summaries(saved);
       } catch (error) {
@@ -43,9 +43,9 @@ export function createSaveParts(services: BackupServices) {
 
 /** Reads the records of these parts. Undefined if any is missing. */
 async function readParts(store: BackupStore, set: string, parts: readonly (keyof Parts)[]): Promise<Partial<Parts> | undefined> {
-  const known: Record<string, unknown> = {};
-  for (const part of parts) known[part] = await readJson(store, partFile(set, part), partSchemas[part]);
-  return Object.values(known).includes(undefined) ? undefined : known;
+  const recorded: Record<string, unknown> = {};
+  for (const part of parts) recorded[part] = await readJson(store, partFile(set, part), partSchemas[part]);
+  return Object.values(recorded).includes(undefined) ? undefined : recorded;
 }
 
 function summaries(parts: Partial<Parts>): SavedParts {

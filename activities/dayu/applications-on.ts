@@ -18,22 +18,22 @@ export function createApplicationsOn({ dayuMaster, isRunning }: Pick<DayuService
     return applications.filter(({ placements }) => placements.some((placement) => placement.node === node));
   };
   /** A rollout that was terminated in Temporal holds no lock, even though its end is not recorded yet. */
-  const isHeld = async ({ rollout }: Application): Promise<boolean> =>
+  const isLocked = async ({ rollout }: Application): Promise<boolean> =>
     rollout?.state === 'running' && (await isRunning(rollout.workflowId, rollout.runId));
-  const readFree = (node: string): Promise<Application[]> =>
-    withHeartbeats(async ({ check, report: tell, sleep }) => {
+  const readWhenUnlocked = (node: string): Promise<Application[]> =>
+    withHeartbeats(async ({ check, report: reportProgress, sleep }) => {
       for (;;) {
         const onNode = await read(node);
-        const held = await Promise.all(onNode.map(isHeld));
-        if (!held.every(Boolean) || onNode.length === 0) return onNode;
+        const locked = await Promise.all(onNode.map(isLocked));
+        if (!locked.every(Boolean) || onNode.length === 0) return onNode;
         check();
-        tell({ waitsFor: onNode.map(({ rollout }) => rollout?.workflowId) });
+        reportProgress({ waitsFor: onNode.map(({ rollout }) => rollout?.workflowId) });
         await sleep(POLL_MS);
       }
     });
 
   return async function applicationsOn({ node, untilFree }: Request): Promise<{ application: string; configuration: number }[]> {
-    const onNode = untilFree ? await readFree(node) : await read(node);
+    const onNode = untilFree ? await readWhenUnlocked(node) : await read(node);
     return onNode.flatMap(({ application, placements }) =>
       placements.filter((placement) => placement.node === node).map(({ configuration }) => ({ application, configuration })),
     );

@@ -10,14 +10,14 @@ const POLL_MS = 500;
 /** Waits, without a time limit, until all services of a node are registered. The node is unusable until then. */
 export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa' | 'panguMaster'>) {
   return async function awaitNode({ id }: { id: string }): Promise<void> {
-    await withHeartbeats(async ({ report: tell, check, sleep }) => {
+    await withHeartbeats(async ({ report: reportProgress, check, sleep }) => {
       for (;;) {
         const missing = await missingOn(nuwa, id);
         // Pangu's masters notice a new server slightly later.
         const known = missing.length === 0 && (await panguMaster.servers({})).servers.some(({ node, up }) => node === id && up);
         if (known) return;
         check();
-        tell({ missing });
+        reportProgress({ missing });
         await sleep(POLL_MS);
       }
     });
@@ -27,12 +27,12 @@ export function createAwaitNode({ nuwa, panguMaster }: Pick<NodeServices, 'nuwa'
 /** Waits until no service of the node is registered. */
 export function createAwaitNodeGone({ nuwa }: Pick<NodeServices, 'nuwa'>) {
   return async function awaitNodeGone({ id }: { id: string }): Promise<void> {
-    await withHeartbeats(async ({ report: tell, check, sleep }) => {
+    await withHeartbeats(async ({ report: reportProgress, check, sleep }) => {
       for (;;) {
         const registered = await registeredOn(nuwa, id);
         if (registered.length === 0) return;
         check();
-        tell({ there: registered });
+        reportProgress({ there: registered });
         await sleep(POLL_MS);
       }
     });

@@ -1,5 +1,5 @@
 import type { Placement, PlanFacts, Rollout } from '../../services/dayu/contract.ts';
-import { foundOf, presentInstances } from '../../services/dayu/core/instances.ts';
+import { runningShareOf, presentInstances } from '../../services/dayu/core/instances.ts';
 import type { FuxiServices } from '../fuxi/services.ts';
 import { explainDayu } from './failures.ts';
 import type { DayuServices } from './services.ts';
@@ -69,7 +69,7 @@ async function findInstances({ placements, earlier, nodes }: PlanFacts, dayuAgen
         .instances({}, { timeoutMs: AGENT_TIMEOUT_MS })
         .catch(() => undefined);
       const here = reply?.instances.filter(({ application }) => application === release.application);
-      return here ? { ...placement, found: foundOf(placement, release.descriptor, here) } : placement;
+      return here ? { ...placement, found: runningShareOf(placement, release.descriptor, here) } : placement;
     }),
   );
 }

@@ -1,10 +1,10 @@
 import { shrinkProblems } from '../../services/dayu/core/nodes-checks.ts';
 import { SHRINK_LOCK_PATH, type Shrink, type ShrinkFacts } from '../../services/dayu/nodes-contract.ts';
 import { Guests } from '../../services/ecs/client.ts';
-import { Records } from '../../services/rds/client.ts';
+import { DatabaseRecords } from '../../services/rds/client.ts';
 import { type Holder, releaseRunLock, takeRunLock } from '../run-lock.ts';
 import { readClusterFacts } from './cluster-facts.ts';
-import { refuseNodes } from './node-failures.ts';
+import { invalidNodeChange } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
 /** First step of a shrink (removing nodes): checks that they may leave, and locks out other shrinks until `endShrink`. Failures: InvalidShrink. */
@@ -14,13 +14,13 @@ export function createBeginShrink(services: NodeServices) {
     const other = await takeRunLock(services, SHRINK_LOCK_PATH, holder);
     const facts = {
       ...(await readClusterFacts(services)),
-      databases: await new Records(services.nuwa).list(),
+      databases: await new DatabaseRecords(services.nuwa).list(),
       machines: await new Guests(services.nuwa).list(),
     };
     const problems = shrinkProblems(document, facts, other?.workflowId);
     if (problems.length > 0) {
       if (!other) await releaseRunLock(services, SHRINK_LOCK_PATH, holder);
-      throw refuseNodes('InvalidShrink', problems);
+      throw invalidNodeChange('InvalidShrink', problems);
     }
     const nodes = document.nodes.map((id) => {
       const { rack } = facts.members.find((member) => member.id === id)!;

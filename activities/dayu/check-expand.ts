@@ -1,7 +1,7 @@
 import { expandProblems } from '../../services/dayu/core/nodes-checks.ts';
 import type { Expand } from '../../services/dayu/nodes-contract.ts';
 import { readClusterFacts } from './cluster-facts.ts';
-import { refuseNodes } from './node-failures.ts';
+import { invalidNodeChange } from './node-failures.ts';
 import type { NodeServices } from './node-services.ts';
 
 /** First step of an expansion (adding nodes to the cluster): checks whether the nodes may join. Failures: InvalidExpand. */
@@ -9,7 +9,7 @@ export function createCheckExpand(services: Pick<NodeServices, 'nuwa' | 'panguMa
   return async function checkExpand(document: Expand): Promise<{ nodesAfter: number }> {
     const facts = await readClusterFacts(services);
     const problems = expandProblems(document, facts);
-    if (problems.length > 0) throw refuseNodes('InvalidExpand', problems);
+    if (problems.length > 0) throw invalidNodeChange('InvalidExpand', problems);
     return { nodesAfter: facts.members.length + document.nodes.length };
   };
 }

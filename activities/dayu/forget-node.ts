@@ -1,4 +1,4 @@
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { NODES_PATH } from '../../services/fuxi/contract.ts';
 import type { NodeServices } from './node-services.ts';
 
@@ -9,7 +9,7 @@ import type { NodeServices } from './node-services.ts';
 export function createForgetNode({ panguMaster, nuwa, nodeProvider }: Pick<NodeServices, 'panguMaster' | 'nuwa' | 'nodeProvider'>) {
   return async function forgetNode({ id }: { id: string }): Promise<void> {
     await panguMaster.forgetNode({ node: id });
-    await nuwa.delete(`${NODES_PATH}/${id}`).catch(unless('NoNode'));
+    await nuwa.delete(`${NODES_PATH}/${id}`).catch(ignoreCodes('NoNode'));
     await nodeProvider.deleteData(id);
   };
 }

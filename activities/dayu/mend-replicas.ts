@@ -1,7 +1,7 @@
 import { inParallel } from '../../services/base/in-parallel.ts';
 import type { RepairStep } from '../../services/dayu/nodes-contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
-import { MOVE_TIMEOUT_MS } from '../pangu/stepping.ts';
+import { MOVE_TIMEOUT_MS } from '../pangu/run-step.ts';
 import type { NodeServices } from './node-services.ts';
 
 const COPIES_AT_ONCE = 4;
@@ -13,7 +13,7 @@ export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMas
     const untilMs = Date.now() + stepMs;
     const inTime = (): boolean => Date.now() < untilMs;
     const step: RepairStep = { made: 0, left: 0, reason: '' };
-    return withHeartbeats(async ({ report: tell, check }) => {
+    return withHeartbeats(async ({ report: reportProgress, check }) => {
       for (let after: string | undefined, more = true; more; ) {
         const page = await panguMaster.underReplicated({ limit: PAGE, ...(after === undefined ? {} : { after }) });
         let done = 0;
@@ -23,7 +23,7 @@ export function createMendReplicas({ panguMaster }: Pick<NodeServices, 'panguMas
           if (outcome === 'done' || outcome === 'gone') done++;
           else step.reason = reason ?? '';
           if (outcome === 'done') step.made++;
-          tell(step);
+          reportProgress(step);
         });
         step.left += page.chunks.length - done;
         more = page.more;

@@ -18,8 +18,8 @@ export function createAwaitGuest(services: EcsServices) {
     withHeartbeats(async ({ report: tell, sleep }) => {
       const limitMs = goal === 'running' ? BOOT_MS_MAX[guest.engine] : SHUTDOWN_MS_MAX + SILENT_MS_MAX;
       const failed = (why: string): EcsError => new EcsError('GuestFailed', `${why}; see: feitian ecs logs ${guest.name}`);
-      const beganMs = performance.now();
-      for (let lastAnswerMs = beganMs; ; await sleep(POLL_MS)) {
+      const startedMs = performance.now();
+      for (let lastAnswerMs = startedMs; ; await sleep(POLL_MS)) {
         const status = await new Keepers(services).status(guest);
         const nowMs = performance.now();
         if (status) lastAnswerMs = nowMs;
@@ -32,7 +32,7 @@ export function createAwaitGuest(services: EcsServices) {
           if (status.failures >= FAILURES_MAX) throw failed(`${guest.name} does not boot: ${status.problem}`);
           if ((await new Guests(services.nuwa).get(guest.name)).wanted === 'stopped') throw failed(`${guest.name} has shut itself down`);
         }
-        if (nowMs - beganMs > limitMs) {
+        if (nowMs - startedMs > limitMs) {
           const what = goal === 'running' ? 'accepts no login' : 'has not ended';
           throw failed([`${guest.name} ${what} after ${limitMs / 1_000} s`, ...problemsOf(guest, status, Date.now())].join(': '));
         }

@@ -1,5 +1,5 @@
 /** Activities for the disk files of guests in Pangu. */
-import { hasCode, unless } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { cloneDisk, Guests, layoutOf, listImages } from '../../services/ecs/client.ts';
 import { EcsError, type Guest, imagePath, snapshotPath } from '../../services/ecs/contract.ts';
 import type { DiskLayout } from '../../services/ecs/core/disk-layout.ts';
@@ -35,7 +35,7 @@ export function createDiskActivities(services: EcsServices) {
     async findMachineOrigin({ image, from }: Pick<Create, 'image' | 'from'>): Promise<Origin> {
       if (!from) {
         const path = imagePath(image!);
-        const layout = await layoutOf(pangu, path).catch(unless('ENOENT'));
+        const layout = await layoutOf(pangu, path).catch(ignoreCodes('ENOENT'));
         if (layout) return { ...layout, name: image!, source: { path } };
         const known = (await listImages(pangu)).map(({ name }) => name).join(', ');
         const advice = known ? `the images are ${known}` : 'make one with: feitian ecs image build debian';
@@ -64,7 +64,7 @@ export function createDiskActivities(services: EcsServices) {
       withHeartbeats(async ({ sleep }) => {
         for (let tries = 1; ; tries++) {
           try {
-            const unsynced = (await cloneOnce(source, to).catch(unless('EEXIST'))) ?? null;
+            const unsynced = (await cloneOnce(source, to).catch(ignoreCodes('EEXIST'))) ?? null;
             if ((await pangu.stat(to)).size > bytesMax)
               throw new EcsError('NotPossible', 'the disk has grown while it was cloned; try again');
             return unsynced;

@@ -1,7 +1,7 @@
 /** Activities that call the keeper of a guest (the process that runs the guest on its node). */
 
 import { Context } from '@temporalio/activity';
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { Guests, Keepers } from '../../services/ecs/client.ts';
 import { EcsError, type Guest } from '../../services/ecs/contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
@@ -21,7 +21,7 @@ export function createGuestActivities(services: EcsServices) {
     growMachineDisk: (guest: Guest): Promise<string | null> =>
       withHeartbeats(async () => {
         const keeper = await keepers.of(guest);
-        const grown = await keeper?.growDisk({ machine: guest.name }, { timeoutMs: GROW_MS_MAX }).catch(unless('NotPossible'));
+        const grown = await keeper?.growDisk({ machine: guest.name }, { timeoutMs: GROW_MS_MAX }).catch(ignoreCodes('NotPossible'));
         return grown ? (grown.problem ?? null) : 'its guest does not run';
       }),
 

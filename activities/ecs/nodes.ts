@@ -34,11 +34,11 @@ export function createNodeActivities(services: EcsServices) {
       machine: guest,
     }: CapacityRequest): Promise<{ nodes: Candidate[]; siblings: PlacementRequest['siblings'] }> {
       const [{ nodes }, all] = await Promise.all([fuxiMaster.nodes({}), guest?.group ? new Guests(nuwa).list() : []]);
-      const own = guest && { counts: { [KEEPER_ROLE]: 1 }, cpu: guest.cpu, memoryMiB: guest.memoryMiB + OVERHEAD_MIB };
+      const currentUsage = guest && { counts: { [KEEPER_ROLE]: 1 }, cpu: guest.cpu, memoryMiB: guest.memoryMiB + OVERHEAD_MIB };
       // Requesting more instances than needed reveals every node with free capacity.
       const { nodes: room } = await fuxiMaster.placeServices({
         roles: [{ name: KEEPER_ROLE, count: count * nodes.length, cpu, memoryMiB: memoryMiB + OVERHEAD_MIB, onePerNode: count === 1 }],
-        present: own && guest.node ? { [guest.node]: own } : {},
+        present: currentUsage && guest.node ? { [guest.node]: currentUsage } : {},
       });
       const siblings = all.filter(({ id, group }) => id !== guest?.id && group === guest?.group);
       return {
@@ -51,13 +51,13 @@ export function createNodeActivities(services: EcsServices) {
     },
 
     async lookAtMachine(guest: Guest): Promise<GuestFacts> {
-      const [factsOf, application, status] = await Promise.all([
+      const [maintenanceFactsOf, application, status] = await Promise.all([
         readMaintenanceFacts(services),
         findApplication(services, applicationOf(guest.name)),
         new Keepers(services).status(guest),
       ]);
       return {
-        ...factsOf(guest),
+        ...maintenanceFactsOf(guest),
         placed: application?.placements.map(({ node }) => node) ?? [],
         status,
         closedPorts: (application?.closedPorts ?? []).map(

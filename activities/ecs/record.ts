@@ -1,5 +1,5 @@
 /** Activities that lock a guest (`machine`), and create, change and delete its record (its desired state) in Nuwa. */
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { Routes } from '../../services/dayu/client.ts';
 import { Guests } from '../../services/ecs/client.ts';
 import {
@@ -45,12 +45,12 @@ export function createRecordActivities(services: EcsServices) {
 
     /** Adds all the records atomically. Failures: MachineExists, QuotaExceeded, NoRoom. */
     async addMachines({ drafts }: { drafts: Draft[] }): Promise<Guest[]> {
-      const refuse = (why: string): EcsError => new EcsError('MachineExists', `the guest ${why}`);
-      await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, applicationOf(name), refuse)));
+      const existsError = (why: string): EcsError => new EcsError('MachineExists', `the guest ${why}`);
+      await Promise.all(drafts.map(({ name }) => assertNoOtherService(services, applicationOf(name), existsError)));
       await assertQuotaGroup(services, drafts[0]!.quotaGroup);
       return await guests.admit(async (all) => {
-        const earlier = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
-        if (earlier.length > 0) return drafts.map(({ id }) => earlier.find((each) => each.id === id)!);
+        const alreadyAdded = all.filter(({ id }) => drafts.some((draft) => draft.id === id));
+        if (alreadyAdded.length > 0) return drafts.map(({ id }) => alreadyAdded.find((each) => each.id === id)!);
         const taken = drafts
           .flatMap(({ name, group }) => [name, group ?? name])
           .find((name) => all.some((each) => hasNameOrGroup(each, name)));
@@ -89,10 +89,10 @@ export function createRecordActivities(services: EcsServices) {
       const others = (await guests.list()).filter(({ id }) => id !== guest.id);
       const unusedNames = [guest.name, guest.group ?? guest.name].filter((name) => !others.some((each) => hasNameOrGroup(each, name)));
       for (const other of others.filter(({ ports }) => ports.some(({ from }) => from.some((name) => unusedNames.includes(name)))))
-        await guests.update(other, ({ ports }) => ({ ports: withoutNames(ports, unusedNames) })).catch(unless('UnknownMachine'));
+        await guests.update(other, ({ ports }) => ({ ports: withoutNames(ports, unusedNames) })).catch(ignoreCodes('UnknownMachine'));
       await guests.remove(guest);
-      const [kept] = keepsDisks ? await pangu.glob(`/.trash/*/*${diskPath(guest)}`) : [];
-      return kept ? { path: `pangu://${pangu.cluster}${kept.path}`, keptMs: await pangu.trashRetentionMs() } : null;
+      const [trashed] = keepsDisks ? await pangu.glob(`/.trash/*/*${diskPath(guest)}`) : [];
+      return trashed ? { path: `pangu://${pangu.cluster}${trashed.path}`, keptMs: await pangu.trashRetentionMs() } : null;
     },
   };
 }

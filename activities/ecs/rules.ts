@@ -24,16 +24,16 @@ export function createChangeGuestRule(services: EcsServices) {
     const { allow, port, from } = rule;
     let sources: Guest[] = [];
     const [guest] = (await guests.admit(async (all) => {
-      const own = all.find(({ name }) => name === rule.machine)!;
+      const target = all.find(({ name }) => name === rule.machine)!;
       sources = all.filter((each) => from !== undefined && hasNameOrGroup(each, from));
       if (allow && from === NODES && (await childrenOf(services.nuwa, `${SERVICES_PATH}/${BRIDGE_SERVICE}`)).length === 0)
         throw new EcsError('NotPossible', NO_BRIDGE);
       if (allow && from !== undefined && from !== OUTSIDE && from !== NODES && sources.length === 0)
         throw new EcsError('UnknownMachine', `there is no guest or group ${from}; see: feitian ecs ls`);
-      let routerPort = routesOf(own)[routeOf(port)];
+      let routerPort = routesOf(target)[routeOf(port)];
       if (allow && from === OUTSIDE && (routerPort === undefined || (rule.routerPort ?? routerPort) !== routerPort))
-        routerPort = await (await RouterPorts.read(services, all)).allocate(own, rule.routerPort);
-      return [{ ...own, ...withRule(own, { ...rule, routerPort }) }];
+        routerPort = await (await RouterPorts.read(services, all)).allocate(target, rule.routerPort);
+      return [{ ...target, ...withRule(target, { ...rule, routerPort }) }];
     })) as [Guest];
     await new Routes(services.nuwa).setPorts(applicationOf(guest.name), routesOf(guest));
 

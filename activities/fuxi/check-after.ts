@@ -6,7 +6,7 @@ import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { FileFinder } from '../../services/datasets/files-contract.ts';
 import type { EarlierRun } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
-import { describeEarlier } from '../../services/fuxi/core/run-fields.ts';
+import { describeAwaitedJob } from '../../services/fuxi/core/run-fields.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
@@ -23,7 +23,7 @@ export function createCheckAfter(services: FuxiServices) {
     if (services.submitters) await checkSubmitter(services.submitters, job, activityInfo().workflowExecution!.workflowId, Date.now());
     const answers = await Promise.all(jobs.map((earlier) => services.shennong.succeededJob({ ...earlier, ownGroup: job.quotaGroup })));
     const found = await Promise.all(files.map((pattern) => hasMatchingFile(services, pattern)));
-    const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeEarlier(jobs[i]!)}${why ? `, but ${why}` : ''}`));
+    const unmet = answers.flatMap(({ run, why }, i) => (run ? [] : `${describeAwaitedJob(jobs[i]!)}${why ? `, but ${why}` : ''}`));
     const missing = [...unmet, ...files.filter((_, i) => !found[i])];
     if (missing.length > 0) throw ApplicationFailure.create({ type: 'Waiting', message: missing.join(', '), category: 'BENIGN' });
     return answers.map(({ run }) => run!);

@@ -5,7 +5,7 @@ import { taskDirectory } from '../../services/fuxi/contract.ts';
 import { TASKS_MAX } from '../../services/fuxi/core/build-job.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
-import { namedAfter, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';
+import { withTaskNames, tasksOfStages } from '../../services/fuxi/core/task-stages.ts';
 import type { TaskQuery } from '../../services/fuxi/sql-contract.ts';
 import { PART_BYTES } from '../../services/odps/core/query-size.ts';
 import { withHeartbeats } from '../heartbeats.ts';
@@ -25,8 +25,8 @@ export async function cutTask(
   planned: PlannedTask,
 ): Promise<{ stages?: Task[]; notes: string[] }> {
   const { program, input, output } = task;
-  const isWhole = task.instances === 'auto' && planned.instances === 1 && output.kind === 'files' && !task.gang;
-  if (!('sql' in program) || input.kind !== 'files' || !isWhole) return { notes: [] };
+  const isSingleInstance = task.instances === 'auto' && planned.instances === 1 && output.kind === 'files' && !task.gang;
+  if (!('sql' in program) || input.kind !== 'files' || !isSingleInstance) return { notes: [] };
   const partBytes = Math.min(...input.sources.map(({ splitBytes = PART_BYTES }) => splitBytes));
   if (planned.inputBytes <= partBytes) return { notes: [] };
   const inputs = Object.entries({ input: { format: input.format, splits: planned.splits! }, ...planned.sideInputs });
@@ -35,7 +35,7 @@ export async function cutTask(
   const { plan, notes } = await withHeartbeats(() => services.cutTask({ sql: program.sql, tables, partBytes }));
   if (!plan) return { notes };
   if (plan.stages.length > TASKS_MAX) return { notes: [`one instance runs the whole query, because it has ${plan.stages.length} stages`] };
-  const named = namedAfter(task.name, plan);
+  const named = withTaskNames(task.name, plan);
   // The name is unique, because a timed-out activity attempt may still be writing while its retry runs.
   const path = `${taskDirectory(runId, task.name)}/stages-${newId()}.json`;
   await services.pangu.writeFile(path, JSON.stringify(named), { parents: true });

@@ -14,7 +14,7 @@ export function refuse(code: FuxiCode, message: string, options: { cause?: unkno
 }
 
 /** Turns Pangu's errors into job failures. Other errors, such as an unreachable server, are returned unchanged and are retried. */
-export function explainPangu(error: unknown, doing: string): unknown {
+export function asJobFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof PanguError)) return error;
   if (error.code === 'EIO') return error;
   return refuse('StorageFailed', `${doing}: ${error.message}`, { cause: error });

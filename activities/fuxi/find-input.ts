@@ -13,7 +13,7 @@ import { CHUNK_BYTES_DEFAULT, type PanguClient } from '../../services/pangu/cont
 import { refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
-export const LOCATED_AT_ONCE = 32;
+export const LOCATE_CONCURRENCY = 32;
 const HEARTBEAT_MS = 5_000;
 
 export interface PlannedFile extends InputFile {
@@ -69,10 +69,10 @@ async function findInPangu(pangu: PanguClient, pattern: string): Promise<Planned
   const files: PlannedFile[] = [];
   await inParallel(
     (await findFiles(pangu, pattern)).entries(),
-    LOCATED_AT_ONCE,
+    LOCATE_CONCURRENCY,
     () => true,
     async ([i, { path, id, size, modifiedAtMs, chunkBytes }]) => {
-      const chunks = size > 0 ? await locate(pangu, path) : [];
+      const chunks = size > 0 ? await locateChunks(pangu, path) : [];
       files[i] = { path, size, splitBytes: chunkBytes, chunks, version: id, changedAtMs: modifiedAtMs };
       heartbeat(path);
     },
@@ -81,7 +81,7 @@ async function findInPangu(pangu: PanguClient, pattern: string): Promise<Planned
 }
 
 /** Returns the byte range and the replica nodes of each chunk of a file. */
-export async function locate(pangu: PanguClient, path: string): Promise<PlannedFile['chunks']> {
+export async function locateChunks(pangu: PanguClient, path: string): Promise<PlannedFile['chunks']> {
   return (await pangu.locate(path)).map(({ offset, length, nodes }) => ({ offset, length, nodes }));
 }
 

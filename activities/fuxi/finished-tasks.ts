@@ -2,7 +2,7 @@
  * When a job fails, its finished tasks are kept for a retry: their directories, and a file that describes them. They move from the private directory of the failed
  * run to `/.fuxi/failed`, and from there to the private directory of the retry. Each move is atomic, so only one run can have them.
  */
-import { hasCode, unless } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { FAILED_JOBS_DIRECTORY, failedJobDirectory, jobDirectory, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { Job } from '../../services/fuxi/core/job.ts';
 import { outdatedTasks } from '../../services/fuxi/core/outdated-tasks.ts';
@@ -48,7 +48,7 @@ export async function takeOverFinished(
 ): Promise<FinishedTasks | undefined> {
   const kept = await readDescription(pangu, failedJobDirectory(from));
   if (kept?.digest === digest) {
-    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(unless('ENOENT')); // a concurrent call may have moved it
+    await pangu.rename(failedJobDirectory(from), jobDirectory(runId)).catch(ignoreCodes('ENOENT')); // a concurrent call may have moved it
   }
   const taken = await readDescription(pangu, jobDirectory(runId));
   return taken && JSON.parse(JSON.stringify(taken).replaceAll(jobDirectory(taken.runId), jobDirectory(runId)));

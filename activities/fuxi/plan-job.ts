@@ -6,19 +6,19 @@ import { describeProblems } from '../../services/base/problems.ts';
 import { quantity } from '../../services/base/units.ts';
 import type { Splits, SplitsFile } from '../../services/datasets/contract.ts';
 import { compressionOf } from '../../services/datasets/core/compression.ts';
-import { formatFacts } from '../../services/datasets/core/formats.ts';
+import { formatTraits } from '../../services/datasets/core/formats.ts';
 import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { outputDirectory, outputsOf, rangesDirectory, type SideInputs, taskDirectory } from '../../services/fuxi/contract.ts';
 import { INSTANCES_MAX } from '../../services/fuxi/core/document-schema.ts';
 import { holdsInput } from '../../services/fuxi/core/holds-input.ts';
 import { type Job, type OneDestination, publishedOutput, shuffleBetween, type Task } from '../../services/fuxi/core/job.ts';
-import type { FinishedTasks, InstanceFacts, PlannedJob, PlannedTask } from '../../services/fuxi/core/planned-job.ts';
+import type { FinishedTasks, InstanceInputs, PlannedJob, PlannedTask } from '../../services/fuxi/core/planned-job.ts';
 import { INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/shards.ts';
-import { planSplits, RANGES_MAX, sizeOfSplits } from '../../services/fuxi/core/splits.ts';
+import { planSplits, RANGES_MAX, estimateSplitCounts } from '../../services/fuxi/core/splits.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { checkSubmitter } from './check-submitter.ts';
 import { cutTask } from './cut-task.ts';
-import { explainPangu, refuse } from './failures.ts';
+import { asJobFailure, refuse } from './failures.ts';
 import { type PlannedFile, versionsOf } from './find-input.ts';
 import { dropOutdated, takeOverFinished } from './finished-tasks.ts';
 import { planCopy } from './plan-copy.ts';
@@ -59,7 +59,7 @@ export function createPlanJob(services: FuxiServices) {
         const stage = declaredStages.get(name);
         const planned = {
           ...(stage
-            ? { ...stage, ...(await keepFacts(pangu, taskDirectory(runId, name), stage)) }
+            ? { ...stage, ...(await storeFactsIfLarge(pangu, taskDirectory(runId, name), stage)) }
             : await planTask(services, runId, job, task, found.files, tasks)),
           ...fixedInstances(task, finished),
           ...(sideInputs ? { sideInputs } : {}),
@@ -89,7 +89,7 @@ export function createPlanJob(services: FuxiServices) {
         ...(finished ? { finished: { done: finished.done, repairs: finished.repairs } } : {}),
       };
     } catch (error) {
-      throw explainPangu(error, 'planning');
+      throw asJobFailure(error, 'planning');
     }
   };
 }
@@ -138,7 +138,7 @@ async function planTask(
   }
 
   const { format } = task.input;
-  const { text: decompress, cut } = formatFacts(format);
+  const { text: decompress, cut } = formatTraits(format);
   const { instances, table, notes } = await planQuery(services, task, found);
   const uncut = new Set(table?.uncut);
   const files = found.map((file, i) =>
@@ -147,26 +147,26 @@ async function planTask(
       : file,
   );
   if (format.kind === 'fixed') {
-    const odd = files.find((file) => file.size % format.bytes !== 0);
-    if (odd) throw refuse('InputCorrupt', `${odd.path} has ${odd.size} bytes, not a multiple of the record length ${format.bytes}`);
+    const misaligned = files.find((file) => file.size % format.bytes !== 0);
+    if (misaligned) throw refuse('InputCorrupt', `${misaligned.path} has ${misaligned.size} bytes, not a multiple of the record length ${format.bytes}`);
   }
-  const { instancesMin, rangesMax } = sizeOfSplits(files, instances);
-  if (instancesMin > INSTANCES_MAX) throw tooMany(task, `${instancesMin} instances`, INSTANCES_MAX);
-  if (rangesMax > RANGES_MAX) throw tooMany(task, `${rangesMax} splits`, RANGES_MAX);
+  const { instancesMin, rangesMax } = estimateSplitCounts(files, instances);
+  if (instancesMin > INSTANCES_MAX) throw limitExceeded(task, `${instancesMin} instances`, INSTANCES_MAX);
+  if (rangesMax > RANGES_MAX) throw limitExceeded(task, `${rangesMax} splits`, RANGES_MAX);
   const { splits, ...facts } = planSplits(files, instances);
-  if (splits.instances.length > INSTANCES_MAX) throw tooMany(task, `${splits.instances.length} instances`, INSTANCES_MAX);
+  if (splits.instances.length > INSTANCES_MAX) throw limitExceeded(task, `${splits.instances.length} instances`, INSTANCES_MAX);
   const inputBytes = files.reduce((sum, file) => sum + file.size, 0);
   const { program } = task;
   const copy = 'operator' in program && program.operator === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
   const directory = taskDirectory(runId, task.name);
-  const kept = await keepSplits(services.pangu, directory, {
+  const kept = await storeSplitsIfLarge(services.pangu, directory, {
     ...splits,
     ...versionsOf(files),
     ...copy,
     decompress,
     ...(table ? { table } : {}),
   });
-  const known = await keepFacts(services.pangu, directory, facts);
+  const known = await storeFactsIfLarge(services.pangu, directory, facts);
   return { ...known, instances: splits.instances.length, splits: kept, inputBytes, inputFiles: files.length, ...notes };
 }
 
@@ -185,10 +185,10 @@ async function planSideInputs(
     const splits = {
       ...planSplits(files, 1).splits,
       ...versionsOf(files),
-      decompress: formatFacts(format).text,
+      decompress: formatTraits(format).text,
       ...(table ? { table } : {}),
     };
-    planned[name] = { kind: 'files', format, splits: await keepSplits(services.pangu, directory, splits) };
+    planned[name] = { kind: 'files', format, splits: await storeSplitsIfLarge(services.pangu, directory, splits) };
   }
   return planned;
 }
@@ -203,25 +203,25 @@ function sameInstances(task: Task, source: Task, instances: number): number {
 const SPLITS_TEXT_MAX = 2_000;
 
 /** Returns the splits inline if they are small, and otherwise the path of a file that holds them. Each batch of the task carries the result. */
-async function keepSplits(pangu: PanguClient, directory: string, splits: SplitsFile): Promise<Splits> {
+async function storeSplitsIfLarge(pangu: PanguClient, directory: string, splits: SplitsFile): Promise<Splits> {
   const text = JSON.stringify(splits);
-  return text.length <= SPLITS_TEXT_MAX ? splits : await keepText(pangu, `${directory}/splits`, text);
+  return text.length <= SPLITS_TEXT_MAX ? splits : await writeUniqueFile(pangu, `${directory}/splits`, text);
 }
 
 /** Moves a large task's input sizes and preferred nodes into a file, so that the plan of 100 tasks stays below Temporal's payload limit. */
-async function keepFacts(pangu: PanguClient, directory: string, facts: InstanceFacts): Promise<InstanceFacts & { facts?: string }> {
+async function storeFactsIfLarge(pangu: PanguClient, directory: string, facts: InstanceInputs): Promise<InstanceInputs & { facts?: string }> {
   if (facts.bytes.length <= INSTANCES_IN_JOB_MAX) return facts;
-  return { bytes: [], preferred: [], nodes: [], facts: await keepText(pangu, `${directory}/facts`, JSON.stringify(facts)) };
+  return { bytes: [], preferred: [], nodes: [], facts: await writeUniqueFile(pangu, `${directory}/facts`, JSON.stringify(facts)) };
 }
 
 /** Writes `text` to a uniquely named file, because a timed-out activity attempt may still be writing while its retry runs. */
-async function keepText(pangu: PanguClient, name: string, text: string): Promise<string> {
+async function writeUniqueFile(pangu: PanguClient, name: string, text: string): Promise<string> {
   const path = `${name}-${newId()}.json`;
   await pangu.writeFile(path, text, { parents: true });
   return path;
 }
 
-function tooMany(task: Task, what: string, max: number): Error {
+function limitExceeded(task: Task, what: string, max: number): Error {
   return refuse('InvalidJob', `task ${task.name} would have ${what}; at most ${max} are allowed: set "splitBytes" or "instances"`);
 }
 

@@ -21,13 +21,13 @@ export async function planQuery(services: Pick<FuxiServices, 'sql'>, task: Task,
   const { program, input, instances } = task;
   if (!('sql' in program) || input.kind !== 'files') return { instances };
   const { isRowByRow } = await services.sql.facts(program.sql);
-  const isWhole = !isRowByRow && instances === 'auto' && publishedOutput(task) !== undefined;
+  const needsSingleInstance = !isRowByRow && instances === 'auto' && publishedOutput(task) !== undefined;
   const table = await readTable(services, task, files, input.format, input.table);
   const notes = [
     ...(table ? [describeReading(table, input.format.kind), ...(table.notes ?? [])] : []),
-    ...(isWhole || isRowByRow || instances === 1 ? [] : [PARTIAL_RESULTS_NOTE]),
+    ...(needsSingleInstance || isRowByRow || instances === 1 ? [] : [PARTIAL_RESULTS_NOTE]),
   ];
-  return { instances: isWhole ? 1 : instances, ...(table ? { table } : {}), ...(notes.length > 0 ? { notes: { notes } } : {}) };
+  return { instances: needsSingleInstance ? 1 : instances, ...(table ? { table } : {}), ...(notes.length > 0 ? { notes: { notes } } : {}) };
 }
 
 const PARTIAL_RESULTS_NOTE = 'each instance answers for its own part of the input';

@@ -4,12 +4,12 @@ import { isObject } from '../../services/datasets/core/object-path.ts';
 import { isShared } from '../../services/datasets/core/shared-path.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
 import type { PlannedTask } from '../../services/fuxi/core/planned-job.ts';
-import { factsOf, type InputFile, type Range } from '../../services/fuxi/core/splits.ts';
+import { instanceInputsOf, type InputFile, type Range } from '../../services/fuxi/core/splits.ts';
 import { rangesOfPart, stageProblem, tablesOfStage } from '../../services/fuxi/core/stage-part.ts';
 import type { QueryPlan, QueryTablePlan } from '../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { refuse } from './failures.ts';
-import { LOCATED_AT_ONCE, locate } from './find-input.ts';
+import { LOCATE_CONCURRENCY, locateChunks } from './find-input.ts';
 
 /**
  * Part of planning a job: plans the tasks that each run one stage of a distributed SQL query. ODPS has written the query's plan to Pangu; this checks
@@ -32,15 +32,15 @@ export async function planStages(pangu: PanguClient, tasks: readonly Task[]): Pr
 
     const files = tables.flatMap((table) => located.get(table)!.map((chunks) => ({ chunks })));
     const ranges = Array.from({ length: instances as number }, (_, instance) => {
-      let before = 0;
+      let filesBefore = 0;
       return tables.flatMap((table) => {
-        const first = before;
-        before += table.files.length;
-        return rangesOfPart(table, stage, instance).map(([file, offset, length]): Range => [first + file, offset, length]);
+        const firstFile = filesBefore;
+        filesBefore += table.files.length;
+        return rangesOfPart(table, stage, instance).map(([file, offset, length]): Range => [firstFile + file, offset, length]);
       });
     });
     planned.set(name, {
-      ...factsOf(files, ranges),
+      ...instanceInputsOf(files, ranges),
       instances: instances as number,
       inputBytes: tables.flatMap(({ sizes }) => sizes).reduce((sum, size) => sum + size, 0),
       inputFiles: files.length,
@@ -53,10 +53,10 @@ async function locateFiles(pangu: PanguClient, { files, sizes }: QueryTablePlan)
   const chunks: InputFile['chunks'][] = files.map(() => []);
   await inParallel(
     files.entries(),
-    LOCATED_AT_ONCE,
+    LOCATE_CONCURRENCY,
     () => true,
     async ([i, path]) => {
-      if (!isObject(path) && !isShared(path) && sizes[i]! > 0) chunks[i] = await locate(pangu, path);
+      if (!isObject(path) && !isShared(path) && sizes[i]! > 0) chunks[i] = await locateChunks(pangu, path);
       heartbeat(path);
     },
   );

@@ -3,7 +3,7 @@ import { isObject, parseObjectPath } from '../../services/datasets/core/object-p
 import { attemptPath, partName, taskDirectory } from '../../services/fuxi/contract.ts';
 import type { TaskPublication } from '../../services/fuxi/core/planned-job.ts';
 import { winningAttempt } from '../../services/fuxi/core/winners.ts';
-import { explainPangu, refuse } from './failures.ts';
+import { asJobFailure, refuse } from './failures.ts';
 import type { FuxiServices } from './services.ts';
 
 /** Timeout for publishing to OSS. Long enough for 100,000 files. */
@@ -15,7 +15,7 @@ const PUBLISH_MS_MAX = 600_000;
  */
 export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
   return async function publishJob({ runId, publications }: { runId: string; publications: TaskPublication[] }): Promise<void> {
-    const complete = publications.map(({ task, directory, overwrite, useTrash = false, winners }) => ({
+    const destinations = publications.map(({ task, directory, overwrite, useTrash = false, winners }) => ({
       directory,
       overwrite,
       useTrash,
@@ -25,17 +25,17 @@ export function createPublishJob({ pangu, ossFiles }: FuxiServices) {
       })),
     }));
     try {
-      for (const { directory, overwrite, files } of complete.filter((each) => isObject(each.directory))) {
+      for (const { directory, overwrite, files } of destinations.filter((each) => isObject(each.directory))) {
         const { bucket, key } = parseObjectPath(directory);
         await ossFiles.publish({ id: `${runId} ${directory}`, bucket, prefix: `${key}/`, overwrite, files }, { timeoutMs: PUBLISH_MS_MAX });
       }
-      const directories = complete.filter((each) => !isObject(each.directory));
+      const directories = destinations.filter((each) => !isObject(each.directory));
       if (directories.length > 0) await pangu.publish(runId, directories);
     } catch (error) {
       if (hasCode(error, 'EEXIST', 'ObjectExists'))
         throw refuse('OutputExists', `a destination appeared while the job ran: ${(error as Error).message}`, { cause: error });
       if (hasCode(error, 'NoSuchBucket', 'QuotaExceeded')) throw refuse('StorageFailed', `publishing: ${error.reason}`, { cause: error });
-      throw explainPangu(error, 'publishing');
+      throw asJobFailure(error, 'publishing');
     }
   };
 }

@@ -24,12 +24,12 @@ export async function findTaskInputs(services: InputServices, task: Task): Promi
   for (const [side, { sources }] of Object.entries(task.sideInputs ?? {})) sideInputs[side] = await findInput(services, name, sources);
 
   const hashes = new Map<string, ReturnType<typeof createHash>>();
-  const add = (source: string, facts: unknown[]): void => {
-    hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(facts)));
+  const add = (source: string, identity: unknown[]): void => {
+    hashes.set(source, (hashes.get(source) ?? createHash('sha256')).update(JSON.stringify(identity)));
   };
   for (const { pattern, path, size, version, changedAtMs } of [files, ...Object.values(sideInputs)].flat())
     add(pattern ?? path, [path, size, version, changedAtMs]);
-  for (const path of programFiles(task)) add(path, await programFacts(services.pangu, path));
+  for (const path of programFiles(task)) add(path, await programVersion(services.pangu, path));
   const fingerprints = [...hashes].map(([source, hash]) => [source, hash.digest('base64url').slice(0, FINGERPRINT_LENGTH)]);
   return { files, sideInputs, fingerprints: Object.fromEntries(fingerprints) };
 }
@@ -41,7 +41,7 @@ function programFiles({ program, package: archive, image }: Task): string[] {
 }
 
 /** Returns the metadata that identifies a version of a program file. A missing file is not an error here: the attempt that needs it reports it. */
-async function programFacts(pangu: PanguClient, path: string): Promise<unknown[]> {
+async function programVersion(pangu: PanguClient, path: string): Promise<unknown[]> {
   try {
     const { id, size, modifiedAtMs } = await pangu.stat(path);
     return [id, size, modifiedAtMs];

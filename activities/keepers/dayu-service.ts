@@ -1,16 +1,16 @@
 /** Operations on the Dayu service that runs the keepers of a database or a guest. */
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import type { Holder } from '../run-lock.ts';
 import type { KeeperServices } from './services.ts';
 
 export const findApplication = ({ dayuMaster }: KeeperServices, application: string) =>
-  dayuMaster.application({ application }).catch(unless('UnknownApplication'));
+  dayuMaster.application({ application }).catch(ignoreCodes('UnknownApplication'));
 
 /** Throws if a user's own service is named `application`. `makeError` gets a message without a subject, and prepends "the guest" or such. */
-export async function assertNoOtherService(services: KeeperServices, application: string, refuse: (why: string) => Error): Promise<void> {
+export async function assertNoOtherService(services: KeeperServices, application: string, makeError: (why: string) => Error): Promise<void> {
   const found = await findApplication(services, application);
   if (found?.releases.some(({ descriptor }) => Object.values(descriptor.roles).some(({ builtIn }) => !builtIn)))
-    throw refuse(`would be the service ${application}, which is another one; choose another name`);
+    throw makeError(`would be the service ${application}, which is another one; choose another name`);
 }
 
 /** Removes the keeper from a node in Dayu. If the node is down, it stops the keeper when it comes back. */

@@ -2,7 +2,7 @@ import type { WorkStep } from '../../services/base/stepped-state.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { OtsStepRequest, otsWorkService } from '../../services/ots/work-contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
-import { stepInPieces } from '../step-in-pieces.ts';
+import { stepInShortCalls } from '../step-in-short-calls.ts';
 
 export interface OtsServices {
   otsWork: ServiceClient<typeof otsWorkService>;
@@ -12,7 +12,7 @@ export function createOtsSteps({ otsWork }: OtsServices) {
   return {
     /** Runs the next part of a long OTS task, such as a backup or an index build, on a frontend (OTS server). Failures: WorkFailed. */
     otsStep: (request: OtsStepRequest): Promise<WorkStep> =>
-      stepInPieces(request, (piece, options) => otsWork.step(piece, options), ['WorkFailed']),
+      stepInShortCalls(request, (piece, options) => otsWork.step(piece, options), ['WorkFailed']),
     otsAbandon: async (request: Parameters<typeof otsWork.abandon>[0]): Promise<void> => {
       await withHeartbeats(() => otsWork.abandon(request, { timeoutMs: 600_000 }));
     },

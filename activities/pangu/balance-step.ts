@@ -1,8 +1,8 @@
 import { inParallel } from '../../services/base/in-parallel.ts';
-import { excessBytes, type HeldChunk, type Move, planSpread, targetsOf } from '../../services/pangu/core/spread.ts';
+import { excessBytes, type HeldChunk, type Move, planBalanceMoves, targetBytesByNode } from '../../services/pangu/core/spread.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
-import { MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
+import { MOVE_TIMEOUT_MS, type StepRequest, runStep } from './run-step.ts';
 
 /** Few parallel moves, because the cluster's normal work has priority. */
 const MOVES_AT_ONCE = 4;
@@ -26,16 +26,16 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
     const bytesPerSecond = request.bytesPerSecond ?? (await panguMaster.healingSettings({})).repairBytesPerSecond;
     /** Paging cursor in each source node's list of replicas; undefined after the last page. */
     const cursors = new Map<string, string | undefined>();
-    const nodesNow = async () => {
+    const loadNodes = async () => {
       const [{ servers }, { bytes: missingBytes }] = await Promise.all([panguMaster.servers({}), panguMaster.lacking({ limit: 1 })]);
       const nodes = servers
         .filter(({ up, draining }) => up && !draining)
         .map(({ node: id, rack, bytes, freeBytes }) => ({ id, rack, bytes, freeBytes }));
-      const targets = targetsOf(nodes, missingBytes);
+      const targets = targetBytesByNode(nodes, missingBytes);
       const sources = nodes.filter(({ id, bytes }) => bytes > targets.get(id)! && allowedSources?.has(id) !== false).map(({ id }) => id);
       return { nodes, missingBytes, left: excessBytes(nodes, missingBytes), givers: sources };
     };
-    const read = async (sources: readonly string[]) => {
+    const readNextPages = async (sources: readonly string[]) => {
       const pages = await Promise.all(
         sources
           .filter((id) => !cursors.has(id) || cursors.get(id) !== undefined)
@@ -51,7 +51,7 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
       return { replicas, advance, over: pages.length === 0 };
     };
 
-    return stepping({ stepMs: request.stepMs, bytesPerSecond }, async (step) => {
+    return runStep({ stepMs: request.stepMs, bytesPerSecond }, async (step) => {
       const moved = new Set<string>();
       const arrived: NonNullable<WorkStep['arrived']> = {};
       const move = async ({ chunk, from, to, length }: Move): Promise<void> => {
@@ -67,15 +67,15 @@ export function createBalanceStep({ panguMaster }: PanguServices) {
         arrived[to] = { replicas: before.replicas + 1, bytes: before.bytes + bytes };
       };
       for (;;) {
-        const { nodes, missingBytes, left, givers: sources } = await nodesNow();
+        const { nodes, missingBytes, left, givers: sources } = await loadNodes();
         const progress = { replicasLeft: 0, bytesLeft: left, waiting: '', arrived };
         if (left === 0) return { ...step.total, ...progress, done: true };
         if (!step.canContinue()) return { ...step.total, ...progress, done: false };
-        const { replicas, advance, over } = await read(sources);
+        const { replicas, advance, over } = await readNextPages(sources);
         // The remaining difference is less than half a chunk per node, or no other node can take the replicas.
         if (over) return { ...step.total, ...progress, bytesLeft: 0, done: true };
         const before = step.total.replicas;
-        const moves = planSpread({ nodes, replicas, missingBytes, moved, givers: allowedSources, bytesMax: PLAN_BYTES_MAX });
+        const moves = planBalanceMoves({ nodes, replicas, missingBytes, moved, givers: allowedSources, bytesMax: PLAN_BYTES_MAX });
         await inParallel(moves, MOVES_AT_ONCE, step.canContinue, move);
         if (step.total.replicas === before) advance();
       }

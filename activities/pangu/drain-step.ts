@@ -2,7 +2,7 @@ import { inParallel } from '../../services/base/in-parallel.ts';
 import type { HeldReplica } from '../../services/pangu/master-contract.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
-import { describeWaiting, MOVE_TIMEOUT_MS, type Stepping, type StepRequest, stepping } from './stepping.ts';
+import { describeWaiting, MOVE_TIMEOUT_MS, type StepControl, type StepRequest, runStep } from './run-step.ts';
 
 /** More parallel moves would not help, because they all read from the disk and network of one node. */
 const MOVES_AT_ONCE = 4;
@@ -21,7 +21,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
     const bytesPerSecond = request.bytesPerSecond ?? (await panguMaster.healingSettings({})).repairBytesPerSecond;
 
     /** One pass over all replicas on the node. `waiting` counts those that could not move, by reason. */
-    const round = async (step: Stepping) => {
+    const round = async (step: StepControl) => {
       const waiting = new Map<string, number>();
       let moved = 0;
       const move = async ({ chunk, removed, length }: HeldReplica): Promise<void> => {
@@ -48,7 +48,7 @@ export function createDrainStep({ panguMaster }: PanguServices) {
       return { moved, waiting };
     };
 
-    return stepping({ stepMs, bytesPerSecond }, async (step) => {
+    return runStep({ stepMs, bytesPerSecond }, async (step) => {
       for (;;) {
         const { moved, waiting } = await round(step);
         const { servers } = await panguMaster.servers({});

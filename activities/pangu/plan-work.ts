@@ -1,6 +1,6 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import { quantity } from '../../services/base/units.ts';
-import { excessBytes, targetsOf } from '../../services/pangu/core/spread.ts';
+import { excessBytes, targetBytesByNode } from '../../services/pangu/core/spread.ts';
 import type { ChunkServerState } from '../../services/pangu/master-contract.ts';
 import type { WorkKind, WorkNode, WorkPlan } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
@@ -32,7 +32,7 @@ function planRepair({ lacking, chunks, bytes }: { lacking: { up: number }[]; chu
 
 function planBalance(servers: ChunkServerState[], missingBytes: number): WorkPlan {
   const accepting = servers.filter(({ up, draining }) => up && !draining).map(({ node: id, ...server }) => ({ id, ...server }));
-  const targets = targetsOf(accepting, missingBytes);
+  const targets = targetBytesByNode(accepting, missingBytes);
   const bytes = excessBytes(accepting, missingBytes);
   return {
     kind: 'balance',

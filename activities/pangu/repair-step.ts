@@ -2,7 +2,7 @@ import { systemRandom } from '../../services/base/random.ts';
 import { type PickedCopy, pickCopy, splitByFreeSpace } from '../../services/pangu/core/pick-copy.ts';
 import type { WorkStep } from '../../services/pangu/work-contract.ts';
 import type { PanguServices } from './services.ts';
-import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, stepping } from './stepping.ts';
+import { describeWaiting, MOVE_TIMEOUT_MS, type StepRequest, runStep } from './run-step.ts';
 
 /** Number of under-replicated ("lacking") chunks listed at a time. */
 const LIST_LIMIT = 1_000;
@@ -21,16 +21,16 @@ export function createRepairStep({ panguMaster }: PanguServices) {
     const { holder } = request;
     const settings = await panguMaster.healingSettings({});
     const { claim } = await panguMaster.claimRepair({ holder, forMs: CLAIM_MS });
-    if (claim && claim.holder !== holder) return waitFor(panguMaster, `${claim.holder} is already repairing`);
-    const claiming = setInterval(() => void panguMaster.claimRepair({ holder, forMs: CLAIM_MS }).catch(() => {}), CLAIM_RENEW_MS);
+    if (claim && claim.holder !== holder) return reportWaiting(panguMaster, `${claim.holder} is already repairing`);
+    const renewalTimer = setInterval(() => void panguMaster.claimRepair({ holder, forMs: CLAIM_MS }).catch(() => {}), CLAIM_RENEW_MS);
     const waiting = new Map<string, number>();
     try {
-      return await stepping({ ...request, bytesPerSecond: request.bytesPerSecond ?? settings.repairBytesPerSecond }, async (step) => {
-        for (let made = 1; made > 0 && step.canContinue(); ) {
+      return await runStep({ ...request, bytesPerSecond: request.bytesPerSecond ?? settings.repairBytesPerSecond }, async (step) => {
+        for (let copied = 1; copied > 0 && step.canContinue(); ) {
           const before = step.total.replicas;
           waiting.clear();
-          await copyAll(step);
-          made = step.total.replicas - before;
+          await repairPage(step);
+          copied = step.total.replicas - before;
         }
         const { chunks, bytes } = await panguMaster.lacking({ limit: 1 });
         return {
@@ -42,11 +42,11 @@ export function createRepairStep({ panguMaster }: PanguServices) {
         };
       });
     } finally {
-      clearInterval(claiming);
+      clearInterval(renewalTimer);
     }
 
     /** Re-replicates one page of under-replicated chunks. */
-    async function copyAll(step: Parameters<Parameters<typeof stepping>[1]>[0]): Promise<void> {
+    async function repairPage(step: Parameters<Parameters<typeof runStep>[1]>[0]): Promise<void> {
       const [{ lacking }, { servers }] = await Promise.all([panguMaster.lacking({ limit: LIST_LIMIT }), panguMaster.servers({})]);
       const nodes = servers.filter(({ up }) => up).map(({ node: id, rack, freeBytes, draining }) => ({ id, rack, freeBytes, draining }));
       const { fitting: left, short } = splitByFreeSpace(lacking, nodes);
@@ -89,7 +89,7 @@ export function createRepairStep({ panguMaster }: PanguServices) {
   };
 }
 
-async function waitFor({ lacking }: PanguServices['panguMaster'], why: string): Promise<WorkStep> {
+async function reportWaiting({ lacking }: PanguServices['panguMaster'], why: string): Promise<WorkStep> {
   const { chunks, bytes } = await lacking({ limit: 1 });
   return { replicas: 0, bytes: 0, replicasLeft: chunks, bytesLeft: bytes, done: chunks === 0, waiting: why };
 }

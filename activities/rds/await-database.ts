@@ -1,6 +1,6 @@
-import { Keepers, Records } from '../../services/rds/client.ts';
+import { Keepers, DatabaseRecords } from '../../services/rds/client.ts';
 import { RdsError } from '../../services/rds/contract.ts';
-import { type Goal, waitingFor } from '../../services/rds/core/goals.ts';
+import { type Goal, waitReasonFor } from '../../services/rds/core/goals.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import type { RdsServices } from './services.ts';
 
@@ -14,11 +14,11 @@ const WAIT_MS_MAX = 120_000;
 export function createAwaitDatabase(services: RdsServices) {
   return function awaitDatabase({ name, goal }: { name: string; goal: Goal }): Promise<string | null> {
     return withHeartbeats(async ({ report: tell, sleep }) => {
-      const database = await new Records(services.nuwa).get(name);
+      const database = await new DatabaseRecords(services.nuwa).get(name);
       let [workedAtMs, healthyAtMs] = [performance.now(), performance.now()];
       for (;;) {
         const instances = await new Keepers(services).instances(database);
-        const waiting = waitingFor(goal, database, instances);
+        const waiting = waitReasonFor(goal, database, instances);
         if (!waiting) return (goal.kind === 'upgraded' && instances.find(({ node }) => node === goal.node)?.problem) || null;
         const nowMs = performance.now();
         if (waiting.isWork) workedAtMs = nowMs;

@@ -1,7 +1,7 @@
 /** Activities for the placement of a database: choosing its nodes, observing its instances, and managing the Dayu service of its keepers. */
 
-import { unless } from '../../services/base/errors.ts';
-import { childrenOf, packDescriptor, parseSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { childrenOf, packDescriptor, parseVolumeSet, Routes, uploadPackage } from '../../services/dayu/client.ts';
 import { removedSet, volumeSetsPath } from '../../services/dayu/core/volumes.ts';
 import { listLiveNodes } from '../../services/keepers/client.ts';
 import { parseTablesLocation, TABLES_LOCATION_PATH } from '../../services/ots/location-contract.ts';
@@ -61,7 +61,7 @@ export function createNodeActivities(services: RdsServices) {
         listLiveNodes(nuwa),
         findApplication(services, applicationOf(database.name)),
         new Keepers(services).instances(database),
-        nuwa.get(TABLES_LOCATION_PATH).catch(unless('NoNode')),
+        nuwa.get(TABLES_LOCATION_PATH).catch(ignoreCodes('NoNode')),
       ]);
       const primary = primaryOf(instances);
       return {
@@ -84,7 +84,7 @@ export function createNodeActivities(services: RdsServices) {
       const packed = await packDescriptor(descriptor);
       await uploadPackage(pangu, packed);
       // An earlier version of Feitian may have registered this release, which works just as well.
-      await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch(unless('VersionExists'));
+      await dayuMaster.registerRelease({ descriptor, digest: packed.digest, bytes: packed.bytes }).catch(ignoreCodes('VersionExists'));
       await new Routes(nuwa).setPorts(descriptor.name, { [ROUTES.port]: database.port, [ROUTES.readPort]: database.readPort });
       return descriptor.version;
     },
@@ -104,8 +104,8 @@ export function createNodeActivities(services: RdsServices) {
       const application = applicationOf(name);
       await removeFromNode(services, application, node, holder);
       for (const { path, value, version } of await childrenOf(nuwa, `${volumeSetsPath(application)}/${KEEPER_ROLE}`)) {
-        const set = parseSet(value);
-        if (set.node === node) await nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
+        const volumeSet = parseVolumeSet(value);
+        if (volumeSet.node === node) await nuwa.set(path, Buffer.from(JSON.stringify(removedSet(volumeSet))), { version });
       }
     },
   };

@@ -1,13 +1,13 @@
 import { rejectedParameters } from '../../services/rds/client.ts';
 import { RdsError } from '../../services/rds/contract.ts';
 import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
-import type { Needs } from '../../services/rds/work-contract.ts';
+import type { ProgramNeeds } from '../../services/rds/work-contract.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { withRefusals } from '../refusals.ts';
 
 /** Runs on a node: finds the programs that an instance needs there, or installs them. @returns the version of Postgres. Failures: ProgramMissing. */
 export function createPrepareDatabaseNode(programs: DatabasePrograms) {
-  const prepare = (needs: Needs): Promise<string> =>
+  const prepare = (needs: ProgramNeeds): Promise<string> =>
     withHeartbeats(async () => {
       if (needs.pool) await programs.pgbouncer(needs);
       if (needs.patroni) await programs.patroni();
@@ -18,7 +18,7 @@ export function createPrepareDatabaseNode(programs: DatabasePrograms) {
 
 /** Runs on a node. @returns the names of the parameters that its Postgres of this version does not accept. Failures: ProgramMissing. */
 export function createRejectedDatabaseParameters(programs: DatabasePrograms) {
-  const rejected = ({ needs, parameters }: { needs: Needs; parameters: Record<string, string> }): Promise<string[]> =>
+  const rejected = ({ needs, parameters }: { needs: ProgramNeeds; parameters: Record<string, string> }): Promise<string[]> =>
     withHeartbeats(async () => rejectedParameters((await programs.postgres(needs)).bin, parameters, await programs.runAs()));
   return withRefusals([RdsError], { rejected }).rejected;
 }

@@ -5,10 +5,10 @@ import { Routes } from '../../services/dayu/client.ts';
 import type { RecordChange } from '../../services/keepers/contract.ts';
 import { ensureSharedKey } from '../../services/nuwa/client.ts';
 import { GUESTS_PATH } from '../../services/nuwa/contract.ts';
-import { deleteTree, purgeDatabase, Records, readKey } from '../../services/rds/client.ts';
+import { deleteTree, purgeDatabase, DatabaseRecords, readKey } from '../../services/rds/client.ts';
 import { applicationOf, type Database, keyPath, lockPath, RdsError } from '../../services/rds/contract.ts';
 import { type Draft, replacesSource } from '../../services/rds/core/new-database.ts';
-import { scopeOf } from '../../services/rds/core/patroni-settings.ts';
+import { patroniScopeOf } from '../../services/rds/core/patroni-settings.ts';
 import { ROUTER_PORTS } from '../../services/rds/core/service.ts';
 import { withHeartbeats } from '../heartbeats.ts';
 import { assertNoOtherService } from '../keepers/dayu-service.ts';
@@ -18,7 +18,7 @@ import type { RdsServices } from './services.ts';
 
 export function createRecordActivities(services: RdsServices) {
   const { nuwa, pangu } = services;
-  const records = new Records(nuwa);
+  const records = new DatabaseRecords(nuwa);
   return {
     /** @returns the record, if there is one. Failures: DatabaseBusy. */
     async lockDatabase({ name, holder }: { name: string; holder: Holder }): Promise<Database | null> {
@@ -48,7 +48,7 @@ export function createRecordActivities(services: RdsServices) {
 
     /** Deletes Patroni's state for a major version that no instance runs. */
     forgetDatabaseVersion: (version: Pick<Database, 'id' | 'version'>): Promise<void> =>
-      deleteTree(nuwa, `${GUESTS_PATH}/${scopeOf(version)}`),
+      deleteTree(nuwa, `${GUESTS_PATH}/${patroniScopeOf(version)}`),
 
     /** Deletes the database's routes and record, once its instances have stopped. `keepsBackups` retains the backups for 30 days. */
     async endDatabase({ database, keepsBackups }: { database: Database; keepsBackups: boolean }): Promise<void> {
@@ -62,7 +62,7 @@ export function createRecordActivities(services: RdsServices) {
 
 /** The ports of removed databases stay reserved for a restore. Routers on other hosts report later if they can't open a port. */
 async function choosePort(services: RdsServices, { port: wanted }: Draft, id: string): Promise<number> {
-  const records = new Records(services.nuwa);
+  const records = new DatabaseRecords(services.nuwa);
   const portsOf = (databases: Database[]) =>
     databases.flatMap(({ name, port, readPort }) => [port, readPort].map((each) => [each, name] as const));
   const used = new Map([...(await listServicePorts(services)), ...portsOf(await records.list())]);

@@ -23,7 +23,7 @@ export interface RemedyServices {
 const POLL_MS = 10_000;
 
 export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supervised }: RemedyServices) {
-  const troubles = async (): Promise<Trouble[]> => (await shennong.firing({})).events.flatMap((each) => troubleOf(each) ?? []);
+  const firingTroubles = async (): Promise<Trouble[]> => (await shennong.firing({})).events.flatMap((each) => troubleOf(each) ?? []);
   const isAmong = (all: readonly Trouble[], trouble: Trouble): boolean => all.some((each) => isDeepStrictEqual(each, trouble));
   return {
     /**
@@ -31,7 +31,7 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
      * may be the process that hangs.
      */
     async planRemedy(trouble: Trouble): Promise<RemedyPlan> {
-      const firing = await troubles();
+      const firing = await firingTroubles();
       if (!isAmong(firing, trouble)) return { action: { kind: 'none' }, text: 'the alert has ended' };
       const { servers = [] } = trouble.alert === 'DiskSlow' ? await panguMaster.space({}) : {};
       return planRemedy(trouble, {
@@ -44,7 +44,7 @@ export function createRemedyActivities({ shennong, fuxiMaster, panguMaster, supe
 
     awaitAlertEnd: (trouble: Trouble): Promise<void> =>
       withHeartbeats(async ({ sleep }) => {
-        while (isAmong(await troubles(), trouble)) await sleep(POLL_MS);
+        while (isAmong(await firingTroubles(), trouble)) await sleep(POLL_MS);
       }),
 
     drainSickNode: async (request: { node: string; reason: string }): Promise<void> => void (await fuxiMaster.drain(request)),

@@ -32,13 +32,13 @@ export function ruleFile(groups: readonly AlertGroup[], runbooks: string): objec
         annotations: {
           summary: alert.summary,
           description: alert.description,
-          runbook_url: `${runbooks.replace(/\/+$/, '')}/${runbookOf(alert.name)}`,
+          runbook_url: `${runbooks.replace(/\/+$/, '')}/${runbookFileName(alert.name)}`,
         },
       })),
     })),
   };
 }
 
-export function runbookOf(alert: string): string {
+export function runbookFileName(alert: string): string {
   return `${alert.replaceAll(/(?<=[a-z])(?=[A-Z])/g, '-').toLowerCase()}.md`;
 }

@@ -3,7 +3,7 @@ import { clientServiceAlerts } from '../client-service.ts';
 import { max, rate, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
-const oldestExpired = (offset = ''): string => max(`${series(OTS_METRICS.expiredAt)}${offset}`, 'table');
+const oldestExpiryTime = (offset = ''): string => max(`${series(OTS_METRICS.expiredAt)}${offset}`, 'table');
 
 export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   {
@@ -27,7 +27,7 @@ export const otsAlerts: AlertGroup = clientServiceAlerts(OTS, OTS_METRICS, [
   {
     name: 'ExpiredItemsStay',
     // Fires if the oldest expiry time does not advance. Its age alone means nothing, because clients can write items that expired long ago.
-    expression: `${oldestExpired()} == ${oldestExpired(' offset 30m')}`,
+    expression: `${oldestExpiryTime()} == ${oldestExpiryTime(' offset 30m')}`,
     for: '2m',
     severity: 'warning',
     summary: 'Expired items of the table {{ $labels.table }} have not been removed for half an hour',

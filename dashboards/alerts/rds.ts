@@ -2,7 +2,7 @@ import { DATABASE_METRICS, KEEPER_METRICS } from '../../services/rds/metrics.ts'
 import { max, rate, series, sum } from '../promql.ts';
 import type { AlertGroup } from './alert.ts';
 
-const WANTED = max(series(DATABASE_METRICS.instances), 'database');
+const WANTED_INSTANCES = max(series(DATABASE_METRICS.instances), 'database');
 /** 0: normal; 1: almost full; above 1: writes are refused. */
 const DISK_LEVEL = max(series(KEEPER_METRICS.diskLevel), 'database');
 /** Maximum age of the newest base backup: a day, plus the time that a large backup takes. */
@@ -15,7 +15,7 @@ export const rdsAlerts: AlertGroup = {
   alerts: [
     {
       name: 'DatabaseDown',
-      expression: `${WANTED} unless ${max(series(KEEPER_METRICS.primary), 'database')} == 1`,
+      expression: `${WANTED_INSTANCES} unless ${max(series(KEEPER_METRICS.primary), 'database')} == 1`,
       // Longer than a failover.
       for: '1m',
       severity: 'critical',
@@ -24,7 +24,7 @@ export const rdsAlerts: AlertGroup = {
     },
     {
       name: 'DatabaseStandbyMissing',
-      expression: `${WANTED} - 1 - ${max(series(KEEPER_METRICS.standbys), 'database')} > 0`,
+      expression: `${WANTED_INSTANCES} - 1 - ${max(series(KEEPER_METRICS.standbys), 'database')} > 0`,
       for: '3m',
       severity: 'warning',
       summary: 'Standbys of the database {{ $labels.database }} are missing: {{ $value }}',

@@ -22,7 +22,7 @@ const CALLBACK_MS_MAX = 5_000;
  * Runs `whileSuspended`, which may take a few seconds, before the copy. @returns how long the process was suspended. Throws if the process exited,
  * resumed or did not stop; the copies are then useless.
  */
-export async function copyStopped(
+export async function copyWhileSuspended(
   target: ProcessIdentity,
   files: readonly string[],
   directory: string,
@@ -51,12 +51,12 @@ export async function copyStopped(
 }
 
 async function withCallbackTimeout(work: Promise<void>): Promise<void> {
-  const late = new AbortController();
-  const waiting = delay(CALLBACK_MS_MAX, undefined, { signal: late.signal }).then(() => {
+  const cancelTimeout = new AbortController();
+  const timeout = delay(CALLBACK_MS_MAX, undefined, { signal: cancelTimeout.signal }).then(() => {
     throw new Error(`the work during the suspension took more than ${CALLBACK_MS_MAX} ms`);
   });
-  waiting.catch(() => {}); // it rejects when the timer is cancelled
-  await Promise.race([work, waiting]).finally(() => late.abort());
+  timeout.catch(() => {}); // it rejects when the timer is cancelled
+  await Promise.race([work, timeout]).finally(() => cancelTimeout.abort());
 }
 
 function startGuard(pid: number): ChildProcess {

@@ -2,13 +2,13 @@
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connectForBackup, prepareTransaction } from '../../services/archive/connect.ts';
-import type { Layout } from '../cluster/layout.ts';
+import type { ClusterLayout } from '../cluster/layout.ts';
 import type { Supervisor } from '../cluster/supervisor.ts';
-import { copyStopped } from './copy-stopped.ts';
+import { copyWhileSuspended } from './copy-stopped.ts';
 
 /** The database and its write-ahead log. SQLite recreates the third file, `-shm` (https://sqlite.org/walformat.html). */
 export const TEMPORAL_FILES = ['temporal.db', 'temporal.db-wal'] as const;
-const COPY = 'copy-';
+const COPY_PREFIX = 'copy-';
 
 export interface TemporalCopy {
   /** Directory with the copies of the `TEMPORAL_FILES` that exist. The caller removes it. */
@@ -24,20 +24,20 @@ let previousCopy: Promise<unknown> = Promise.resolve();
  * Makes one copy at a time, because the end of one would resume the server in the middle of the next. Errors: UnknownProcess, if the cluster uses
  * an external Temporal server.
  */
-export function copyTemporal(supervisor: Supervisor, layout: Layout, databaseUrl: string): Promise<TemporalCopy> {
+export function copyTemporal(supervisor: Supervisor, layout: ClusterLayout, databaseUrl: string): Promise<TemporalCopy> {
   const copying = previousCopy.then(() => copyExclusively(supervisor, layout, databaseUrl));
   previousCopy = copying.catch(() => {});
   return copying;
 }
 
-async function copyExclusively(supervisor: Supervisor, layout: Layout, databaseUrl: string): Promise<TemporalCopy> {
+async function copyExclusively(supervisor: Supervisor, layout: ClusterLayout, databaseUrl: string): Promise<TemporalCopy> {
   const temporal = supervisor.find('temporal');
   await temporal.until(() => temporal.state === 'ready' || temporal.state === 'stopped');
   const { pid, startTime } = temporal.run!;
   const home = join(layout.dir, 'temporal');
   // Remove copies that no caller has picked up.
-  for (const name of await readdir(home)) if (name.startsWith(COPY)) await rm(join(home, name), { recursive: true, force: true });
-  const directory = await mkdtemp(join(home, COPY));
+  for (const name of await readdir(home)) if (name.startsWith(COPY_PREFIX)) await rm(join(home, name), { recursive: true, force: true });
+  const directory = await mkdtemp(join(home, COPY_PREFIX));
   try {
     const files = TEMPORAL_FILES.map((name) => join(home, name));
     const stats = await Promise.all(files.map((file) => stat(file).catch(() => undefined)));
@@ -45,7 +45,7 @@ async function copyExclusively(supervisor: Supervisor, layout: Layout, databaseU
     const { take, end } = await prepareSnapshot(databaseUrl);
     try {
       let snapshot = '';
-      const { stoppedMs } = await copyStopped({ pid, startTime }, present, directory, async () => {
+      const { stoppedMs } = await copyWhileSuspended({ pid, startTime }, present, directory, async () => {
         snapshot = await take();
       });
       setTimeout(end, SNAPSHOT_MS).unref();
@@ -75,14 +75,14 @@ async function prepareSnapshot(databaseUrl: string): Promise<{ take(): Promise<s
   }
   const take = (): Promise<string> =>
     new Promise((resolve, reject) => {
-      const kept = client.begin('isolation level repeatable read read only', async (sql) => {
+      const transaction = client.begin('isolation level repeatable read read only', async (sql) => {
         const [exported] = await sql<{ snapshot: string }[]>`select pg_export_snapshot() as snapshot`;
         await prepareTransaction(sql); // an idle-in-transaction timeout would end the snapshot
         resolve(exported!.snapshot);
         // Keep the transaction open until the connection closes.
         await new Promise(() => {});
       });
-      kept.catch(reject);
+      transaction.catch(reject);
     });
   return { take, end };
 }

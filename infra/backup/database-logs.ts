@@ -2,7 +2,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
-import { Keepers, Records } from '../../services/rds/client.ts';
+import { Keepers, DatabaseRecords } from '../../services/rds/client.ts';
 
 /** How long one database may delay the rest of the backup. */
 const FLUSH_MS_MAX = 60_000;
@@ -12,7 +12,7 @@ const FLUSH_MS_MAX = 60_000;
  * lack the last minute's commits. A failing database does not stop the backup; `rds restore` reports where its archive ends.
  */
 export async function flushDatabaseLogs(services: { nuwa: NuwaClient; kuafu: KuafuClient; log: Logger }): Promise<void> {
-  const flushes = (await new Records(services.nuwa).list()).map(async (database) => {
+  const flushes = (await new DatabaseRecords(services.nuwa).list()).map(async (database) => {
     try {
       const primary = await new Keepers(services).primary(database);
       await primary?.keeper.flushLog({ database: database.name }, { timeoutMs: FLUSH_MS_MAX });

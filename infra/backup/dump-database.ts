@@ -39,12 +39,12 @@ export async function dumpDatabase(
       // Must be the first statement. The id comes from Postgres, and this statement accepts no parameters.
       if (options.snapshot !== undefined) await sql.unsafe(`set transaction snapshot ${quoted(options.snapshot)}`);
       await prepareTransaction(sql);
-      const [begun] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;
+      const [server] = await sql<{ at: Date; version: string }[]>`select now() as at, current_setting('server_version') as version`;
       const migrated = await migratedTo(sql);
       if (migrated === undefined) throw new ClusterError('BadConfig', 'the database has no tables of Feitian');
       const shapes = await tableShapes(sql, readMigrations().schemas);
       // Prevents changes to the table definitions during the dump.
-      await sql.unsafe(`lock table ${shapes.map(nameOf).join(', ')} in access share mode`);
+      await sql.unsafe(`lock table ${shapes.map(qualifiedName).join(', ')} in access share mode`);
       const tables: TableDump[] = [];
       for (const shape of shapes) {
         const counter = new RowCounter();
@@ -60,8 +60,8 @@ export async function dumpDatabase(
         counted(chunksToSave(sql), () => count++),
       );
       return {
-        takenAt: begun!.at.toISOString(),
-        serverVersion: begun!.version,
+        takenAt: server!.at.toISOString(),
+        serverVersion: server!.version,
         migratedTo: migrated,
         tables,
         sequences: await readSequences(sql, readMigrations().schemas),
@@ -94,11 +94,11 @@ export async function countTable(sql: Sql, shape: TableShape): Promise<TableCoun
 }
 
 async function* readTable(sql: Sql, shape: TableShape, counter: RowCounter): AsyncIterable<Uint8Array> {
-  const messages = await sql.unsafe(`copy ${nameOf(shape)} (${columnList(shape)}) to stdout`).readable();
+  const messages = await sql.unsafe(`copy ${qualifiedName(shape)} (${columnList(shape)}) to stdout`).readable();
   yield* countRows(messages, counter);
 }
 
-export const nameOf = ({ schema, name }: { schema: string; name: string }): string => `${quotedName(schema)}.${quotedName(name)}`;
+export const qualifiedName = ({ schema, name }: { schema: string; name: string }): string => `${quotedName(schema)}.${quotedName(name)}`;
 export const columnList = ({ columns }: Pick<TableShape, 'columns'>): string => columns.map(({ name }) => quotedName(name)).join(', ');
 
 /** All tables of these schemas, with their writable columns. */
@@ -120,7 +120,7 @@ async function readSequences(sql: Sql, schemas: readonly string[]): Promise<Data
     select n.nspname as schema, c.relname as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
     where c.relkind = 'S' and n.nspname in ${sql(schemas as string[])} order by 1, 2`;
   const read = async ({ schema, name }: { schema: string; name: string }) => {
-    const [now] = await sql.unsafe(`select last_value::text as value, is_called as called from ${nameOf({ schema, name })}`);
+    const [now] = await sql.unsafe(`select last_value::text as value, is_called as called from ${qualifiedName({ schema, name })}`);
     return { schema, name, value: now!.value as string, called: now!.called as boolean };
   };
   const sequences: DatabaseDump['sequences'] = [];

@@ -16,7 +16,7 @@ import { quotedName } from '../../services/base/sql-quote.ts';
 import { quantity } from '../../services/base/units.ts';
 import { MIGRATION_LOCK } from '../database.ts';
 import { ClusterError } from '../errors.ts';
-import { columnList, countTable, type DumpProgress, nameOf } from './dump-database.ts';
+import { columnList, countTable, type DumpProgress, qualifiedName } from './dump-database.ts';
 import { applyMigrations, type Migrations, prepareMigrations, readMigrations, type Sql } from './migrations.ts';
 import { countRows, RowCounter } from './table-text.ts';
 
@@ -39,19 +39,19 @@ export async function loadDatabase(
       const { until, after } = migrations.split(dump.migratedTo);
       await prepareMigrations(sql);
       await applyMigrations(sql, until);
-      await withoutChecks(sql, migrations.schemas, async () => {
+      await withoutForeignKeysAndTriggers(sql, migrations.schemas, async () => {
         for (const table of dump.tables) {
           await createIfUnknown(sql, table);
           // Migrations may have inserted rows, such as the root directory. The dump has them too.
-          await sql.unsafe(`truncate ${nameOf(table)}`);
-          await loadTable(sql, store, table, nameOf(table));
+          await sql.unsafe(`truncate ${qualifiedName(table)}`);
+          await loadTable(sql, store, table, qualifiedName(table));
           if (options.checkTables) await checkTable(sql, table);
           options.onTable?.({ table: `${table.schema}.${table.name}`, rows: table.rows });
         }
       });
       for (const { schema, name, value, called } of dump.sequences) {
-        await sql.unsafe(`create sequence if not exists ${nameOf({ schema, name })}`);
-        await sql`select setval(${nameOf({ schema, name })}::regclass, ${value}::bigint, ${called})`;
+        await sql.unsafe(`create sequence if not exists ${qualifiedName({ schema, name })}`);
+        await sql`select setval(${qualifiedName({ schema, name })}::regclass, ${value}::bigint, ${called})`;
       }
       await applyMigrations(sql, after);
       await sql`analyze`;
@@ -65,7 +65,7 @@ export async function loadDatabase(
 async function checkTable(sql: Sql, table: TableDump): Promise<void> {
   const { rows, fingerprint } = await countTable(sql, table);
   if (rows === table.rows && fingerprint === table.fingerprint) return;
-  throw new BackupError('Damaged', `${nameOf(table)} has ${quantity(rows, 'row')} after loading, but the manifest says ${table.rows}`);
+  throw new BackupError('Damaged', `${qualifiedName(table)} has ${quantity(rows, 'row')} after loading, but the manifest says ${table.rows}`);
 }
 
 /** Loads the rows of a dump into a table with the same columns. Errors: Damaged, after which the transaction must be rolled back. */
@@ -102,21 +102,21 @@ async function assertEmpty(sql: Sql, schemas: readonly string[]): Promise<void> 
 /** A table that a user added to our schemas is restored with its columns and rows, but without indexes. */
 async function createIfUnknown(sql: Sql, table: TableDump): Promise<void> {
   const columns = table.columns.map(({ name, type }) => `${quotedName(name)} ${type}`);
-  await sql.unsafe(`create table if not exists ${nameOf(table)} (${columns.join(', ')})`);
+  await sql.unsafe(`create table if not exists ${qualifiedName(table)} (${columns.join(', ')})`);
 }
 
-interface Check {
+interface ForeignKey {
   table: string;
   name: string;
   definition: string;
 }
 
-async function withoutChecks(sql: Sql, schemas: readonly string[], work: () => Promise<void>): Promise<void> {
-  const keys = await sql<Check[]>`
+async function withoutForeignKeysAndTriggers(sql: Sql, schemas: readonly string[], work: () => Promise<void>): Promise<void> {
+  const keys = await sql<ForeignKey[]>`
     select c.conrelid::regclass::text as table, c.conname as name, pg_get_constraintdef(c.oid) as definition
     from pg_constraint c join pg_namespace n on n.oid = c.connamespace
     where c.contype = 'f' and c.conparentid = 0 and n.nspname in ${sql(schemas as string[])} order by 1, 2`;
-  const triggers = await sql<Pick<Check, 'table' | 'name'>[]>`
+  const triggers = await sql<Pick<ForeignKey, 'table' | 'name'>[]>`
     select t.tgrelid::regclass::text as table, t.tgname as name
     from pg_trigger t join pg_class c on c.oid = t.tgrelid join pg_namespace n on n.oid = c.relnamespace
     where not t.tgisinternal and t.tgenabled = 'O' and n.nspname in ${sql(schemas as string[])} order by 1, 2`;

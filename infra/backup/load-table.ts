@@ -5,7 +5,7 @@ import type { BackupStore } from '../../services/backup/contract.ts';
 import type { TableDump } from '../../services/backup/core/manifest.ts';
 import { quotedName } from '../../services/base/sql-quote.ts';
 import { ClusterError } from '../errors.ts';
-import { nameOf } from './dump-database.ts';
+import { qualifiedName } from './dump-database.ts';
 import { loadTable } from './load-database.ts';
 
 /** A separate schema, which migrations and backups ignore. */
@@ -13,7 +13,7 @@ export const RESTORED_SCHEMA = 'restored';
 
 /** Creates `restored.<schema>_<table>`, or `restored.<name>`, with the dumped columns, and returns that name. Errors: BadConfig, if it exists. */
 export async function loadTableBeside(url: string, store: BackupStore, table: TableDump, name?: string): Promise<string> {
-  const target = nameOf({ schema: RESTORED_SCHEMA, name: name ?? `${table.schema}_${table.name}` });
+  const target = qualifiedName({ schema: RESTORED_SCHEMA, name: name ?? `${table.schema}_${table.name}` });
   const client = connectForBackup(url);
   try {
     await client.begin(async (sql) => {

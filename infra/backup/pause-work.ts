@@ -13,7 +13,7 @@ import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
 import { ClusterError } from '../errors.ts';
 import { ignoreNotFound, PAUSE_REASON, type PausedWork, pausedWork, type Run, TERMINATION_REASON } from '../temporal/paused-work.ts';
-import { OPEN } from '../temporal/running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY } from '../temporal/running-workflows.ts';
 import { pauseWorkflows } from './pause-workflows.ts';
 
 /** Workflow types that keep running: they change no user data and have no external effects. A paused repair would also block the next one. */
@@ -29,7 +29,7 @@ const TERMINATED: readonly string[] = [
 
 /** Type of the marker workflow of `untilListsAreCurrent`. No worker implements it. */
 const MARKER = 'restoreMarker';
-const LISTED_MS_MAX = 120_000;
+const VISIBILITY_TIMEOUT_MS = 120_000;
 /** gRPC status code. */
 const NOT_FOUND = 5;
 
@@ -43,8 +43,8 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
   const unpausable: string[] = [];
   const seen = new Set<string>();
   // The server may have been starting a child workflow or a scheduled run, so repeat until nothing new appears.
-  for (let known = -1; known < seen.size; ) {
-    known = seen.size;
+  for (let previousCount = -1; previousCount < seen.size; ) {
+    previousCount = seen.size;
     await untilListsAreCurrent(client);
     for (const { scheduleId } of await toArray(client.schedule.list())) {
       if (seen.has(scheduleId)) continue;
@@ -52,11 +52,11 @@ export async function pauseWork(client: Client, startedAtMs: number): Promise<Pa
       await pauseSchedule(client, scheduleId);
     }
     const running: WorkflowExecutionDescription[] = [];
-    for (const workflow of await toArray(client.workflow.list({ query: OPEN }))) {
+    for (const workflow of await toArray(client.workflow.list({ query: OPEN_WORKFLOWS_QUERY }))) {
       if (seen.has(workflow.runId) || workflow.type === MARKER) continue;
       seen.add(workflow.runId);
-      const kept = await triageWorkflow(client, workflow, startedAtMs);
-      if (kept) running.push(kept);
+      const toPause = await triageWorkflow(client, workflow, startedAtMs);
+      if (toPause) running.push(toPause);
     }
     for (const { workflowId, runId } of await pauseWorkflows(client, running)) {
       await client.workflow.getHandle(workflowId, runId).terminate(TERMINATION_REASON).catch(ignoreNotFound);
@@ -95,14 +95,14 @@ async function triageWorkflow(
 ): Promise<WorkflowExecutionDescription | undefined> {
   if (CONTINUED.includes(type)) return undefined;
   const handle = client.workflow.getHandle(workflowId, runId);
-  const now = await handle.describe().catch(ignoreNotFound);
-  if (now?.status.name !== 'RUNNING') return undefined;
+  const description = await handle.describe().catch(ignoreNotFound);
+  if (description?.status.name !== 'RUNNING') return undefined;
   // The backup workflow that saved this state keeps running: it finds that its backup is complete, and releases what it holds.
-  if (type === BACKUP_WORKFLOW && now.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
+  if (type === BACKUP_WORKFLOW && description.raw.pendingActivities?.some(({ activityType }) => activityType?.name === 'saveParts'))
     return undefined;
-  if (now.startTime.getTime() >= startedAtMs && now.searchAttributes.TemporalScheduledById) await remove(client, now);
+  if (description.startTime.getTime() >= startedAtMs && description.searchAttributes.TemporalScheduledById) await remove(client, description);
   else if (TERMINATED.includes(type)) await handle.terminate(TERMINATION_REASON).catch(ignoreNotFound);
-  else return now;
+  else return description;
   return undefined;
 }
 
@@ -110,7 +110,7 @@ async function triageWorkflow(
 async function untilListsAreCurrent(client: Client): Promise<void> {
   const workflowId = `restore-${randomUUID()}`;
   const { firstExecutionRunId: runId } = await client.workflow.start(MARKER, { workflowId, taskQueue: workflowId });
-  const untilMs = performance.now() + LISTED_MS_MAX;
+  const untilMs = performance.now() + VISIBILITY_TIMEOUT_MS;
   do {
     if (performance.now() > untilMs) throw new ClusterError('StartFailed', 'Temporal does not list its workflows; run the restore again');
     await delay(100);

@@ -18,15 +18,15 @@ import type { BackupStore } from '../../services/backup/contract.ts';
 import { isLeftOut, type Manifest } from '../../services/backup/core/manifest.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { quantity } from '../../services/base/units.ts';
-import { acceptParts } from '../cluster/check-parts.ts';
+import { acceptPartsAtNextStart } from '../cluster/check-parts.ts';
 import { keepOutOfGit } from '../cluster/ignore-file.ts';
-import { classifyEntries, layoutOf } from '../cluster/layout.ts';
-import { contentsOf, isMountPoint } from '../cluster/mount-point.ts';
-import { removeLinkedData } from '../cluster/postgres-data-directory.ts';
+import { classifyEntries, clusterLayoutOf } from '../cluster/layout.ts';
+import { listDirectory, isMountPoint } from '../cluster/mount-point.ts';
+import { removeLinkedPostgresData } from '../cluster/postgres-data-directory.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
-import { stableNamespace } from '../cluster/temporal.ts';
-import { isWrittenByHand } from '../cluster/written-by-hand.ts';
+import { pinNamespace } from '../cluster/temporal.ts';
+import { hasHandWrittenClusterFile } from '../cluster/written-by-hand.ts';
 import { migrateDatabase } from '../database.ts';
 import { ClusterError } from '../errors.ts';
 import { describeRestored, planPointInTimeRestore, restoreToPointInTime } from './archive/restore.ts';
@@ -35,10 +35,10 @@ import { assertNoTables, loadDatabase } from './load-database.ts';
 import { type PauseOutcome, pauseWork } from './pause-work.ts';
 import { restoreFiles } from './restore-files.ts';
 import { restoreNuwa } from './restore-nuwa.ts';
-import { RESTORING, writeRestored } from './restored-file.ts';
-import { withDatabase } from './scratch-postgres.ts';
+import { RESTORING_DIR, writeRestoreRecord } from './restored-file.ts';
+import { withRestoreDatabase } from './scratch-postgres.ts';
 import { withScratchTemporal } from './scratch-temporal.ts';
-import { writeStored } from './write-stored.ts';
+import { copyFromStore } from './write-stored.ts';
 
 export interface RestoreOptions {
   /** Location of the backup store. */
@@ -77,7 +77,7 @@ export interface RestoreContext
  * In this order. Files come after the database, because it determines which node gets which chunks. Each step first removes what an interrupted
  * run of it left, and returns a description of what it did.
  */
-const STEPS: Record<string, (restoring: RestoreContext) => Promise<string>> = {
+const STEPS: Record<string, (context: RestoreContext) => Promise<string>> = {
   configuration: restoreConfiguration,
   nuwa: restoreNuwa,
   temporal: restoreTemporal,
@@ -86,7 +86,7 @@ const STEPS: Record<string, (restoring: RestoreContext) => Promise<string>> = {
 };
 
 /** File in the scratch directory that lists what the `temporal` step paused, for the run that finishes the restore. */
-const PAUSED = 'paused.json';
+const PAUSED_FILE = 'paused.json';
 
 const stateSchema = z.object({ set: z.string(), done: z.array(z.string()) });
 
@@ -94,13 +94,13 @@ const stateSchema = z.object({ set: z.string(), done: z.array(z.string()) });
 export async function restoreCluster(options: RestoreOptions): Promise<{ manifest: Manifest; paused: PauseOutcome | undefined }> {
   const { from, set, dir, onStep, moment, databaseUrl } = options;
   const store = openStore(from);
-  const manifest = await chooseSet(store, set, moment);
+  const manifest = await chooseBackup(store, set, moment);
   if (moment !== undefined) {
     if (databaseUrl !== undefined)
       throw new ClusterError('BadConfig', "a point-in-time restore works only with the cluster's own database");
     await planPointInTimeRestore({ store, cluster: manifest.cluster, moment });
   }
-  const scratch = join(dir, RESTORING);
+  const scratch = join(dir, RESTORING_DIR);
   const stateFile = join(scratch, 'state.json');
   const what = moment === undefined ? manifest.set : `${manifest.set}, database of ${moment}`;
   const state = { set: what, done: await doneSteps(dir, stateFile, what) };
@@ -115,16 +115,16 @@ export async function restoreCluster(options: RestoreOptions): Promise<{ manifes
     onStep?.({ name, ms: Math.round(performance.now() - startedMs), detail });
   }
   // The next start accepts all restored data as it is, and gives it a new storage id, because the copy may run next to the original.
-  acceptParts(layoutOf(dir));
-  const paused: PauseOutcome | undefined = await readFile(join(scratch, PAUSED), 'utf8').then(JSON.parse, () => undefined);
+  acceptPartsAtNextStart(clusterLayoutOf(dir));
+  const paused: PauseOutcome | undefined = await readFile(join(scratch, PAUSED_FILE), 'utf8').then(JSON.parse, () => undefined);
   const usesWorkflowPause = paused !== undefined && paused.workflows.length > 0;
-  writeRestored(dir, { set: manifest.set, from, at: new Date().toISOString(), expiryPaused: true, usesWorkflowPause });
+  writeRestoreRecord(dir, { set: manifest.set, from, at: new Date().toISOString(), expiryPaused: true, usesWorkflowPause });
   await rm(scratch, { recursive: true, force: true });
   return { manifest, paused };
 }
 
 /** Finds the named backup, or else the newest. Ignores backups whose database dump is newer than `before`. Errors: BadStore. */
-export async function chooseSet(store: BackupStore, set: string | undefined, before: number | 'latest' = 'latest'): Promise<Manifest> {
+export async function chooseBackup(store: BackupStore, set: string | undefined, before: number | 'latest' = 'latest'): Promise<Manifest> {
   await assertStore(store);
   const all = (await findSets(store)).flatMap(({ manifest }) => manifest ?? []);
   const finished = all.filter(({ parts }) => before === 'latest' || Date.parse(parts.postgres.takenAt) <= before);
@@ -141,13 +141,13 @@ export async function chooseSet(store: BackupStore, set: string | undefined, bef
 
 /** The finished steps of an interrupted restore of the same backup. Errors: BadConfig, if the directory has anything else in it. */
 async function doneSteps(dir: string, stateFile: string, set: string): Promise<string[]> {
-  const all = await contentsOf(dir).catch((error: Error) => {
+  const all = await listDirectory(dir).catch((error: Error) => {
     throw new ClusterError('BadConfig', `${dir} cannot be used: ${error.message}`, { cause: error });
   });
   const names: string[] = [];
   for (const name of all) if (!(await isEmptyDisk(join(dir, name)))) names.push(name);
   if (names.length === 0) return [];
-  if (!names.includes(RESTORING)) {
+  if (!names.includes(RESTORING_DIR)) {
     const what = classifyEntries(names).begun ? 'has a cluster' : `is not empty (${names[0]})`;
     throw new ClusterError('BadConfig', `${dir} ${what}: restore the backup into an empty directory`);
   }
@@ -155,22 +155,22 @@ async function doneSteps(dir: string, stateFile: string, set: string): Promise<s
   const state = text === undefined ? undefined : stateSchema.parse(JSON.parse(text));
   if (state?.set === set) return state.done;
   // The interrupted restore was of another backup, or had hardly started, so start again.
-  await removeLinkedData(join(dir, 'postgres'));
+  await removeLinkedPostgresData(join(dir, 'postgres'));
   for (const name of names) await removeTree(join(dir, name));
   return [];
 }
 
 /** An operator may have mounted empty disks for parts of the new cluster. */
-const isEmptyDisk = async (path: string): Promise<boolean> => (await isMountPoint(path)) && (await contentsOf(path)).length === 0;
+const isEmptyDisk = async (path: string): Promise<boolean> => (await isMountPoint(path)) && (await listDirectory(path)).length === 0;
 
 async function restoreConfiguration({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
   const { configuration } = manifest.parts;
   await keepOutOfGit(dir);
-  for (const path of [layoutOf(dir).logs, layoutOf(dir).keys]) await mkdir(path, { recursive: true, mode: 0o700 });
+  for (const path of [clusterLayoutOf(dir).logs, clusterLayoutOf(dir).keys]) await mkdir(path, { recursive: true, mode: 0o700 });
   if (isLeftOut(configuration)) return `new keys will be made: ${configuration.leftOut}`;
   const { extract } = await import('tar');
   const archive = join(scratch, 'configuration.tar.gz');
-  await writeStored(store, configuration.file, archive);
+  await copyFromStore(store, configuration.file, archive);
   for (const path of configuration.paths) await removeTree(join(dir, path));
   await extract({ file: archive, cwd: dir, strict: true });
   return configuration.paths.join(', ');
@@ -186,17 +186,17 @@ async function restoreTemporal({ store, manifest, dir, scratch }: RestoreContext
   const work = await mkdtemp(join(home, 'restoring-'));
   for (const file of temporal.files) {
     const name = file.name.slice(file.name.lastIndexOf('/') + 1).replace(/\.gz$/, '');
-    await writeStored(store, file, join(work, name), gunzipped);
+    await copyFromStore(store, file, join(work, name), gunzipped);
   }
   // This host's clock can be behind the original's.
   const startedAtMs = Math.max(Date.now(), Date.parse(manifest.endedAt));
-  const paused = await withScratchTemporal(work, layoutOf(dir).logOf('temporal'), (client) => {
-    stableNamespace(join(home, 'namespace'), client.options.namespace);
+  const paused = await withScratchTemporal(work, clusterLayoutOf(dir).logOf('temporal'), (client) => {
+    pinNamespace(join(home, 'namespace'), client.options.namespace);
     return pauseWork(client, startedAtMs);
   });
   for (const name of TEMPORAL_FILES) if (existsSync(join(work, name))) await rename(join(work, name), join(home, name));
   await rm(work, { recursive: true });
-  writePrivateFile(join(scratch, PAUSED), JSON.stringify(paused));
+  writePrivateFile(join(scratch, PAUSED_FILE), JSON.stringify(paused));
   return `${quantity(paused.schedules.length, 'schedule')} and ${quantity(paused.workflows.length, 'workflow')} paused`;
 }
 
@@ -204,16 +204,16 @@ async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables 
   const { postgres } = manifest.parts;
   if (databaseUrl === undefined) {
     const path = join(dir, 'postgres');
-    await removeLinkedData(path);
+    await removeLinkedPostgresData(path);
     await removeTree(path);
   }
   if (moment !== undefined) {
     const restored = await restoreToPointInTime({ clusterDir: dir, store, cluster: manifest.cluster, moment });
     // The target time can predate an upgrade, and the next step needs the current schema.
-    await withDatabase({ dir, databaseUrl }, migrateDatabase);
+    await withRestoreDatabase({ dir, databaseUrl }, migrateDatabase);
     return describeRestored(restored);
   }
-  await withDatabase({ dir, databaseUrl }, (url) => loadDatabase(url, store, postgres, { checkTables }));
+  await withRestoreDatabase({ dir, databaseUrl }, (url) => loadDatabase(url, store, postgres, { checkTables }));
   const rows = postgres.tables.reduce((sum, { rows }) => sum + rows, 0);
   return `${quantity(postgres.tables.length, 'table')}, ${quantity(rows, 'row')}${databaseUrl === undefined ? '' : ', into the database of FEITIAN_DATABASE_URL'}`;
 }
@@ -223,8 +223,8 @@ async function restoreDatabase({ store, manifest, dir, databaseUrl, checkTables 
  * Errors: BadConfig, if the cluster still has a database.
  */
 export async function restoreLostDatabase({ from, set, dir }: Pick<RestoreOptions, 'from' | 'set' | 'dir'>): Promise<Manifest> {
-  const layout = layoutOf(dir);
-  if (isWrittenByHand(dir))
+  const layout = clusterLayoutOf(dir);
+  if (hasHandWrittenClusterFile(dir))
     throw new ClusterError(
       'BadConfig',
       `${layout.clusterFile} describes a cluster that was not started with "feitian up", so its database is elsewhere`,
@@ -233,11 +233,11 @@ export async function restoreLostDatabase({ from, set, dir }: Pick<RestoreOption
   if (await lockHolder(layout.lockFile))
     throw new ClusterError('BadConfig', `the cluster in ${dir} is running; stop it first with: feitian down`);
   const path = join(dir, 'postgres');
-  const unfinished = join(dir, RESTORING);
-  const isLost = (await contentsOf(path).catch(() => [])).length === 0 || existsSync(unfinished);
+  const unfinished = join(dir, RESTORING_DIR);
+  const isLost = (await listDirectory(path).catch(() => [])).length === 0 || existsSync(unfinished);
   if (!isLost) throw new ClusterError('BadConfig', `${path} has a database; if it is damaged, move it away first`);
   const store = openStore(from);
-  const manifest = await chooseSet(store, set);
+  const manifest = await chooseBackup(store, set);
   await mkdir(unfinished, { recursive: true, mode: 0o700 });
   await restoreDatabase({ store, manifest, dir, databaseUrl: undefined, scratch: unfinished });
   await rm(unfinished, { recursive: true, force: true });

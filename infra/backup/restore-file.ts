@@ -61,13 +61,13 @@ async function findInode(store: BackupStore, table: TableDump, path: string): Pr
   const found: Inode[] = [];
   for await (const inode of readRows(store, table, COLUMNS))
     if (names.includes(inode.name!) && inode.deleted_at === null && inode.target === null) found.push(inode);
-  let at: Inode | undefined;
+  let current: Inode | undefined;
   for (const name of names) {
-    const parent = at?.id ?? 'root';
-    at = found.find((inode) => inode.parent === parent && inode.name === name);
-    if (!at) return undefined;
+    const parent = current?.id ?? 'root';
+    current = found.find((inode) => inode.parent === parent && inode.name === name);
+    if (!current) return undefined;
   }
-  return at;
+  return current;
 }
 
 /** A row of a dumped table, with each value as text. */

@@ -8,50 +8,50 @@ import { BackupError, readLines } from '../../services/backup/client.ts';
 import { isLeftOut } from '../../services/backup/core/manifest.ts';
 import { openDatabase, type Queryable, rows } from '../../services/base/database.ts';
 import { quantity } from '../../services/base/units.ts';
-import { putChunks } from '../../services/pangu/chunk/restore/put-chunks.ts';
+import { restoreChunks } from '../../services/pangu/chunk/restore/restore-chunks.ts';
 import type { StoredChunk } from '../../services/pangu/client.ts';
-import { chunksToPut } from '../../services/pangu/master/restore/chunks-to-put.ts';
-import { settleRestored } from '../../services/pangu/master/restore/settle-restored.ts';
-import { type Layout, layoutOf } from '../cluster/layout.ts';
+import { locateChunksToRestore } from '../../services/pangu/master/restore/chunks-to-restore.ts';
+import { adaptRestoredPanguTables } from '../../services/pangu/master/restore/adapt-restored-tables.ts';
+import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterNodes, readNodes, writeNodes } from '../cluster/nodes-file.ts';
 import { formatBytes } from '../terminal/units.ts';
-import { useClonedDisks } from './guest-disks.ts';
+import { replaceDisksWithClones } from './guest-disks.ts';
 import type { RestoreContext } from './restore-cluster.ts';
-import { withDatabase } from './scratch-postgres.ts';
+import { withRestoreDatabase } from './scratch-postgres.ts';
 
 const PROGRESS_INTERVAL_MS = 5_000;
 
 /** Errors: Damaged, after all intact chunks were written. */
 export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDamaged, onChunks }: RestoreContext): Promise<string> {
-  const layout = layoutOf(dir);
+  const layout = clusterLayoutOf(dir);
   const { files } = manifest.parts;
-  async function* stored(): AsyncIterable<StoredChunk> {
+  async function* storedChunks(): AsyncIterable<StoredChunk> {
     if (!isLeftOut(files)) for (const index of files.indexes) yield* readLines<StoredChunk>(store, index);
   }
-  return await withDatabase({ dir, databaseUrl }, async (url) => {
+  return await withRestoreDatabase({ dir, databaseUrl }, async (url) => {
     const { db, close } = openDatabase(url, { connectionsMax: 2 });
     try {
-      await settleRestored(db, stored());
-      await dropOriginalsAlerts(db);
+      await adaptRestoredPanguTables(db, storedChunks());
+      await dropOldClusterAlerts(db);
       if (isLeftOut(files)) return `not in the backup: ${files.leftOut}`;
-      const torn = await useClonedDisks(db, manifest.set);
+      const guestsWithoutClone = await replaceDisksWithClones(db, manifest.set);
       const tornWarning =
-        torn.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${torn.join(', ')}` : '';
+        guestsWithoutClone.length > 0 ? `; the disks of these guests may be damaged if they ran during the backup: ${guestsWithoutClone.join(', ')}` : '';
       const nodes = (await nodesOf(layout, db)).map(({ id }) => ({ node: id, dataDir: layout.dataOf('pangu-chunk', id) }));
       let chunks = 0;
       const damaged: string[] = [];
       let nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
-      for await (const put of putChunks({ cluster: manifest.cluster, nodes, store, chunks: chunksToPut(db, stored()) })) {
+      for await (const put of restoreChunks({ cluster: manifest.cluster, nodes, store, chunks: locateChunksToRestore(db, storedChunks()) })) {
         if (put.outcome === 'failed') damaged.push(`${put.chunk} (${put.reason})`);
         else chunks++;
         if (performance.now() < nextProgressMs) continue;
         nextProgressMs = performance.now() + PROGRESS_INTERVAL_MS;
         onChunks?.(chunks, files.chunks);
       }
-      const lost = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
+      const damageNote = `${quantity(damaged.length, 'chunk of the backup is', 'chunks of the backup are')} damaged, such as ${damaged[0]}`;
       if (damaged.length > 0 && !skipDamaged)
-        throw new BackupError('Damaged', `${lost}. An older backup may have them; feitian restore --skip-damaged continues without them`);
-      return `${damaged.length > 0 ? `${lost}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${tornWarning}`;
+        throw new BackupError('Damaged', `${damageNote}. An older backup may have them; feitian restore --skip-damaged continues without them`);
+      return `${damaged.length > 0 ? `${damageNote}; ` : ''}${quantity(chunks, 'chunk')}, ${formatBytes(files.bytes)}, to ${quantity(nodes.length, 'node')}${tornWarning}`;
     } finally {
       await close();
     }
@@ -62,7 +62,7 @@ export async function restoreFiles({ store, manifest, dir, databaseUrl, skipDama
  * Drops the notifications (`messages`) queued by the backed-up cluster, which sends them itself, and resolves its alerts (`anomalies`), which must
  * not start automatic repairs in the restored one.
  */
-async function dropOriginalsAlerts(db: Queryable): Promise<void> {
+async function dropOldClusterAlerts(db: Queryable): Promise<void> {
   await db.execute(sql`delete from shennong.messages`);
   await db.execute(sql`update shennong.anomalies set state = 'resolved', ends_at = now(), updated_at = now() where state = 'firing'`);
 }
@@ -71,7 +71,7 @@ async function dropOriginalsAlerts(db: Queryable): Promise<void> {
  * The nodes of the saved configuration. If the backup has no configuration, as for multi-host clusters, the nodes that have chunks become the nodes
  * of the local cluster.
  */
-async function nodesOf({ nodesFile }: Layout, db: Queryable): Promise<ClusterNodes> {
+async function nodesOf({ nodesFile }: ClusterLayout, db: Queryable): Promise<ClusterNodes> {
   const known = await readNodes(nodesFile);
   if (known) return known;
   const named = await rows<{ id: string }>(db, sql`select distinct node as id from pangu.replicas order by 1`);

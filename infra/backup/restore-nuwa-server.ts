@@ -2,28 +2,28 @@
 import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { messageOf } from '../../services/base/errors.ts';
 import { type Logger, silentLogger } from '../../services/base/log.ts';
-import type { GroupConfig, GroupMember, SnapshotMark } from '../../services/nuwa/core/raft/types.ts';
+import type { GroupConfig, GroupMember, SnapshotMetadata } from '../../services/nuwa/core/raft/types.ts';
 import { LogDamage } from '../../services/nuwa/log/damage.ts';
-import { RESTORING } from '../../services/nuwa/log/files.ts';
+import { RESTORE_MARKER_FILE } from '../../services/nuwa/log/files.ts';
 import type { LoadedSnapshot } from '../../services/nuwa/log/port.ts';
-import type { Restore } from '../../services/nuwa/log/restore.ts';
+import type { RestoreOptions } from '../../services/nuwa/log/restore.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
 /** The functions that write and read a Nuwa server's files. */
 export interface NuwaFiles {
-  restoreFiles(restore: Restore, log: Logger): Promise<LoadedSnapshot>;
+  restoreFiles(restore: RestoreOptions, log: Logger): Promise<LoadedSnapshot>;
   /** Index and term of the last log entry that a snapshot file covers. */
-  snapshotMark(path: string): Promise<Pick<SnapshotMark, 'index' | 'term'>>;
+  snapshotMark(path: string): Promise<Pick<SnapshotMetadata, 'index' | 'term'>>;
 }
 
-export interface Restoring {
+export interface NuwaRestoreRequest {
   file: string;
   /** The server's directory. It must be empty, except for the files of an interrupted restore. */
   dir: string;
   members: readonly Pick<GroupMember, 'id' | 'address'>[];
 }
 
-export interface Restored {
+export interface RestoredNuwaServer {
   index: number;
   term: number;
   revision: number;
@@ -32,16 +32,16 @@ export interface Restored {
 }
 
 /** Errors: the directory is not empty, and is left unchanged; the snapshot is damaged, and the directory is emptied again. */
-export async function restoreServer(files: NuwaFiles, restoring: Restoring, barOf: (bytes: number) => BytesBar): Promise<Restored> {
-  const { file, dir } = restoring;
+export async function restoreNuwaServer(files: NuwaFiles, request: NuwaRestoreRequest, createProgressBar: (bytes: number) => BytesBar): Promise<RestoredNuwaServer> {
+  const { file, dir } = request;
   const existing = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw new Error(`cannot restore into ${dir}: ${error.code === 'ENOTDIR' ? 'it is not a directory' : error.message}`, { cause: error });
   });
-  if (existing && existing.length > 0 && !existing.includes(RESTORING))
+  if (existing && existing.length > 0 && !existing.includes(RESTORE_MARKER_FILE))
     throw new Error(`${dir} is not empty. Nothing was changed. Choose another directory with --data, or move its files away`);
   try {
-    return await restoreFrom(files, restoring, barOf);
+    return await restoreFrom(files, request, createProgressBar);
   } catch (error) {
     await rm(dir, { recursive: true, force: true }).catch(() => {});
     if (existing) await mkdir(dir, { mode: 0o700, recursive: true }).catch(() => {});
@@ -51,11 +51,11 @@ export async function restoreServer(files: NuwaFiles, restoring: Restoring, barO
   }
 }
 
-async function restoreFrom(files: NuwaFiles, { file, dir, members }: Restoring, barOf: (bytes: number) => BytesBar): Promise<Restored> {
+async function restoreFrom(files: NuwaFiles, { file, dir, members }: NuwaRestoreRequest, createProgressBar: (bytes: number) => BytesBar): Promise<RestoredNuwaServer> {
   const { index } = await files.snapshotMark(file);
   const source = await open(file, 'r');
   const { size } = await source.stat();
-  const bar = barOf(size);
+  const bar = createProgressBar(size);
   const read = async (offset: number, bytes: number): Promise<Uint8Array> => {
     const { buffer, bytesRead } = await source.read(Buffer.alloc(bytes), 0, bytes, offset);
     bar.add(bytesRead);
@@ -72,7 +72,7 @@ async function restoreFrom(files: NuwaFiles, { file, dir, members }: Restoring, 
   }
 }
 
-function configOf(members: Restoring['members']): GroupConfig {
+function configOf(members: NuwaRestoreRequest['members']): GroupConfig {
   const voters = members.map(({ id, address }): GroupMember => ({ id, address, role: 'voter' }));
   return { members: voters.sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }

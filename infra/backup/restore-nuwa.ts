@@ -1,33 +1,33 @@
 import { join } from 'node:path';
 import { applyBatch } from '../../services/nuwa/core/tree/apply.ts';
 import type { Command } from '../../services/nuwa/core/tree/command.ts';
-import { restoreFiles } from '../../services/nuwa/log/restore.ts';
-import { loadSnapshot, snapshotMark, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
-import { layoutOf } from '../cluster/layout.ts';
+import { restoreServerFiles } from '../../services/nuwa/log/restore.ts';
+import { loadSnapshot, readSnapshotMetadata, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
+import { clusterLayoutOf } from '../cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, writeNuwaServers } from '../cluster/nuwa-servers.ts';
-import { wantedPort } from '../cluster/ports.ts';
+import { wantedOrFreePort } from '../cluster/ports.ts';
 import { removeTree } from '../cluster/remove-tree.ts';
 import { resolveTls } from '../cluster/tls.ts';
 import type { RestoreContext } from './restore-cluster.ts';
-import { restoreServer } from './restore-nuwa-server.ts';
-import { writeStored } from './write-stored.ts';
+import { restoreNuwaServer } from './restore-nuwa-server.ts';
+import { copyFromStore } from './write-stored.ts';
 
 /** A step of a cluster's restore: makes the files of a new Nuwa group of the old size. New ports keep it from talking to the old group. */
 export async function restoreNuwa({ store, manifest, dir, scratch }: RestoreContext): Promise<string> {
-  const layout = layoutOf(dir);
+  const layout = clusterLayoutOf(dir);
   const known = await readNuwaServers(layout.nuwaFile);
-  const servers = await newNuwaServers(known ? { count: known.length } : {}, wantedPort);
+  const servers = await newNuwaServers(known ? { count: known.length } : {}, wantedOrFreePort);
   const scheme = resolveTls(layout, undefined) ? 'tls' : 'tcp';
   const members = servers.map(({ id, port }) => ({ id, address: `${scheme}://127.0.0.1:${port}` }));
   const [saved, ended] = ['saved.snapshot', 'ended.snapshot'];
-  await writeStored(store, manifest.parts.nuwa.file, join(scratch, saved));
+  await copyFromStore(store, manifest.parts.nuwa.file, join(scratch, saved));
   await endSessions(join(scratch, saved), scratch, ended);
   const file = join(scratch, ended);
   const noBar = { add: () => {}, stop: () => {} };
   let revision = 0;
   for (const { id } of servers) {
     await removeTree(layout.dataOfNuwa(id));
-    ({ revision } = await restoreServer({ restoreFiles, snapshotMark }, { file, dir: layout.dataOfNuwa(id), members }, () => noBar));
+    ({ revision } = await restoreNuwaServer({ restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata }, { file, dir: layout.dataOfNuwa(id), members }, () => noBar));
   }
   writeNuwaServers(layout.nuwaFile, servers);
   return `a new group of ${servers.length}, up to revision ${revision}`;

@@ -8,12 +8,12 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { unlessErrno } from '../../services/base/errno.ts';
+import { ignoreErrno } from '../../services/base/errno.ts';
 import { writePrivateFile } from '../cluster/private-file.ts';
 import { ClusterError } from '../errors.ts';
 
-export const RESTORING = 'restoring';
-const RESTORED = 'restored.json';
+export const RESTORING_DIR = 'restoring';
+const RESTORE_RECORD_FILE = 'restored.json';
 
 const restoredSchema = z.object({
   set: z.string(),
@@ -23,16 +23,16 @@ const restoredSchema = z.object({
   /** Workflows were paused, so Temporal needs that feature to resume them. */
   usesWorkflowPause: z.boolean().optional(),
 });
-type Restored = z.output<typeof restoredSchema>;
+type RestoreRecord = z.output<typeof restoredSchema>;
 
-export function writeRestored(dir: string, restored: Restored): void {
-  writePrivateFile(join(dir, RESTORED), `${JSON.stringify(restored, undefined, 2)}\n`);
+export function writeRestoreRecord(dir: string, restored: RestoreRecord): void {
+  writePrivateFile(join(dir, RESTORE_RECORD_FILE), `${JSON.stringify(restored, undefined, 2)}\n`);
 }
 
 /** Undefined if the cluster was not restored. Only a local cluster has a directory. */
-export async function readRestored(dir: string | undefined): Promise<Restored | undefined> {
+export async function readRestoreRecord(dir: string | undefined): Promise<RestoreRecord | undefined> {
   if (!dir) return undefined;
-  const text = await readFile(join(dir, RESTORED), 'utf8').catch(unlessErrno('ENOENT'));
+  const text = await readFile(join(dir, RESTORE_RECORD_FILE), 'utf8').catch(ignoreErrno('ENOENT'));
   return text === undefined ? undefined : restoredSchema.parse(JSON.parse(text));
 }
 
@@ -41,15 +41,15 @@ export async function readRestored(dir: string | undefined): Promise<Restored | 
  * restored to recover exactly that data.
  */
 export async function isExpiryPaused(dir: string | undefined): Promise<boolean> {
-  return (await readRestored(dir))?.expiryPaused === true;
+  return (await readRestoreRecord(dir))?.expiryPaused === true;
 }
 
 export async function resumeExpiry(dir: string): Promise<void> {
-  writeRestored(dir, { ...(await readRestored(dir))!, expiryPaused: false });
+  writeRestoreRecord(dir, { ...(await readRestoreRecord(dir))!, expiryPaused: false });
 }
 
 /** Errors: BadConfig. */
 export function assertNotRestoring(dir: string): void {
-  if (existsSync(join(dir, RESTORING)))
+  if (existsSync(join(dir, RESTORING_DIR)))
     throw new ClusterError('BadConfig', `a restore into ${dir} was interrupted: run the same "feitian restore" again to continue`);
 }

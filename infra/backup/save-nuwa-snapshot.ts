@@ -4,36 +4,36 @@ import { dirname, resolve } from 'node:path';
 import { hasCode } from '../../services/base/errors.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { nuwaService } from '../../services/nuwa/contract.ts';
-import { syncDir, writePieces } from '../../services/nuwa/log/files.ts';
+import { syncDir, downloadToFile } from '../../services/nuwa/log/files.ts';
 import { checkSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import type { BytesBar } from '../terminal/bars.ts';
 
 /** How long the server may take to make the snapshot. A tree of a million entries takes seconds, or longer on a busy disk. */
-const MAKE_MS_MAX = 10 * 60_000;
-const PIECE_MS_MAX = 60_000;
+const SNAPSHOT_TIMEOUT_MS = 10 * 60_000;
+const READ_TIMEOUT_MS = 60_000;
 /**
  * A snapshot is deleted one minute after the next one was made, which can interrupt a download. If that happens three times, something else is
  * wrong.
  */
 const TRIES = 3;
 
-export interface Backup {
+export interface SavedSnapshot {
   index: number;
   term: number;
   bytes: number;
 }
 
 /** Saves the current state of the server at `address` into `file`. The file appears only when it is complete and checked. */
-export async function saveSnapshot(kuafu: KuafuClient, address: string, file: string, barOf: (bytes: number) => BytesBar): Promise<Backup> {
+export async function saveSnapshot(kuafu: KuafuClient, address: string, file: string, createProgressBar: (bytes: number) => BytesBar): Promise<SavedSnapshot> {
   const server = kuafu.service(nuwaService, address);
   const unfinished = `${file}.part`;
   for (let tries = 1; ; tries++) {
-    const found = await server.snapshot({ fresh: true }, { timeoutMs: MAKE_MS_MAX });
+    const found = await server.snapshot({ fresh: true }, { timeoutMs: SNAPSHOT_TIMEOUT_MS });
     if (found.index === 0) throw new Error('there is nothing to save: this group is still empty');
-    const bar = barOf(found.bytes);
+    const bar = createProgressBar(found.bytes);
     try {
-      await writePieces(unfinished, found.bytes, async (offset, bytes) => {
-        const { attachment } = await server.readSnapshot({ index: found.index, offset, bytes }, { timeoutMs: PIECE_MS_MAX });
+      await downloadToFile(unfinished, found.bytes, async (offset, bytes) => {
+        const { attachment } = await server.readSnapshot({ index: found.index, offset, bytes }, { timeoutMs: READ_TIMEOUT_MS });
         bar.add(attachment.length);
         return attachment;
       });

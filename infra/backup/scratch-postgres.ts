@@ -23,7 +23,7 @@ async function startScratchPostgres(dir: string): Promise<{ url: string; stop():
 }
 
 /** Runs `work` with the given database, or with the cluster's own, which is started for this. */
-export async function withDatabase<T>(
+export async function withRestoreDatabase<T>(
   { dir, databaseUrl }: { dir: string; databaseUrl: string | undefined },
   work: (url: string) => Promise<T>,
 ): Promise<T> {

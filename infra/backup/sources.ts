@@ -14,12 +14,12 @@ import { openDatabase } from '../../services/base/database.ts';
 import { hasCode } from '../../services/base/errors.ts';
 import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
-import { askControl } from '../cluster/control.ts';
-import { type Layout, layoutOf } from '../cluster/layout.ts';
-import { askGroup, snapshotSource, viewOf } from '../connect/nuwa-group.ts';
+import { callLauncher } from '../cluster/control.ts';
+import { type ClusterLayout, clusterLayoutOf } from '../cluster/layout.ts';
+import { askNuwaServers, snapshotSource, groupViewOf } from '../connect/nuwa-group.ts';
 import type { TemporalCopy } from './copy-temporal.ts';
 import { dumpDatabase } from './dump-database.ts';
-import { readRestored } from './restored-file.ts';
+import { readRestoreRecord } from './restored-file.ts';
 import { saveSnapshot } from './save-nuwa-snapshot.ts';
 
 export interface SourceOptions {
@@ -33,7 +33,7 @@ export interface SourceOptions {
 }
 
 export function createBackupSources(options: SourceOptions): BackupSources {
-  const layout = options.dir === undefined ? undefined : layoutOf(options.dir);
+  const layout = options.dir === undefined ? undefined : clusterLayoutOf(options.dir);
   const databaseUrl = (): string => {
     if (options.databaseUrl !== undefined) return options.databaseUrl;
     throw badConfig('the worker has no database to back up: set FEITIAN_DATABASE_URL (--database) for the role worker');
@@ -41,7 +41,7 @@ export function createBackupSources(options: SourceOptions): BackupSources {
   return {
     cluster: options.cluster,
     storage: () => storageId(databaseUrl()),
-    restoredFrom: async () => layout && (await readRestored(layout.dir))?.set,
+    restoredFrom: async () => layout && (await readRestoreRecord(layout.dir))?.set,
     save: {
       databases: (target) => saveDatabases(layout, databaseUrl(), target),
       nuwa: async (target) => ({ nuwa: await saveNuwa(options, target) }),
@@ -60,7 +60,7 @@ async function storageId(url: string): Promise<string> {
 }
 
 /** Saves Postgres first, because the snapshot that was taken while Temporal was suspended is only kept for a short time. */
-async function saveDatabases(layout: Layout | undefined, url: string, target: PartTarget): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
+async function saveDatabases(layout: ClusterLayout | undefined, url: string, target: PartTarget): Promise<Pick<Parts, 'temporal' | 'postgres'>> {
   const copy = await requestTemporalCopy(layout);
   const saved = 'leftOut' in copy ? undefined : copy;
   try {
@@ -71,10 +71,10 @@ async function saveDatabases(layout: Layout | undefined, url: string, target: Pa
   }
 }
 
-async function requestTemporalCopy(layout: Layout | undefined): Promise<TemporalCopy | LeftOut> {
+async function requestTemporalCopy(layout: ClusterLayout | undefined): Promise<TemporalCopy | LeftOut> {
   if (!layout) return leftOutWithoutLocalCluster('Temporal', 'its database');
   try {
-    return (await askControl(layout.controlSocket, { method: 'copyTemporal' })) as TemporalCopy;
+    return (await callLauncher(layout.controlSocket, { method: 'copyTemporal' })) as TemporalCopy;
   } catch (error) {
     if (hasCode(error, 'UnknownProcess'))
       return { leftOut: 'the cluster uses an external Temporal server; back up its database separately' };
@@ -90,7 +90,7 @@ async function saveTemporal({ directory, stoppedMs }: TemporalCopy, { store, pre
 }
 
 async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefixOf }: PartTarget): Promise<Parts['nuwa']> {
-  const { address } = snapshotSource(viewOf(await askGroup(kuafu, nuwa)));
+  const { address } = snapshotSource(groupViewOf(await askNuwaServers(kuafu, nuwa)));
   await mkdir(scratch, { recursive: true, mode: 0o700 });
   const path = join(scratch, 'nuwa.snapshot');
   try {
@@ -104,7 +104,7 @@ async function saveNuwa({ kuafu, nuwa, scratch }: SourceOptions, { store, prefix
 /** Files in a cluster's directory that cannot be recreated. */
 const CONFIGURATION = ['keys', 'machine', 'zhongkui', 'nodes.json', 'nuwa.json'];
 
-async function saveConfiguration(layout: Layout | undefined, { store, prefixOf }: PartTarget): Promise<Parts['configuration']> {
+async function saveConfiguration(layout: ClusterLayout | undefined, { store, prefixOf }: PartTarget): Promise<Parts['configuration']> {
   if (!layout) return leftOutWithoutLocalCluster('keys', 'them');
   const entries = await readdir(layout.dir);
   const paths = CONFIGURATION.filter((name) => entries.includes(name));

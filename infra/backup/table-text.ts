@@ -32,16 +32,16 @@ export class RowCounter {
 }
 
 /** Passes the text of a table through and counts its rows. A buffer can end anywhere in a row. */
-export async function* countRows(pieces: AsyncIterable<Uint8Array>, counter: RowCounter): AsyncIterable<Uint8Array> {
+export async function* countRows(buffers: AsyncIterable<Uint8Array>, counter: RowCounter): AsyncIterable<Uint8Array> {
   let rest: Uint8Array = Buffer.alloc(0);
-  for await (const piece of pieces) {
-    const text = rest.length > 0 ? Buffer.concat([rest, piece]) : piece;
+  for await (const buffer of buffers) {
+    const text = rest.length > 0 ? Buffer.concat([rest, buffer]) : buffer;
     let start = 0;
     for (let end = text.indexOf(LINE_BREAK); end >= 0; end = text.indexOf(LINE_BREAK, start)) {
       counter.add(text.subarray(start, end + 1));
       start = end + 1;
     }
     rest = text.subarray(start);
-    yield piece;
+    yield buffer;
   }
 }

@@ -25,9 +25,9 @@ import { useCommandTls } from '../connect/command-tls.ts';
 import { EXIT_INTERRUPTED } from '../terminal/interrupt.ts';
 import { chunksToSave } from './dump-database.ts';
 import { type RestoreStep, restoreCluster } from './restore-cluster.ts';
-import { writeStored } from './write-stored.ts';
+import { copyFromStore } from './write-stored.ts';
 
-export interface Verified {
+export interface VerificationReport {
   set: string;
   tables: number;
   rows: number;
@@ -48,7 +48,7 @@ export async function verifyBackup(options: {
   from: string;
   set?: string | undefined;
   onStep?: (step: RestoreStep) => void;
-}): Promise<Verified> {
+}): Promise<VerificationReport> {
   const interrupted = new AbortController();
   let starting: Promise<unknown> = Promise.resolve();
   const dir = await createTemporaryDirectory(() => {
@@ -155,7 +155,7 @@ interface RestoredCluster {
 /** Compares Nuwa's tree with the saved snapshot. Skips ephemeral, container and TTL nodes, and values that the running servers have changed. */
 async function compareTree({ from, manifest, dir, nuwa }: RestoredCluster): Promise<{ nodes: number; differences: string[] }> {
   const file = join(dir, 'nuwa', 'compared.snapshot');
-  await writeStored(openStore(from), manifest.parts.nuwa.file, file);
+  await copyFromStore(openStore(from), manifest.parts.nuwa.file, file);
   const { state } = await loadSnapshot(file);
   const differences: string[] = [];
   let nodes = 0;

@@ -6,7 +6,7 @@ import type { StoredFile } from '../../services/backup/core/manifest.ts';
 type Content = AsyncIterable<Uint8Array>;
 
 /** Copies a file from a backup store to `path`, readable only by its owner, and syncs it. Errors: Damaged; the copy is then useless. */
-export async function writeStored(
+export async function copyFromStore(
   store: BackupStore,
   file: StoredFile,
   path: string,

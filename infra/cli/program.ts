@@ -10,7 +10,7 @@ export function createProgram(register: readonly ((program: Command) => void)[])
   const program = new Command('feitian').description('Feitian (飞天): many hosts as one computer').version(VERSION);
   for (const each of register) each(program);
   groupHelp(program);
-  takeOptionsBeforeVerbs(program);
+  addGlobalOptions(program);
   return program.hook('preAction', (_, action) => {
     for (const name of GLOBAL_OPTIONS) inheritOption(name, action);
   });
@@ -26,7 +26,7 @@ function groupHelp(program: Command): void {
   program.commandsGroup('Help:').helpCommand('help [command]', 'show the options and examples of a command');
 }
 
-function takeOptionsBeforeVerbs(group: Command): void {
+function addGlobalOptions(group: Command): void {
   if (group.commands.length === 0) return;
   // Options after a subcommand belong to that subcommand.
   group.enablePositionalOptions();
@@ -34,7 +34,7 @@ function takeOptionsBeforeVerbs(group: Command): void {
   for (const option of options) {
     if (!group.options.some(({ long }) => long === option.long)) group.addOption(option.hideHelp(group.parent !== null));
   }
-  for (const command of group.commands) takeOptionsBeforeVerbs(command);
+  for (const command of group.commands) addGlobalOptions(command);
 }
 
 /** Copies a global option from a parent command to the command that runs. The occurrence nearest to that command wins. */

@@ -6,7 +6,7 @@ import { OTS_SERVICE } from '../../services/ots/contract.ts';
 import { useCommandTls } from '../connect/command-tls.ts';
 import { ossOf } from '../connect/oss.ts';
 import type { ClusterInfo } from './cluster-file.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import { writePrivateFile } from './private-file.ts';
 
 type Operations = ('read' | 'write' | 'run' | 'admin')[];
@@ -17,7 +17,7 @@ type Operations = ('read' | 'write' | 'run' | 'admin')[];
  * file `tableRightsMark` records it), so that a later revocation lasts. @returns the SQL user name
  */
 export async function ensureAccessKeys(
-  { s3KeyFile, sqlKeyFile, sqlPasswordFile, tableRightsMark, adminKey }: Layout,
+  { s3KeyFile, sqlKeyFile, sqlPasswordFile, tableRightsMark, adminKey }: ClusterLayout,
   cluster: Pick<ClusterInfo, 'name' | 'nuwa' | 'tls' | 'postgres'>,
 ): Promise<string> {
   const [{ joinCluster }, { openIdentity }] = await Promise.all([
@@ -34,16 +34,16 @@ export async function ensureAccessKeys(
     const hasTableRightsMark = existsSync(tableRightsMark);
     const ensure = async (file: string, others: Record<string, Operations>, onTables: Operations): Promise<KeyPair> => {
       const capabilities = capabilitiesOf({ ...others, [OTS_SERVICE]: onTables });
-      const present = await readPair(file);
-      if (present && (await oss.checkKey(present)).works) {
-        if (hasTableRightsMark) return present;
+      const existing = await readPair(file);
+      if (existing && (await oss.checkKey(existing)).works) {
+        if (hasTableRightsMark) return existing;
         const { widenAccessKey } = await import('./widen-access-key.ts');
-        await widenAccessKey(cluster.postgres.url, present.accessKeyId, capabilitiesOf(others), capabilities);
-        return present;
+        await widenAccessKey(cluster.postgres.url, existing.accessKeyId, capabilitiesOf(others), capabilities);
+        return existing;
       }
-      const made = await oss.createKey({ name: 'admin', capabilities });
-      writePrivateFile(file, `${JSON.stringify(made, undefined, 2)}\n`);
-      return made;
+      const created = await oss.createKey({ name: 'admin', capabilities });
+      writePrivateFile(file, `${JSON.stringify(created, undefined, 2)}\n`);
+      return created;
     };
     await ensure(s3KeyFile, { [OSS_SERVICE]: ['read', 'write', 'admin'] }, ['read', 'write', 'admin']);
     const sqlRights: Record<string, Operations> = {

@@ -6,8 +6,8 @@
  */
 import { isSameProcess, killProcessGroup } from '../../services/base/process.ts';
 import { endProcesses } from './leftovers.ts';
-import { adoptRun, type ProcessSpec, processName } from './process-run.ts';
-import type { LauncherRecord } from './record.ts';
+import { adoptProcessRun, type ProcessSpec, processName } from './process-run.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 import type { Supervisor } from './supervisor.ts';
 
 type Recorded = LauncherRecord['processes'][number];
@@ -16,7 +16,7 @@ type Ready = NonNullable<LauncherRecord['ready']>;
 const isSetting = (name: string): boolean => /^(FEITIAN|TEMPORAL)_/.test(name);
 
 /** The variables that decide what a launcher starts. Only these go into its record on disk, because others may be secrets of the user. */
-export const settingsOf = (env: Readonly<Record<string, string>>): Record<string, string> =>
+export const clusterVariablesOf = (env: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(env).filter(([name]) => isSetting(name)));
 
 export class Adoption {
@@ -56,7 +56,7 @@ export class Adoption {
     const running = this.#unadopted.get(name);
     const stillRuns = running && (await isSameProcess(running.pid, running.startTime));
     this.#unadopted.delete(name);
-    if (stillRuns) supervisor.adopt(spec, adoptRun(running, running.address), running.readySinceMs);
+    if (stillRuns) supervisor.adopt(spec, adoptProcessRun(running, running.address), running.readySinceMs);
     else await supervisor.start(spec);
   }
 

@@ -11,7 +11,7 @@ import { type Database, inTransaction, openDatabase, rows } from '../../services
 import { hasCode } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
-import { readIdentity, readRecord } from '../../services/pangu/chunk/disks/identity.ts';
+import { readIdentity, readKnownDisks } from '../../services/pangu/chunk/disks/identity.ts';
 import { readStorageMark } from '../../services/pangu/chunk/disks/storage-file.ts';
 import { type StorageMark, storageMarkSchema } from '../../services/pangu/core/storage-mark.ts';
 import {
@@ -25,12 +25,12 @@ import {
 import { NUWA_MARK_PATH } from '../../services/pangu/master/control/mark-storage.ts';
 import { ClusterError } from '../errors.ts';
 import { hasFiles } from './directory-contents.ts';
-import { originalOf } from './home-file.ts';
-import { type FoundDisk, type FoundParts, judgeParts, PARTS, type PartMismatch, type PartName } from './judge-parts.ts';
-import type { Layout } from './layout.ts';
+import { copiedFrom } from './home-file.ts';
+import { type FoundDisk, type FoundParts, findPartMismatches, PARTS, type PartMismatch, type PartName } from './judge-parts.ts';
+import type { ClusterLayout } from './layout.ts';
 import { mismatchMessage } from './mismatch-message.ts';
 import type { ClusterShape } from './options.ts';
-import { finishRestore } from './postgres-data-directory.ts';
+import { finishInterruptedMove } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
 import { removeTree } from './remove-tree.ts';
 
@@ -38,24 +38,24 @@ const SAMPLE_CHUNKS_MAX = 1_000;
 
 /** The parts that a user has accepted despite a mismatch, with `feitian up --accept` or by restoring a backup. `newStorage`: take a new storage id. */
 const acceptedSchema = z.object({ parts: z.array(z.enum(PARTS)), newStorage: z.boolean().default(false) });
-type Accepted = z.infer<typeof acceptedSchema>;
+type AcceptedParts = z.infer<typeof acceptedSchema>;
 
 /** Makes the next `up` accept parts (by default all) that were replaced on purpose. If all are accepted, the storage gets a new id. */
-export function acceptParts({ acceptFile }: Pick<Layout, 'acceptFile'>, parts: readonly PartName[] = PARTS): void {
-  const accepted: Accepted = { parts: [...parts], newStorage: parts.length === PARTS.length };
+export function acceptPartsAtNextStart({ acceptFile }: Pick<ClusterLayout, 'acceptFile'>, parts: readonly PartName[] = PARTS): void {
+  const accepted: AcceptedParts = { parts: [...parts], newStorage: parts.length === PARTS.length };
   writePrivateFile(acceptFile, `${JSON.stringify(accepted)}\n`);
 }
 
-export async function readAccepted({ acceptFile }: Layout, { accept = [] }: ClusterShape): Promise<Accepted> {
+export async function readAcceptedParts({ acceptFile }: ClusterLayout, { accept: recordAcceptedParts = [] }: ClusterShape): Promise<AcceptedParts> {
   const text = await readFile(acceptFile, 'utf8').catch(() => undefined);
   const written = text === undefined ? { parts: [], newStorage: false } : acceptedSchema.parse(JSON.parse(text));
-  return { ...written, parts: [...written.parts, ...accept] };
+  return { ...written, parts: [...written.parts, ...recordAcceptedParts] };
 }
 
 /** The first check. Errors: PartsDiffer, if the disks have chunks but the database or the data of Nuwa is missing. */
-export async function checkNothingLost(layout: Layout, shape: ClusterShape): Promise<void> {
-  await finishRestore(layout.dir);
-  const { parts: accepted } = await readAccepted(layout, shape);
+export async function checkNothingLost(layout: ClusterLayout, shape: ClusterShape): Promise<void> {
+  await finishInterruptedMove(layout.dir);
+  const { parts: accepted } = await readAcceptedParts(layout, shape);
   const disks = await findDisks(layout, shape);
   if (!disks.some(({ mark, sample }) => mark || sample.length > 0)) return;
   const mismatches: PartMismatch[] = [];
@@ -66,7 +66,7 @@ export async function checkNothingLost(layout: Layout, shape: ClusterShape): Pro
   const servers = await entriesOf(join(layout.dir, 'nuwa'));
   const files = await Promise.all(servers.map((server) => entriesOf(layout.dataOfNuwa(server))));
   if (files.flat().length === 0) mismatches.push({ part: 'nuwa', found });
-  refuse(mismatches, accepted, layout);
+  throwUnlessAccepted(mismatches, accepted, layout);
   // A dangling link would prevent a new database from being created.
   if (isPostgresLost) await removeTree(postgres);
 }
@@ -81,8 +81,8 @@ export interface ConnectedParts {
 }
 
 /** The second check. Errors: PartsDiffer, unless the parts match or were accepted. */
-export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa, temporal }: ConnectedParts): Promise<void> {
-  const accepted = await readAccepted(layout, shape);
+export async function checkParts(layout: ClusterLayout, shape: ClusterShape, { db, nuwa, temporal }: ConnectedParts): Promise<void> {
+  const accepted = await readAcceptedParts(layout, shape);
   const disks = await findDisks(layout, shape);
   const found: FoundParts = {
     database: {
@@ -94,9 +94,9 @@ export async function checkParts(layout: Layout, shape: ClusterShape, { db, nuwa
     ...(temporal ? { temporal } : {}),
     disks,
   };
-  refuse(judgeParts(found), accepted.parts, layout);
-  if (originalOf(layout) !== undefined) await accept(db, found, { parts: [...PARTS], newStorage: true });
-  else if (accepted.parts.length > 0) await accept(db, found, accepted);
+  throwUnlessAccepted(findPartMismatches(found), accepted.parts, layout);
+  if (copiedFrom(layout) !== undefined) await recordAcceptedParts(db, found, { parts: [...PARTS], newStorage: true });
+  else if (accepted.parts.length > 0) await recordAcceptedParts(db, found, accepted);
   // Raising the generation makes any existing copy of a part recognisable as stale.
   await raiseGeneration(db);
   await rm(layout.acceptFile, { force: true });
@@ -114,17 +114,17 @@ export async function copyMarkToTemporal(url: string, write: (mark: StorageMark)
   }
 }
 
-function refuse(mismatches: readonly PartMismatch[], accepted: readonly PartName[], layout: Layout): void {
+function throwUnlessAccepted(mismatches: readonly PartMismatch[], accepted: readonly PartName[], layout: ClusterLayout): void {
   const refused = mismatches.filter(({ part }) => !accepted.includes(part));
   if (refused.length > 0) throw new ClusterError('PartsDiffer', mismatchMessage(refused, layout), { details: { parts: refused } });
 }
 
 /** The disks of all nodes. A disk that cannot be read is reported by its chunk server. */
-export async function findDisks(layout: Layout, shape: ClusterShape): Promise<FoundDisk[]> {
+export async function findDisks(layout: ClusterLayout, shape: ClusterShape): Promise<FoundDisk[]> {
   const found = new Map<string, FoundDisk>();
   for (const { id: node } of shape.nodes) {
     const dataDir = layout.dataOf('pangu-chunk', node);
-    const remembered = await readRecord(dataDir).catch(() => []);
+    const remembered = await readKnownDisks(dataDir).catch(() => []);
     const named = shape.disks === undefined ? [] : layout.disksOf(node, shape.disks);
     for (const path of new Set([dataDir, ...remembered.map((disk) => disk.path), ...named])) {
       const identity = await readIdentity(path).catch(() => undefined);
@@ -160,7 +160,7 @@ async function readNuwaMark(nuwa: NuwaClient): Promise<StorageMark | undefined> 
 }
 
 /** Records in the database which parts must get a new storage mark, whatever their current one. The leading Pangu master then writes it. */
-async function accept(db: Database, { database, nuwa, temporal, disks }: FoundParts, { parts, newStorage }: Accepted): Promise<void> {
+async function recordAcceptedParts(db: Database, { database, nuwa, temporal, disks }: FoundParts, { parts, newStorage }: AcceptedParts): Promise<void> {
   const marks = [database.mark, nuwa, temporal?.mark, ...disks.map(({ mark }) => mark)].filter((mark) => mark !== undefined);
   const generation = Math.max(0, ...marks.map((mark) => mark.generation)) + 1;
   await inTransaction(db, async (tx) => {

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { describeProblem, issueProblems } from '../../services/base/problems.ts';
 import { ClusterError } from '../errors.ts';
 import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
-import { layoutOf } from './layout.ts';
+import { clusterLayoutOf } from './layout.ts';
 
 /** `cluster.json`: the addresses of a running cluster. A public format, which other programs read. */
 const knownSchema = z.object({
@@ -62,7 +62,7 @@ export const clusterInfoSchema = knownSchema.loose();
  * Errors: NotRunning.
  */
 export async function readClusterInfo(directory: string): Promise<ClusterInfo> {
-  const { clusterFile, dir } = layoutOf(directory);
+  const { clusterFile, dir } = clusterLayoutOf(directory);
   const text = await readFile(clusterFile, 'utf8').catch((cause) => {
     throw new ClusterError('NotRunning', `no cluster is running in ${dir}; start one with "feitian up"`, { cause });
   });

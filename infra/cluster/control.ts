@@ -7,11 +7,11 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
-import { FeitianError, messageOf, unless } from '../../services/base/errors.ts';
+import { FeitianError, messageOf, ignoreCodes } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
-import { layoutOf } from './layout.ts';
-import { isWrittenByHand } from './written-by-hand.ts';
+import { clusterLayoutOf } from './layout.ts';
+import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 /** Selects a process. `of`: its node, or its instance name, such as `nuwa-1`, if the role has several processes. */
 const target = { role: z.string(), of: z.string().optional() };
@@ -93,7 +93,7 @@ const HEALTH_CHECK_MS_MAX = 30_000;
 const HEALTH_CHECK_EVERY_MS = 5_000;
 
 /** Errors: NotRunning if there is no launcher; LauncherHangs; otherwise the launcher's own errors. */
-export function askControl(path: string, request: ControlRequestInput): Promise<unknown> {
+export function callLauncher(path: string, request: ControlRequestInput): Promise<unknown> {
   if (request.method === 'status') return askStatus(path, STATUS_MS_MAX);
   return unlessLauncherHangs(path, (signal) => send(path, request, signal));
 }
@@ -105,7 +105,7 @@ export async function unlessLauncherHangs<T>(path: string, work: (signal: AbortS
     for (;;) {
       await delay(HEALTH_CHECK_EVERY_MS, undefined, { signal: ended.signal });
       // A launcher does not listen at the very start and end of its life.
-      await askStatus(path, HEALTH_CHECK_MS_MAX, ended.signal).catch(unless('NotRunning'));
+      await askStatus(path, HEALTH_CHECK_MS_MAX, ended.signal).catch(ignoreCodes('NotRunning'));
     }
   };
   return await Promise.race([work(ended.signal), check()]).finally(() => ended.abort());
@@ -117,7 +117,7 @@ async function askStatus(path: string, timeoutMs: number, signal?: AbortSignal):
   const timeOut = async (): Promise<never> => {
     // Waits in one-second steps, so that time during which this process was itself suspended does not count.
     for (let ms = 0; ms < timeoutMs; ms += 1_000) await delay(1_000, undefined, { signal: either });
-    const holder = await lockHolder(layoutOf(dirname(path)).lockFile);
+    const holder = await lockHolder(clusterLayoutOf(dirname(path)).lockFile);
     const pid = holder?.pid ?? 'PID';
     const what = `the launcher (process ${pid}) hangs: it has not answered for ${timeoutMs / 1_000} s, so nothing restarts the cluster's processes`;
     throw new ClusterError('LauncherHangs', `${what}. End it with "kill -KILL ${pid}"; "feitian up" then starts another one`);
@@ -142,7 +142,7 @@ function send(path: string, request: ControlRequestInput, signal: AbortSignal): 
 }
 
 function noLauncherMessage(path: string): string {
-  if (isWrittenByHand(dirname(path)))
+  if (hasHandWrittenClusterFile(dirname(path)))
     return `the cluster in ${dirname(path)} was not started with "feitian up", so no launcher can do this; do it where its processes run`;
   return `no launcher answers at ${path}; "feitian up" starts the cluster again, "feitian down" cleans up what is left`;
 }

@@ -1,14 +1,14 @@
 import { readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { acquireLock } from '../../services/base/file-lock.ts';
-import { IDENTITY_FILE, readIdentity, readRecord } from '../../services/pangu/chunk/disks/identity.ts';
+import { IDENTITY_FILE, readIdentity, readKnownDisks } from '../../services/pangu/chunk/disks/identity.ts';
 import { STORAGE_FILE } from '../../services/pangu/chunk/disks/storage-file.ts';
 import { ClusterError } from '../errors.ts';
-import { contentsOf } from './directory-contents.ts';
-import { originalOf } from './home-file.ts';
+import { classifyDirectory } from './directory-contents.ts';
+import { copiedFrom } from './home-file.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { classifyEntries, clusterDirectory, type Layout, layoutOf } from './layout.ts';
-import { removeLinkedData } from './postgres-data-directory.ts';
+import { classifyEntries, clusterDirectory, type ClusterLayout, clusterLayoutOf } from './layout.ts';
+import { removeLinkedPostgresData } from './postgres-data-directory.ts';
 import { removeEmpty, removeTree } from './remove-tree.ts';
 
 /**
@@ -16,9 +16,9 @@ import { removeEmpty, removeTree } from './remove-tree.ts';
  * it is a mount point or has foreign files. @returns their names. Errors: Leftovers (it is running); NotRunning (there never was one).
  */
 export async function deleteClusterData(given?: string): Promise<string[]> {
-  const layout = layoutOf(clusterDirectory(given));
+  const layout = clusterLayoutOf(clusterDirectory(given));
   const { dir, lockFile } = layout;
-  const { begun, own, others } = await contentsOf(dir);
+  const { begun, own, others } = await classifyDirectory(dir);
   if (!begun) {
     if (own.length + others.length === 0) return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster; nothing was deleted`);
@@ -28,7 +28,7 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
   if (!lock.acquired) throw new ClusterError('Leftovers', `the cluster in ${dir} is running`);
   for (const node of await readdir(join(dir, 'nodes')).catch(() => [])) await removeNodeData(layout, node);
   const data = own.filter((name) => name !== basename(lockFile));
-  for (const name of data.filter((each) => each.startsWith('postgres'))) await removeLinkedData(join(dir, name));
+  for (const name of data.filter((each) => each.startsWith('postgres'))) await removeLinkedPostgresData(join(dir, name));
   // The files that identify a cluster directory are deleted last, so that an interrupted deletion can be repeated.
   const sorted = [...data.filter((name) => !classifyEntries([name]).begun), ...data.filter((name) => classifyEntries([name]).begun)];
   for (const name of sorted) await removeTree(join(dir, name));
@@ -42,10 +42,10 @@ export async function deleteClusterData(given?: string): Promise<string[]> {
 const ON_DISK = ['chunks', 'moving', 'quarantine', 'probe', STORAGE_FILE, IDENTITY_FILE];
 
 /** Deletes everything of one node. Its disks can be outside the cluster's directory (`--disks`). */
-export async function removeNodeData(layout: Layout, node: string): Promise<void> {
+export async function removeNodeData(layout: ClusterLayout, node: string): Promise<void> {
   const dataDir = layout.dataOf('pangu-chunk', node);
   // A copied directory that was never started still refers to the original's disks, which must stay.
-  const disks = originalOf(layout) === undefined ? await readRecord(dataDir).catch(() => []) : [];
+  const disks = copiedFrom(layout) === undefined ? await readKnownDisks(dataDir).catch(() => []) : [];
   for (const { id, path } of disks) {
     // The path may have been given to another cluster since then.
     if ((await readIdentity(path).catch(() => undefined))?.id !== id) continue;

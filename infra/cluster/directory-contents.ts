@@ -4,8 +4,8 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError } from '../errors.ts';
 import { IGNORE_FILE, isOurIgnoreFile } from './ignore-file.ts';
-import { classifyEntries, LOST_AND_FOUND, layoutOf } from './layout.ts';
-import { isWrittenByHand } from './written-by-hand.ts';
+import { classifyEntries, LOST_AND_FOUND, clusterLayoutOf } from './layout.ts';
+import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 export interface DirectoryContents {
   /** A cluster was started here, or a start was tried. */
@@ -17,16 +17,16 @@ export interface DirectoryContents {
 }
 
 /** Errors: NotRunning, if `dir` is not a directory. */
-export async function contentsOf(dir: string): Promise<DirectoryContents> {
+export async function classifyDirectory(dir: string): Promise<DirectoryContents> {
   const names = await readdir(dir).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];
     throw new ClusterError('NotRunning', `${dir} has no cluster: ${error.message}`, { cause: error });
   });
   const { begun, own, others } = classifyEntries((await isOurIgnoreFile(dir)) ? names.filter((name) => name !== IGNORE_FILE) : names);
-  const foreign = isWrittenByHand(dir) ? ['cluster.json'] : [];
+  const foreign = hasHandWrittenClusterFile(dir) ? ['cluster.json'] : [];
   return {
     // A start that failed early leaves only its log and some keys.
-    begun: begun || existsSync(layoutOf(dir).logOf('launcher')),
+    begun: begun || existsSync(clusterLayoutOf(dir).logOf('launcher')),
     own: own.filter((name) => !foreign.includes(name)),
     others: [...foreign, ...others],
   };
@@ -36,9 +36,9 @@ export async function contentsOf(dir: string): Promise<DirectoryContents> {
  * Checks that `up` may use a directory: it has a cluster that `up` or `restore` made, or only empty directories, such as mount points. Otherwise the
  * cluster's files could not be told from others later. Errors: BadConfig.
  */
-export async function checkUsable(dir: string): Promise<DirectoryContents> {
-  const contents = await contentsOf(dir);
-  if (isWrittenByHand(dir))
+export async function checkUsableForCluster(dir: string): Promise<DirectoryContents> {
+  const contents = await classifyDirectory(dir);
+  if (hasHandWrittenClusterFile(dir))
     throw new ClusterError(
       'BadConfig',
       `${join(dir, 'cluster.json')} describes a cluster that was not started with "feitian up", and "up" would replace it. To use that cluster, run the other commands. To start a separate one on this host, choose another directory with --dir`,

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import postgres from 'postgres';
 import { ClusterError } from '../errors.ts';
-import { findDisks, readAccepted } from './check-parts.ts';
-import { originalOf } from './home-file.ts';
-import type { Layout } from './layout.ts';
+import { findDisks, readAcceptedParts } from './check-parts.ts';
+import { copiedFrom } from './home-file.ts';
+import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 
 /** The leading Pangu master rewrites the storage mark (id and generation) each minute. An older mark means that no cluster uses the database. */
@@ -17,23 +17,23 @@ const OWN_SERVER_HINT = 'unset FEITIAN_DATABASE_URL to start a cluster with a Po
  * At a start with FEITIAN_DATABASE_URL, refuses the database of another cluster, before anything in it is changed. This usually happens when the
  * variable was exported for another command, or when a cluster's directory was copied. Errors: BadConfig.
  */
-export async function checkExistingDatabase(url: string, layout: Layout, shape: ClusterShape): Promise<void> {
-  const used = await readDatabaseUse(url);
-  if (!used) return;
+export async function checkExistingDatabase(url: string, layout: ClusterLayout, shape: ClusterShape): Promise<void> {
+  const databaseUse = await readDatabaseUse(url);
+  if (!databaseUse) return;
   const marks = (await findDisks(layout, shape)).flatMap(({ mark }) => mark ?? []);
   // Ours if a disk has the same storage id. The disks get theirs within a minute after the first start; until then, any earlier start counts.
-  const isOurs = marks.length > 0 ? marks.some(({ id }) => id === used.storage) : existsSync(layout.homeFile);
-  const original = originalOf(layout);
+  const isOurs = marks.length > 0 ? marks.some(({ id }) => id === databaseUse.storage) : existsSync(layout.homeFile);
+  const original = copiedFrom(layout);
   if (isOurs && original === undefined) return;
 
   const { host, pathname } = new URL(url);
   const database = `the database of FEITIAN_DATABASE_URL (${host}${pathname})`;
-  if (used.isInUse) {
+  if (databaseUse.isInUse) {
     const whose = original === undefined ? 'another cluster' : `the cluster in ${original}, of which ${layout.dir} is a copy,`;
     throw new ClusterError('BadConfig', `${whose} is using ${database}. Nothing was changed; ${OWN_SERVER_HINT}`);
   }
   // `feitian up --accept`, or a restore, has assigned the database to this directory.
-  if (isOurs || (await readAccepted(layout, shape)).parts.length > 0) return;
+  if (isOurs || (await readAcceptedParts(layout, shape)).parts.length > 0) return;
   throw new ClusterError(
     'BadConfig',
     `${database} belongs to a cluster that was not started in ${layout.dir}. Nothing was changed; ${OWN_SERVER_HINT}. If the directory of that cluster is lost for good, --accept nuwa disks takes its database over`,

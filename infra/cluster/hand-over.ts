@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, sendSignal, waitForExit } from '../../services/base/process.ts';
 import { ClusterError } from '../errors.ts';
-import { askControl } from './control.ts';
-import type { Layout } from './layout.ts';
+import { callLauncher } from './control.ts';
+import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 import type { ProcessSpec } from './process-run.ts';
 import type { SupervisedProcess } from './supervised-process.ts';
@@ -43,11 +43,11 @@ const handOverSchema = z.object({
   processes: z.array(processSchema),
 });
 export type HandOver = z.output<typeof handOverSchema>;
-type HandedOver = HandOver['processes'][number];
+type HandedOverProcess = HandOver['processes'][number];
 
 /** Takes the cluster over from its current launcher, with SIGKILL, which leaves its processes running. Errors: NotRunning, Leftovers. */
-export async function takeOver({ controlSocket, lockFile, dir }: Layout): Promise<HandOver> {
-  const handOver = handOverSchema.parse(await askControl(controlSocket, { method: 'handOver' }));
+export async function takeOverFromLauncher({ controlSocket, lockFile, dir }: ClusterLayout): Promise<HandOver> {
+  const handOver = handOverSchema.parse(await callLauncher(controlSocket, { method: 'handOver' }));
   const { launcher } = handOver;
   sendSignal(launcher.pid, 'SIGKILL');
   await waitForExit([launcher], EXIT_MS_MAX);
@@ -56,13 +56,13 @@ export async function takeOver({ controlSocket, lockFile, dir }: Layout): Promis
   return handOver;
 }
 
-export function handedOver({ spec, run, address }: SupervisedProcess): HandedOver {
+export function describeForHandOver({ spec, run, address }: SupervisedProcess): HandedOverProcess {
   const { ready, env, ...rest } = spec;
   const { pid, startTime } = run!;
   return {
     ...rest,
     args: [...spec.args],
-    env: definedOf(env),
+    env: withoutUndefined(env),
     ...(ready === 'message' ? { ready } : {}),
     pid,
     startTime,
@@ -70,9 +70,9 @@ export function handedOver({ spec, run, address }: SupervisedProcess): HandedOve
   };
 }
 
-export function specOf({ pid: _, startTime: __, address: ___, ready, ...rest }: HandedOver): ProcessSpec {
+export function specOfHandedOver({ pid: _, startTime: __, address: ___, ready, ...rest }: HandedOverProcess): ProcessSpec {
   return { ...rest, ready: ready ?? (async () => {}) };
 }
 
-export const definedOf = (env: Readonly<Record<string, string | undefined>>): Record<string, string> =>
+export const withoutUndefined = (env: Readonly<Record<string, string | undefined>>): Record<string, string> =>
   Object.fromEntries(Object.entries(env).filter((entry): entry is [string, string] => entry[1] !== undefined));

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { tryOr } from '../../services/base/errors.ts';
 import { newId } from '../../services/base/ids.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import { writePrivateFile } from './private-file.ts';
 
 /**
@@ -12,15 +12,15 @@ import { writePrivateFile } from './private-file.ts';
 const homeSchema = z.object({ id: z.string(), path: z.string() });
 
 /** The directory that this one was copied from; undefined if it is not a copy. */
-export function originalOf({ dir, homeFile }: Layout): string | undefined {
+export function copiedFrom({ dir, homeFile }: ClusterLayout): string | undefined {
   const home = read(homeFile);
   if (!home || home.path === dir) return undefined;
   return read(homeFile.replace(dir, home.path))?.id === home.id ? home.path : undefined;
 }
 
 /** Records the current path. A copy gets a new id. */
-export function recordHome(layout: Layout): void {
-  const id = originalOf(layout) !== undefined ? undefined : read(layout.homeFile)?.id;
+export function recordClusterPath(layout: ClusterLayout): void {
+  const id = copiedFrom(layout) !== undefined ? undefined : read(layout.homeFile)?.id;
   writePrivateFile(layout.homeFile, `${JSON.stringify({ id: id ?? newId('home'), path: layout.dir })}\n`);
 }
 

@@ -2,7 +2,7 @@ import { ADMIN, ensureIdentity, ensureIssuer, type Issuer, type KeyDirectory, ke
 import type { Capability, SecurityConfig } from '../../services/zhongkui/contract.ts';
 import type { RoleName } from '../roles/all.ts';
 import { withKeysLock } from '../security/keys-lock.ts';
-import { adminGrants, grantsOfAll } from '../security/role-grants.ts';
+import { adminGrants, combinedRoleGrants } from '../security/role-grants.ts';
 
 const TOKEN_TTL_MS = 30 * 86_400_000;
 
@@ -42,7 +42,7 @@ export class Identities {
   /** Ensures the key and token of a process, and returns its security settings. */
   async ensureProcess(process: string, roles: readonly RoleName[]): Promise<SecurityConfig> {
     const name = `service/${process}`;
-    await withKeysLock(this.#keys.path, () => this.#ensure(name, grantsOfAll(roles, this.#issuer.cluster)));
+    await withKeysLock(this.#keys.path, () => this.#ensure(name, combinedRoleGrants(roles, this.#issuer.cluster)));
     return { identityFile: this.#keys.fileOf(name), trustFile: this.#keys.trustFile };
   }
 

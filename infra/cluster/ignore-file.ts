@@ -1,6 +1,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessErrno } from '../../services/base/errno.ts';
+import { ignoreErrno } from '../../services/base/errno.ts';
 
 /** The `.gitignore` that keeps a local cluster's directory, which contains keys, out of the git repository around it. */
 const CONTENT = '# Written by feitian: this directory has keys and data of a cluster.\n*\n';
@@ -10,7 +10,7 @@ export const IGNORE_FILE = '.gitignore';
 /** Writes the file unless it exists. */
 export async function keepOutOfGit(dir: string): Promise<void> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  await writeFile(join(dir, IGNORE_FILE), CONTENT, { flag: 'wx' }).catch(unlessErrno('EEXIST'));
+  await writeFile(join(dir, IGNORE_FILE), CONTENT, { flag: 'wx' }).catch(ignoreErrno('EEXIST'));
 }
 
 /** Whether the `.gitignore` in `dir` is the one that we wrote. */

@@ -39,7 +39,7 @@ export interface PartMismatch {
   found: string;
 }
 
-export function judgeParts({ database, nuwa, temporal, disks }: FoundParts): PartMismatch[] {
+export function findPartMismatches({ database, nuwa, temporal, disks }: FoundParts): PartMismatch[] {
   const { mark, confirmed } = database;
   const marks = [nuwa, temporal?.mark, ...disks.map((disk) => disk.mark)].filter((found) => found !== undefined);
   const samples = disks.reduce((sum, { sample }) => sum + sample.length, 0);
@@ -62,11 +62,11 @@ export function judgeParts({ database, nuwa, temporal, disks }: FoundParts): Par
   const mismatches: PartMismatch[] = [];
   const judge = (part: 'nuwa' | 'temporal', found: StorageMark | undefined): void => {
     const generation = confirmed.get(part)?.generation;
-    const standing = markStatusOf(found, mark, generation);
-    if (standing === 'lost')
+    const status = markStatusOf(found, mark, generation);
+    if (status === 'lost')
       mismatches.push({ part, found: `it is empty, or older than its first mark; it had confirmed generation ${generation}` });
-    if (standing === 'foreign') mismatches.push({ part, found: `it belongs to another cluster (${found!.id}, not ${mark.id})` });
-    if (standing === 'older')
+    if (status === 'foreign') mismatches.push({ part, found: `it belongs to another cluster (${found!.id}, not ${mark.id})` });
+    if (status === 'older')
       mismatches.push({ part, found: `it is an older copy, of ${describeMark(found!)}; it was in use until generation ${generation}` });
   };
   judge('nuwa', nuwa);
@@ -85,9 +85,9 @@ function judgeDisks(disks: readonly FoundDisk[], mark: StorageMark, { confirmed,
   if (foreign) return `${foreign.path} belongs to another cluster (${foreign.mark!.id}, not ${mark.id})`;
   const hadDisks = [...confirmed.keys()].some((name) => name.startsWith('disk/'));
   if (!hasChunks || !hadDisks) return undefined;
-  const standings = disks.map((disk) => markStatusOf(disk.mark, mark, confirmed.get(`disk/${disk.id}`)?.generation));
-  if (standings.includes('fits')) return undefined;
-  return standings.includes('older')
+  const statuses = disks.map((disk) => markStatusOf(disk.mark, mark, confirmed.get(`disk/${disk.id}`)?.generation));
+  if (statuses.includes('fits')) return undefined;
+  return statuses.includes('older')
     ? 'every disk is an older copy of itself'
     : 'every disk is missing, empty or new, but the database knows chunks';
 }

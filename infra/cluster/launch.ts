@@ -8,23 +8,23 @@ import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { hasCode, unless } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { isSameProcess, type ProcessIdentity, sendSignal } from '../../services/base/process.ts';
 import { lastLines } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { type ClusterInfo, readClusterInfo } from './cluster-file.ts';
-import { askControl, unlessLauncherHangs } from './control.ts';
-import { checkUsable } from './directory-contents.ts';
+import { callLauncher, unlessLauncherHangs } from './control.ts';
+import { checkUsableForCluster } from './directory-contents.ts';
 import type { ClusterStatus, LauncherEvent, ProcessStatus, Step } from './events.ts';
 import { keepOutOfGit } from './ignore-file.ts';
 import type { LaunchRequest } from './launcher.ts';
-import { clusterDirectory, layoutOf } from './layout.ts';
+import { clusterDirectory, clusterLayoutOf } from './layout.ts';
 import { clearLeftovers } from './leftovers.ts';
-import { type ClusterOptions, shapeOf } from './options.ts';
-import { moveDataBack } from './postgres-data-directory.ts';
-import { readRecord } from './record.ts';
-import { isWrittenByHand } from './written-by-hand.ts';
+import { type ClusterOptions, resolveClusterOptions } from './options.ts';
+import { movePostgresDataBack } from './postgres-data-directory.ts';
+import { readLauncherRecord } from './launcher-record.ts';
+import { hasHandWrittenClusterFile } from './written-by-hand.ts';
 
 export type { ClusterInfo } from './cluster-file.ts';
 export { deleteClusterData } from './delete-data.ts';
@@ -74,9 +74,9 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
   const { dir: given, onStep, signal, env, ...rest } = options;
   const dir = clusterDirectory(given);
   const name = rest.name ?? (await knownName(dir));
-  const shape = shapeOf(name === undefined ? rest : { ...rest, name });
+  const shape = resolveClusterOptions(name === undefined ? rest : { ...rest, name });
   signal?.throwIfAborted();
-  const { others } = await checkUsable(dir);
+  const { others } = await checkUsableForCluster(dir);
   // No `.gitignore` in a directory with other files, because git would ignore those too.
   if (others.length === 0) await keepOutOfGit(dir);
   for (;;) {
@@ -84,7 +84,7 @@ export async function startCluster(options: StartOptions = {}): Promise<ClusterH
     // The launcher stops everything when this channel closes.
     const giveUp = (): void => void (launcher.connected && launcher.disconnect());
     const outcome = () => firstOutcome(launcher, dir, { onStep, signal, giveUp });
-    const occupied = (await unlessLauncherHangs(layoutOf(dir).controlSocket, outcome)) === 'occupied';
+    const occupied = (await unlessLauncherHangs(clusterLayoutOf(dir).controlSocket, outcome)) === 'occupied';
     const info = occupied ? await awaitOtherLauncher(dir, signal) : await readClusterInfo(dir);
     if (info) return handleOf(dir, info, occupied);
   }
@@ -109,7 +109,7 @@ export async function upgradeCluster({ dir: given, onStep, signal }: Pick<StartO
 async function untilLauncherAnswers(dir: string): Promise<void> {
   for (const untilMs = performance.now() + STOP_MS_MAX; performance.now() < untilMs; await delay(50)) {
     try {
-      return void (await askControl(layoutOf(dir).controlSocket, { method: 'awaitReady' }));
+      return void (await callLauncher(clusterLayoutOf(dir).controlSocket, { method: 'awaitReady' }));
     } catch (error) {
       if (!hasCode(error, 'NotRunning')) throw error;
     }
@@ -118,10 +118,10 @@ async function untilLauncherAnswers(dir: string): Promise<void> {
 
 /** Waits for the cluster that another launcher is starting. Undefined if that cluster stopped, so that we can start ours. */
 async function awaitOtherLauncher(dir: string, signal: AbortSignal | undefined): Promise<ClusterInfo | undefined> {
-  const { controlSocket, lockFile } = layoutOf(dir);
+  const { controlSocket, lockFile } = clusterLayoutOf(dir);
   try {
-    await askControl(controlSocket, { method: 'status' }); // fails sooner if that launcher hangs
-    await askControl(controlSocket, { method: 'awaitReady' });
+    await callLauncher(controlSocket, { method: 'status' }); // fails sooner if that launcher hangs
+    await callLauncher(controlSocket, { method: 'awaitReady' });
     return await readClusterInfo(dir);
   } catch (error) {
     if (!hasCode(error, 'NotRunning')) throw error;
@@ -138,7 +138,7 @@ async function awaitOtherLauncher(dir: string, signal: AbortSignal | undefined):
 async function knownName(dir: string): Promise<string | undefined> {
   const { readTrustFile, keyDirectory } = await import('../../services/zhongkui/client.ts');
   try {
-    return (await readTrustFile(keyDirectory(layoutOf(dir).keys).trustFile)).cluster;
+    return (await readTrustFile(keyDirectory(clusterLayoutOf(dir).keys).trustFile)).cluster;
   } catch (error) {
     if (hasCode(error, 'NoSuchKey')) return undefined;
     throw error;
@@ -149,15 +149,15 @@ async function knownName(dir: string): Promise<string | undefined> {
 export async function attachCluster(given?: string): Promise<ClusterHandle> {
   const dir = clusterDirectory(given);
   const info = await readClusterInfo(dir).catch(async (error: unknown) => {
-    const { lockFile, controlSocket } = layoutOf(dir);
-    if (await lockHolder(lockFile)) await askControl(controlSocket, { method: 'status' }).catch(unless('NotRunning'));
+    const { lockFile, controlSocket } = clusterLayoutOf(dir);
+    if (await lockHolder(lockFile)) await callLauncher(controlSocket, { method: 'status' }).catch(ignoreCodes('NotRunning'));
     throw error;
   });
   return handleOf(dir, info, true);
 }
 
 function handleOf(dir: string, info: ClusterInfo, wasUp: boolean): ClusterHandle {
-  const ask = (request: Parameters<typeof askControl>[1]) => askControl(layoutOf(dir).controlSocket, request);
+  const ask = (request: Parameters<typeof callLauncher>[1]) => callLauncher(clusterLayoutOf(dir).controlSocket, request);
   return {
     dir,
     wasUp,
@@ -182,7 +182,7 @@ function absolutePaths(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 
 async function spawnLauncher(dir: string, request: LaunchRequest, env?: StartOptions['env']): Promise<ChildProcess> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  const { logs, logOf } = layoutOf(dir);
+  const { logs, logOf } = clusterLayoutOf(dir);
   await mkdir(logs, { recursive: true, mode: 0o700 });
   const log = openSync(logOf('launcher'), 'a', 0o600);
   try {
@@ -238,7 +238,7 @@ function startFailed({ step, reason, log, tail }: Extract<LauncherEvent, { kind:
 }
 
 async function diedAtStart(dir: string, code: number | null): Promise<ClusterError> {
-  const log = layoutOf(dir).logOf('launcher');
+  const log = clusterLayoutOf(dir).logOf('launcher');
   const tail = lastLines(await readFile(log, 'utf8').catch(() => ''), 8);
   return startFailed({ kind: 'failed', step: 'launcher', reason: `it exited (${code ?? 'killed'})`, log, tail });
 }
@@ -252,17 +252,17 @@ const STOP_MS_MAX = 60_000;
  * @returns whether anything was running. Errors: Leftovers.
  */
 export async function stopCluster(given?: string): Promise<boolean> {
-  const layout = layoutOf(clusterDirectory(given));
+  const layout = clusterLayoutOf(clusterDirectory(given));
   const holder = await lockHolder(layout.lockFile);
   if (holder) await stopLauncher(layout.controlSocket, holder);
 
-  const record = await readRecord(layout.recordFile);
+  const record = await readLauncherRecord(layout.recordFile);
   if (!record) return holder !== undefined;
   const lock = await acquireLock(layout.lockFile);
   if (!lock.acquired) throw new ClusterError('Leftovers', `another process (${lock.holder.pid}) is working in ${layout.dir}`);
   await clearLeftovers(layout, record);
-  await moveDataBack(join(layout.dir, 'postgres'));
-  if (!isWrittenByHand(layout.dir)) await rm(layout.clusterFile, { force: true });
+  await movePostgresDataBack(join(layout.dir, 'postgres'));
+  if (!hasHandWrittenClusterFile(layout.dir)) await rm(layout.clusterFile, { force: true });
   for (const path of [layout.recordFile, layout.controlSocket, layout.lockFile]) await rm(path, { force: true });
   return true;
 }
@@ -270,7 +270,7 @@ export async function stopCluster(given?: string): Promise<boolean> {
 async function stopLauncher(controlSocket: string, launcher: ProcessIdentity): Promise<void> {
   const untilMs = performance.now() + STOP_MS_MAX;
   const alive = () => isSameProcess(launcher.pid, launcher.startTime);
-  const stopRequest = askControl(controlSocket, { method: 'stop' }).catch((error) => {
+  const stopRequest = callLauncher(controlSocket, { method: 'stop' }).catch((error) => {
     if (hasCode(error, 'LauncherHangs')) return void sendSignal(launcher.pid, 'SIGKILL');
     // The launcher has exited, or does not listen yet. In the latter case SIGTERM has the same effect as the request.
     if (!hasCode(error, 'NotRunning')) throw error;

@@ -1,15 +1,15 @@
 import { hostname } from 'node:os';
 import type { RemedyServices } from '../../activities/shennong/remedy.ts';
-import { unless } from '../../services/base/errors.ts';
-import { askControl } from './control.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
+import { callLauncher } from './control.ts';
 import type { ClusterStatus, ProcessStatus } from './events.ts';
-import { layoutOf } from './layout.ts';
+import { clusterLayoutOf } from './layout.ts';
 
 /** Lets remedies (workflows that alerts start) find and kill local processes. Kills go through the launcher, which knows if a pid was reused. */
 export function launcherProcesses(dir: string | undefined): RemedyServices['supervised'] {
   const find = async (pid: number): Promise<ProcessStatus | undefined> => {
     if (dir === undefined) return undefined;
-    const status = await askControl(layoutOf(dir).controlSocket, { method: 'status' }).catch(unless('NotRunning'));
+    const status = await callLauncher(clusterLayoutOf(dir).controlSocket, { method: 'status' }).catch(ignoreCodes('NotRunning'));
     return (status as ClusterStatus | undefined)?.processes.find((each) => each.pid === pid);
   };
   return {
@@ -17,7 +17,7 @@ export function launcherProcesses(dir: string | undefined): RemedyServices['supe
     async kill(pid) {
       const found = await find(pid);
       const of = found?.node ?? found?.instance;
-      if (found) await askControl(layoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(of ? { of } : {}) });
+      if (found) await callLauncher(clusterLayoutOf(dir!).controlSocket, { method: 'kill', role: found.role, ...(of ? { of } : {}) });
     },
   };
 }

@@ -30,24 +30,24 @@ import { assertNotRestoring } from '../backup/restored-file.ts';
 import { ClusterError } from '../errors.ts';
 import { VERSION } from '../version.ts';
 import { ensureAccessKeys } from './access-keys.ts';
-import { Adoption, settingsOf } from './adoption.ts';
+import { Adoption, clusterVariablesOf } from './adoption.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import { type ControlRequest, serveControl } from './control.ts';
 import { type ClusterStatus, type LauncherEvent, TAKE_OVER_STEP } from './events.ts';
 import { bypassProxyFor, clearPostgresVariables } from './foreign-settings.ts';
-import { definedOf, type HandOver, specOf, takeOver } from './hand-over.ts';
+import { withoutUndefined, type HandOver, specOfHandedOver, takeOverFromLauncher } from './hand-over.ts';
 import { Identities } from './identities.ts';
-import { type Layout, layoutOf } from './layout.ts';
+import { type ClusterLayout, clusterLayoutOf } from './layout.ts';
 import { clearLeftovers, GRACE_MS, killContainers, LAUNCH_ID_VARIABLE, verifyNothingLeft } from './leftovers.ts';
 import { NodeChanges } from './node-changes.ts';
 import { readNodes, writeNodes } from './nodes-file.ts';
 import type { ClusterShape } from './options.ts';
 import { STOP_TIERS } from './plan.ts';
 import { takeOverPorts } from './ports.ts';
-import { moveDataBack } from './postgres-data-directory.ts';
+import { movePostgresDataBack } from './postgres-data-directory.ts';
 import { writePrivateFile } from './private-file.ts';
-import { adoptRun, type ProcessSpec } from './process-run.ts';
-import { type LauncherRecord, readRecord, writeRecord } from './record.ts';
+import { adoptProcessRun, type ProcessSpec } from './process-run.ts';
+import { type LauncherRecord, readLauncherRecord, writeLauncherRecord } from './launcher-record.ts';
 import { describeFailure, type StartedCluster, startEverything } from './start.ts';
 import { Supervisor, statusOf } from './supervisor.ts';
 import { ensureHostCertificate, resolveTls } from './tls.ts';
@@ -69,9 +69,9 @@ export type LaunchRequest = { dir: string } & ({ shape: ClusterShape } | /** Upg
 
 /** Runs until the cluster has stopped. @returns the exit code */
 export async function runLauncher(request: LaunchRequest): Promise<number> {
-  const layout = layoutOf(request.dir);
+  const layout = clusterLayoutOf(request.dir);
   if ('upgrade' in request) {
-    const before = await takeOver(layout);
+    const before = await takeOverFromLauncher(layout);
     await takeOverPorts(before.ports);
     return await new Launcher(layout, { ...before.shape, attached: false }, before).run();
   }
@@ -81,7 +81,7 @@ export async function runLauncher(request: LaunchRequest): Promise<number> {
     notifyParent({ kind: 'occupied' });
     return 0;
   }
-  const adoption = await Adoption.find(await readRecord(layout.recordFile), { dir: layout.dir, build: BUILD });
+  const adoption = await Adoption.find(await readLauncherRecord(layout.recordFile), { dir: layout.dir, build: BUILD });
   if (!adoption) return await new Launcher(layout, request.shape).run();
   adoption.useSettings();
   await takeOverPorts(adoption.record.ports);
@@ -94,7 +94,7 @@ function notifyParent(event: LauncherEvent): void {
 }
 
 class Launcher {
-  readonly #layout: Layout;
+  readonly #layout: ClusterLayout;
   #shape: ClusterShape;
   readonly #log = createLogger({ role: 'launcher' });
   readonly #launchId: string;
@@ -114,7 +114,7 @@ class Launcher {
   #isDownWanted = false;
 
   /** `before`: the state handed over by the previous launcher, in an upgrade. */
-  constructor(layout: Layout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
+  constructor(layout: ClusterLayout, shape: ClusterShape, before?: HandOver, adoption?: Adoption) {
     this.#layout = layout;
     this.#shape = shape;
     this.#before = before;
@@ -129,7 +129,7 @@ class Launcher {
     if (!process.env.FEITIAN_DATABASE_URL) clearPostgresVariables();
     this.#supervisor = new Supervisor(this.#log, () => this.#writeStateFiles());
     if (!before) return;
-    for (const each of before.processes) this.#supervisor.adopt(specOf(each), adoptRun(each, each.address));
+    for (const each of before.processes) this.#supervisor.adopt(specOfHandedOver(each), adoptProcessRun(each, each.address));
     this.#upgrade = new Upgrade({
       layout,
       ...(shape.tls ? { tls: layout.machine } : {}),
@@ -182,7 +182,7 @@ class Launcher {
       const detail = `${quantity(adoption.unadopted.length, 'process', 'processes')} still running; the cluster keeps the options of its start`;
       notifyParent({ kind: 'step', step: TAKE_OVER_STEP, ms: 0, detail });
     }
-    const old = upgrade || adoption ? undefined : await readRecord(layout.recordFile);
+    const old = upgrade || adoption ? undefined : await readLauncherRecord(layout.recordFile);
     if (old) {
       await rm(layout.clusterFile, { force: true }); // its addresses are dead
       await this.#step('clean up leftovers', () => clearLeftovers(layout, old));
@@ -331,7 +331,7 @@ class Launcher {
       await this.#supervisor.stopAll(GRACE_MS);
       await killContainers(layout);
       await verifyNothingLeft(layout, this.#record());
-      await moveDataBack(join(layout.dir, 'postgres'));
+      await movePostgresDataBack(join(layout.dir, 'postgres'));
       await rm(layout.recordFile, { force: true });
       this.#stopped.resolve();
     } catch (error) {
@@ -349,7 +349,7 @@ class Launcher {
   /** Writes `launcher.json` and `cluster.json`. Errors, such as a full disk, must not stop the supervision; the next change writes the files again. */
   #writeStateFiles(): void {
     try {
-      writeRecord(this.#layout.recordFile, this.#record());
+      writeLauncherRecord(this.#layout.recordFile, this.#record());
       if (this.#state !== 'ready' || !this.#cluster) return;
       const info: ClusterInfo = { ...this.#cluster.info, processes: this.#supervisor.running() };
       writePrivateFile(this.#layout.clusterFile, `${JSON.stringify(info, undefined, 2)}\n`);
@@ -364,7 +364,7 @@ class Launcher {
     const record = { launchId: this.#launchId, ports, processes };
     if (this.#isDownWanted || (!this.#adoption && this.#state !== 'ready')) return record;
     const sqlUser = this.#cluster?.info.sql?.user ?? this.#adoption?.record.ready.sqlUser;
-    const settings = settingsOf(definedOf(process.env));
+    const settings = clusterVariablesOf(withoutUndefined(process.env));
     return { ...record, ready: { dir: this.#layout.dir, build: BUILD, shape: this.#shape, settings, sqlUser } };
   }
 
@@ -426,7 +426,7 @@ class Launcher {
           launcher: { pid, startTime: (await processStartTime(pid))!, command: process.execPath, args: [PROGRAM] },
           launchId: this.#launchId,
           shape: this.#shape,
-          env: definedOf(process.env),
+          env: withoutUndefined(process.env),
           ports: [...this.#ports],
           processes: supervisor.handedOver(),
         };

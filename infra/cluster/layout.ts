@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { ROLE_NAMES } from '../roles/all.ts';
 
 /** Paths of everything in a local cluster. All of it is below one directory, so that deleting the directory deletes the cluster. */
-export interface Layout {
+export interface ClusterLayout {
   readonly dir: string;
   /** The public description of the cluster, for other programs. Exists while the cluster is running. */
   readonly clusterFile: string;
@@ -100,7 +100,7 @@ export function clusterDirectory(given: string | undefined, env: Readonly<Record
   return resolve(given ?? (env.FEITIAN_DIR || DIR_DEFAULT));
 }
 
-export function layoutOf(directory: string): Layout {
+export function clusterLayoutOf(directory: string): ClusterLayout {
   const dir = resolve(directory);
   const keys = join(dir, 'keys');
   const logs = join(dir, 'logs');

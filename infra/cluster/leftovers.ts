@@ -2,7 +2,7 @@
  * Cleans up processes that a cluster left running when its launcher died, and checks after every stop that nothing is left.
  *
  * Processes are found in three ways, because each finds some that the others miss: the launcher's record of the processes it started; the pid files
- * of Tubo's containers and Dayu's services, which have their own process groups; and on Linux a marker variable in the environment (`killMarked`),
+ * of Tubo's containers and Dayu's services, which have their own process groups; and on Linux a marker variable in the environment (`killProcessesWithEnv`),
  * which shows all descendants that kept the launcher's id, and everything that programs of jobs started, in any process group.
  */
 import { readdir, readFile } from 'node:fs/promises';
@@ -10,18 +10,18 @@ import { join } from 'node:path';
 import {
   EXIT_MS_MAX,
   isSameProcess,
-  killMarked,
+  killProcessesWithEnv,
   killProcessGroup,
   type ProcessIdentity,
   sendSignal,
   waitForExit,
 } from '../../services/base/process.ts';
-import { findInstances } from '../../services/dayu/agent/leftovers.ts';
-import { containerMark } from '../../services/fuxi/attempt-contract.ts';
+import { findInstanceProcesses } from '../../services/dayu/agent/leftovers.ts';
+import { containerEnvEntry } from '../../services/fuxi/attempt-contract.ts';
 import { ClusterError } from '../errors.ts';
-import type { Layout } from './layout.ts';
-import { awaitFree } from './ports.ts';
-import type { LauncherRecord } from './record.ts';
+import type { ClusterLayout } from './layout.ts';
+import { awaitPortsFree } from './ports.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 
 /** Grace period for a process to exit before it is killed. */
 export const GRACE_MS = 10_000;
@@ -29,7 +29,7 @@ export const GRACE_MS = 10_000;
 export const LAUNCH_ID_VARIABLE = 'FEITIAN_LAUNCH_ID';
 
 /** Stops the processes of a dead launcher, lowest `stopTier` first. Errors: Leftovers. */
-export async function clearLeftovers(layout: Layout, record: LauncherRecord): Promise<void> {
+export async function clearLeftovers(layout: ClusterLayout, record: LauncherRecord): Promise<void> {
   await endProcesses(record.processes);
   await killContainers(layout);
   await verifyNothingLeft(layout, record);
@@ -49,16 +49,16 @@ async function end(process: ProcessIdentity, stopSignal: NodeJS.Signals): Promis
 }
 
 /** Kills the containers and services of all nodes, or of one, including their process groups. */
-export async function killContainers(layout: Layout, node?: string): Promise<void> {
+export async function killContainers(layout: ClusterLayout, node?: string): Promise<void> {
   await Promise.all((await containers(layout, node)).map(({ pid, startTime }) => killProcessGroup(pid, startTime)));
-  await killMarked(containerMark(node === undefined ? join(layout.dir, 'nodes') : layout.nodeDirectory(node)));
+  await killProcessesWithEnv(containerEnvEntry(node === undefined ? join(layout.dir, 'nodes') : layout.nodeDirectory(node)));
 }
 
-async function containers(layout: Layout, onlyNode?: string): Promise<ProcessIdentity[]> {
+async function containers(layout: ClusterLayout, onlyNode?: string): Promise<ProcessIdentity[]> {
   const nodes = onlyNode ? [onlyNode] : await readdir(join(layout.dir, 'nodes')).catch(() => []);
   const found: ProcessIdentity[] = [];
   for (const node of nodes) {
-    found.push(...(await findInstances(layout.dataOf('tubo', node))));
+    found.push(...(await findInstanceProcesses(layout.dataOf('tubo', node))));
     const directory = join(layout.dataOf('tubo', node), 'containers');
     for (const id of await readdir(directory).catch(() => [])) {
       try {
@@ -72,11 +72,11 @@ async function containers(layout: Layout, onlyNode?: string): Promise<ProcessIde
 }
 
 /** Errors: Leftovers, with each process and port. */
-export async function verifyNothingLeft(layout: Layout, record: LauncherRecord): Promise<void> {
+export async function verifyNothingLeft(layout: ClusterLayout, record: LauncherRecord): Promise<void> {
   const known: ProcessIdentity[] = [...record.processes, ...(await containers(layout))];
   const left = await waitForExit(known, EXIT_MS_MAX);
-  left.push(...(await killMarked(`${LAUNCH_ID_VARIABLE}=${record.launchId}\0`)));
-  const ports = await awaitFree(record.ports);
+  left.push(...(await killProcessesWithEnv(`${LAUNCH_ID_VARIABLE}=${record.launchId}\0`)));
+  const ports = await awaitPortsFree(record.ports);
   if (left.length === 0 && ports.length === 0) return;
   const what = [...left.map(({ pid }) => `process ${pid}`), ...ports.map((port) => `port ${port}`)].join(', ');
   throw new ClusterError('Leftovers', `still running after the stop: ${what}`, { details: { pids: left.map(({ pid }) => pid), ports } });

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { formatBytes } from '../../services/base/units.ts';
 import { applicationPaths, servicesDirectory } from '../../services/dayu/agent/paths.ts';
-import { layoutOf } from './layout.ts';
+import { clusterLayoutOf } from './layout.ts';
 
 /** Most disks have this much to spare. A cluster of four nodes with 25 processes keeps at least the last 20 MB of each. */
 export const LOGS_BYTES_MAX = 1024 ** 3;
@@ -28,20 +28,20 @@ interface LogFile {
 
 /** Enforces the limit once. A log can grow beyond its share until the next call. */
 export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX): Promise<void> {
-  const { logs, dataOf } = layoutOf(dir);
-  const tubos = (await namesIn(join(dir, 'nodes'))).map((node) => dataOf('tubo', node));
-  const services = tubos.map(servicesDirectory);
+  const { logs, dataOf } = clusterLayoutOf(dir);
+  const tuboDirs = (await namesIn(join(dir, 'nodes'))).map((node) => dataOf('tubo', node));
+  const services = tuboDirs.map(servicesDirectory);
   const serviceLogs = await Promise.all(
     services.map(async (all) => (await namesIn(all)).map((application) => applicationPaths(all, application).logs)),
   );
   const logDirectories = [logs, ...serviceLogs.flat()];
 
-  const open = (await filesIn(logDirectories)).filter(({ path }) => path.endsWith('.log'));
-  const share = Math.floor(bytesMax / 2 / open.length);
-  for (const { path, bytes } of open) if (bytes > share) await rotate(path, share);
+  const activeLogs = (await filesIn(logDirectories)).filter(({ path }) => path.endsWith('.log'));
+  const share = Math.floor(bytesMax / 2 / activeLogs.length);
+  for (const { path, bytes } of activeLogs) if (bytes > share) await rotate(path, share);
 
   const rotated = (await filesIn(logDirectories)).filter(({ path }) => path.endsWith('.log.1'));
-  const jobLogs = await attemptLogs(tubos.map((tubo) => join(tubo, 'logs')));
+  const jobLogs = await attemptLogs(tuboDirs.map((tuboDir) => join(tuboDir, 'logs')));
   let left = bytesMax / 2;
   for (const log of [...rotated, ...jobLogs].sort((a, b) => b.changedMs - a.changedMs)) {
     left -= log.bytes;
@@ -55,12 +55,12 @@ export async function limitLogs(dir: string, bytesMax: number = LOGS_BYTES_MAX):
 const BLOCK_BYTES = 4_096;
 
 /** Frees space in one Tubo's data directory: removes attempt logs and rotated service logs last changed before `beforeMs`. @returns bytes freed */
-export async function clearOldLogs(tubo: string, beforeMs: number): Promise<number> {
-  const services = servicesDirectory(tubo);
+export async function clearOldLogs(tuboDir: string, beforeMs: number): Promise<number> {
+  const services = servicesDirectory(tuboDir);
   const serviceLogs = await filesIn((await namesIn(services)).map((application) => applicationPaths(services, application).logs));
   const isOld = ({ changedMs, bytes }: LogFile): boolean => changedMs < beforeMs && bytes > BLOCK_BYTES;
   const rotated = serviceLogs.filter((log) => log.path.endsWith('.log.1') && isOld(log));
-  const jobLogs = (await attemptLogs([join(tubo, 'logs')])).filter(isOld);
+  const jobLogs = (await attemptLogs([join(tuboDir, 'logs')])).filter(isOld);
   for (const { path } of rotated) await rm(path, { force: true });
   for (const { path } of jobLogs) await clearAttempt(path, 'the disk of its node was almost full');
   return [...rotated, ...jobLogs].reduce((sum, { bytes }) => sum + bytes, 0);

@@ -1,9 +1,9 @@
 import type { PartMismatch, PartName } from './judge-parts.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 
 interface Advice {
   title: string;
-  where(layout: Layout): string;
+  where(layout: ClusterLayout): string;
   /** The consequence of accepting the part as it is. */
   accepting: string;
 }
@@ -32,17 +32,17 @@ const ADVICE: Record<PartName, Advice> = {
 };
 
 /** The error of `feitian up` when the database, Nuwa, Temporal and disks do not belong together: the findings, the fix, the cost of going on. */
-export function mismatchMessage(mismatches: readonly PartMismatch[], layout: Layout): string {
+export function mismatchMessage(mismatches: readonly PartMismatch[], layout: ClusterLayout): string {
   const parts = mismatches.map(({ part }) => part);
   return [
     'parts of this cluster do not belong together, so nothing was started and no chunk was deleted.',
     ...mismatches.map(({ part, found }) => `- ${ADVICE[part].title}: ${found}. It is in ${ADVICE[part].where(layout)}.`),
     'Put the right data back and start again. If several parts are older copies, the database may be the wrong one: it may be newer than all of them.',
     'There may be a backup: feitian restore --help',
-    `To continue with the data as it is: feitian up --dir ${quoted(layout.dir)} --accept ${parts.join(' ')}`,
+    `To continue with the data as it is: feitian up --dir ${shellQuoted(layout.dir)} --accept ${parts.join(' ')}`,
     ...parts.map((part) => `- ${part}: ${ADVICE[part].accepting}`),
   ].join('\n  ');
 }
 
 /** Quotes a path for a shell. */
-export const quoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`);
+export const shellQuoted = (path: string): string => (/^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`);

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '../../services/base/errors.ts';
 import { localAlertmanagerConfig, localPrometheusConfig } from '../prometheus/local.ts';
-import { NOTIFY_FILE, readNotify } from '../prometheus/notify.ts';
-import { copyPassword, followPassword, withPasswordCopy } from '../prometheus/smtp-password.ts';
+import { NOTIFY_FILE, readAlertRecipients } from '../prometheus/notify.ts';
+import { copySmtpPassword, keepSmtpPasswordCopied, withPasswordCopy } from '../prometheus/smtp-password.ts';
 import {
   type FoundMonitoring,
   findMonitoring,
@@ -25,7 +25,7 @@ import { stablePort } from './stable-port.ts';
 import type { StartContext } from './start-context.ts';
 
 /** Addresses (`http://host:port`) of the programs that run. */
-export type Monitoring = { [Program in MonitoringProgram]?: string };
+export type MonitoringUrls = { [Program in MonitoringProgram]?: string };
 
 export interface MonitoringTargets {
   /** `host:port` of Shennong's HTTP interface. */
@@ -36,13 +36,13 @@ export interface MonitoringTargets {
   env: Readonly<Record<string, string | undefined>>;
 }
 
-export async function startMonitoring(context: StartContext, targets: MonitoringTargets): Promise<Monitoring> {
+export async function startMonitoring(context: StartContext, targets: MonitoringTargets): Promise<MonitoringUrls> {
   const [prometheus, alertmanager, grafana] = await Promise.all([
     findOrReport('prometheus'),
     findOrReport('alertmanager'),
     findOrReport('grafana'),
   ]);
-  const running: Monitoring = {};
+  const running: MonitoringUrls = {};
   if (alertmanager) running.alertmanager = await startAlertmanager(context, targets, alertmanager);
   if (prometheus) running.prometheus = await startPrometheus(context, targets, prometheus, running.alertmanager);
   if (grafana && running.prometheus) {
@@ -65,12 +65,12 @@ async function startAlertmanager(
 ): Promise<string> {
   const { directory, port, url } = await prepareMonitoringProgram(context, 'alertmanager');
   const config = join(directory, 'alertmanager.yml');
-  const recipients = await readNotify(join(directory, NOTIFY_FILE));
+  const recipients = await readAlertRecipients(join(directory, NOTIFY_FILE));
   if (recipients)
-    await copyPassword(directory, recipients).catch((error) =>
+    await copySmtpPassword(directory, recipients).catch((error) =>
       context.note('alertmanager', `the password of the mail server can't be read: ${messageOf(error)}`),
     );
-  followPassword(directory);
+  keepSmtpPasswordCopied(directory);
   const notify = recipients && withPasswordCopy(directory, recipients);
   await writeFile(config, await localAlertmanagerConfig({ shennong, httpTokenFile: context.layout.httpTokenFile, notify }));
   const args = [`--config.file=${config}`, `--storage.path=${join(directory, 'data')}`, `--web.listen-address=127.0.0.1:${port}`];
@@ -152,14 +152,14 @@ async function startGrafana(
   return url;
 }
 
-interface Starting extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
+interface MonitoringProcess extends Pick<ProcessSpec, 'role' | 'command' | 'args' | 'env'> {
   url: string;
   version: string;
   /** Path that answers 200 when the program is ready. */
   ready: string;
 }
 
-async function start({ layout, step, start }: StartContext, { url, version, ready, ...process }: Starting): Promise<void> {
+async function start({ layout, step, start }: StartContext, { url, version, ready, ...process }: MonitoringProcess): Promise<void> {
   const spec: ProcessSpec = {
     ...process,
     log: layout.logOf(process.role),

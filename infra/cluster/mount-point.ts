@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { LOST_AND_FOUND } from './layout.ts';
 
 /** The entries of a directory, except `lost+found`; none if it does not exist. */
-export async function contentsOf(path: string): Promise<string[]> {
+export async function listDirectory(path: string): Promise<string[]> {
   const names = await readdir(path).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];
     throw error;

@@ -2,15 +2,15 @@ import type { Logger } from '../../services/base/log.ts';
 import { ClusterError } from '../errors.ts';
 import { removeNodeData } from './delete-data.ts';
 import { hasFiles } from './directory-contents.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import { GRACE_MS, killContainers } from './leftovers.ts';
 import { type ClusterNodes, writeNodes } from './nodes-file.ts';
-import { awaitFree } from './ports.ts';
+import { awaitPortsFree } from './ports.ts';
 import type { StartedCluster } from './start.ts';
 import type { Supervisor } from './supervisor.ts';
 
 export interface NodeChangesOptions {
-  layout: Layout;
+  layout: ClusterLayout;
   cluster: StartedCluster;
   supervisor: Supervisor;
   ports: Set<number>;
@@ -76,7 +76,7 @@ export class NodeChanges {
       this.#setNodes(others);
       await supervisor.removeNode(id, GRACE_MS);
       await killContainers(layout, id);
-      const busy = await awaitFree(cluster.portsOf(id));
+      const busy = await awaitPortsFree(cluster.portsOf(id));
       if (busy.length > 0) throw new ClusterError('Leftovers', `still in use after ${id} was stopped: port ${busy.join(', ')}`);
       for (const port of cluster.portsOf(id)) ports.delete(port);
       this.#options.onChange();

@@ -2,13 +2,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { openIdentity } from '../../services/zhongkui/client.ts';
 import { useCommandTls } from '../connect/command-tls.ts';
-import { askGroup, type GroupView, viewOf } from '../connect/nuwa-group.ts';
-import { asAddress, callingServers } from '../connect/nuwa-servers.ts';
-import type { Layout } from './layout.ts';
+import { askNuwaServers, type GroupView, groupViewOf } from '../connect/nuwa-group.ts';
+import { asAddress, withDirectRpc } from '../connect/nuwa-servers.ts';
+import type { ClusterLayout } from './layout.ts';
 import { type NuwaServer, readNuwaServers } from './nuwa-servers.ts';
 import type { StartContext } from './start-context.ts';
 
-type Group = Pick<StartContext, 'tls'> & { layout: Pick<Layout, 'nuwaFile' | 'adminKey'> };
+type Group = Pick<StartContext, 'tls'> & { layout: Pick<ClusterLayout, 'nuwaFile' | 'adminKey'> };
 
 /** A server counts as caught up if it lags by at most this many log entries. It is always a little behind while clients write. */
 const LAG_MAX = 100;
@@ -39,5 +39,5 @@ async function withGroup<T>({ layout, tls }: Group, use: (readGroup: () => Promi
   const addresses = servers.map(({ port }) => asAddress(`127.0.0.1:${port}`, tls ? 'tls' : 'tcp'));
   if (tls) await useCommandTls({ tls });
   const identity = await openIdentity(layout.adminKey, { watch: false });
-  return await callingServers(identity, (kuafu) => use(async () => viewOf(await askGroup(kuafu, addresses))));
+  return await withDirectRpc(identity, (kuafu) => use(async () => groupViewOf(await askNuwaServers(kuafu, addresses))));
 }

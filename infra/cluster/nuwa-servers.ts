@@ -68,20 +68,20 @@ export async function reuseNuwaServers(
   portFor: PortFor,
   free: (port: number) => Promise<boolean>,
 ): Promise<NuwaServer[]> {
-  const settle = async (port: number, requested: number | undefined, what: string): Promise<number> => {
+  const choosePort = async (port: number, requested: number | undefined, what: string): Promise<number> => {
     if (requested !== undefined && requested !== port) return await portFor(requested, what);
     return (await free(port)) ? port : await portFor(undefined, what);
   };
-  const settled: NuwaServer[] = [];
+  const servers: NuwaServer[] = [];
   for (const [index, { id, port, zookeeperPort }] of known.entries()) {
     const requested: WantedServers = index === 0 ? wanted : {};
-    settled.push({
+    servers.push({
       id,
-      port: await settle(port, requested.port, id),
-      zookeeperPort: await settle(zookeeperPort, requested.zookeeperPort, `${id}'s ZooKeeper port`),
+      port: await choosePort(port, requested.port, id),
+      zookeeperPort: await choosePort(zookeeperPort, requested.zookeeperPort, `${id}'s ZooKeeper port`),
     });
   }
-  const moved = known.filter(({ port }, index) => settled[index]!.port !== port);
+  const moved = known.filter(({ port }, index) => servers[index]!.port !== port);
   // A single server can always move.
   if (known.length > 1 && moved.length * 2 >= known.length) {
     const where = moved.map(({ id, port }) => `${port} (${id})`).join(', ');
@@ -90,7 +90,7 @@ export async function reuseNuwaServers(
       `the ports of most Nuwa servers are in use, and after a move they could not find each other: free the ports ${where}`,
     );
   }
-  return settled;
+  return servers;
 }
 
 /** In the format of FEITIAN_NUWA_MEMBERS. */

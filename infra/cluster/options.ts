@@ -83,7 +83,7 @@ export interface ClusterShape {
 }
 
 /** Validates the options and fills in the defaults. Errors: BadConfig, which lists all problems. */
-export function shapeOf(options: ClusterOptions): ClusterShape {
+export function resolveClusterOptions(options: ClusterOptions): ClusterShape {
   const parsed = clusterOptionsSchema.safeParse(options);
   if (!parsed.success)
     throw new ClusterError('BadConfig', parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; '));

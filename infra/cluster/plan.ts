@@ -5,13 +5,13 @@ import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { endpointSettings } from '../settings.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import { membersText, type NuwaServer } from './nuwa-servers.ts';
 import type { ClusterShape } from './options.ts';
 import { type ProcessSpec, processName } from './process-run.ts';
 
 export interface PlanInput {
-  layout: Layout;
+  layout: ClusterLayout;
   shape: ClusterShape;
   /** Program and first arguments with which a role is started. */
   entry: { command: string; args: readonly string[] };
@@ -35,7 +35,7 @@ export interface PlanInput {
 }
 
 /** The key in `PlanInput.ports` of the port at which a role serves external clients. */
-export const endpointPort = (role: RoleName): string => `${role}-endpoint`;
+export const endpointPortKey = (role: RoleName): string => `${role}-endpoint`;
 
 /** Stop order, lowest first, so that each process stops before those that it uses. `watching` is monitoring, `engines` Postgres and Temporal. */
 export const STOP_TIERS = { watching: -1, work: 0, storage: 1, coordination: 2, engines: 3 } as const;
@@ -82,12 +82,12 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
   const { layout, shape, nuwaServers, ports } = input;
   const scheme = schemeOf(input);
   const [role] = roles;
-  const alone = roles.length === 1 ? role : undefined;
+  const onlyRole = roles.length === 1 ? role : undefined;
   // In a process with several roles, each role has a subdirectory, which is the same as when it runs alone, and any free port.
-  const data = alone ? layout.dataOf(alone, node?.id) : node ? layout.nodeDirectory(node.id) : layout.dir;
-  const port = alone ? ports.get(processName(name, node?.id)) : 0;
+  const data = onlyRole ? layout.dataOf(onlyRole, node?.id) : node ? layout.nodeDirectory(node.id) : layout.dir;
+  const port = onlyRole ? ports.get(processName(name, node?.id)) : 0;
   return {
-    ...common(input, name, roles),
+    ...commonSpec(input, name, roles),
     ...(node ? { node: node.id } : {}),
     env: {
       ...commonEnv(input, processName(name, node?.id)),
@@ -119,7 +119,7 @@ export function plannedSpec(input: PlanInput, { name, roles, node }: PlannedProc
 export function nuwaSpec(input: PlanInput, { id, port, zookeeperPort }: NuwaServer): ProcessSpec {
   const { layout, nuwaServers } = input;
   return {
-    ...common(input, 'nuwa', ['nuwa']),
+    ...commonSpec(input, 'nuwa', ['nuwa']),
     instance: id,
     env: {
       ...commonEnv(input, processName('nuwa', id)),
@@ -135,10 +135,10 @@ export function nuwaSpec(input: PlanInput, { id, port, zookeeperPort }: NuwaServ
 
 function endpointVariable(role: RoleName, ports: PlanInput['ports']): [string, string][] {
   const { endpoint } = roleOf(role);
-  return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPort(role))}`]] : [];
+  return endpoint ? [[endpointSettings(endpoint).listen.variable, `127.0.0.1:${ports.get(endpointPortKey(role))}`]] : [];
 }
 
-function common({ entry }: PlanInput, name: string, roles: readonly RoleName[]) {
+function commonSpec({ entry }: PlanInput, name: string, roles: readonly RoleName[]) {
   return {
     role: name,
     command: entry.command,

@@ -32,14 +32,14 @@ export async function freePort(): Promise<number> {
       continue;
     }
     const port = found.next++;
-    if (allocated.has(port) || !(await isFree(port))) continue;
+    if (allocated.has(port) || !(await isPortFree(port))) continue;
     allocated.add(port);
     return port;
   }
 }
 
 /** Reserves a port and its block for the server that used it before. @returns false if another Feitian process has the block */
-export async function keepPort(port: number): Promise<boolean> {
+export async function reservePort(port: number): Promise<boolean> {
   allocated.add(port);
   const first = firstOfBlock(port);
   return first === undefined || (await holdOpen(first));
@@ -50,7 +50,7 @@ const takenOver = new Set<number>();
 
 export async function takeOverPorts(ports: readonly number[]): Promise<void> {
   for (const port of ports) takenOver.add(port);
-  await Promise.all(ports.map(keepPort));
+  await Promise.all(ports.map(reservePort));
 }
 
 /** Undefined for a port outside of all blocks. */
@@ -58,8 +58,8 @@ const firstOfBlock = (port: number): number | undefined =>
   port >= FIRST && port < LAST ? port - ((port - FIRST) % BLOCK_PORTS) : undefined;
 
 /** Whether a server of this cluster can have the port: it is free, or the server listens on it already. */
-export async function isUsable(port: number): Promise<boolean> {
-  return takenOver.has(port) || (await isFree(port));
+export async function isPortUsable(port: number): Promise<boolean> {
+  return takenOver.has(port) || (await isPortFree(port));
 }
 
 async function claimBlock(): Promise<Block> {
@@ -90,9 +90,9 @@ function holdOpen(port: number): Promise<boolean> {
 }
 
 /** Returns the wanted port, or a free one if none is wanted. Errors: StartFailed, if it is in use. */
-export async function wantedPort(wanted: number | undefined, what: string): Promise<number> {
+export async function wantedOrFreePort(wanted: number | undefined, what: string): Promise<number> {
   if (wanted === undefined) return await freePort();
-  if (!(await isUsable(wanted))) throw new ClusterError('StartFailed', `port ${wanted}, wanted for ${what}, is in use`);
+  if (!(await isPortUsable(wanted))) throw new ClusterError('StartFailed', `port ${wanted}, wanted for ${what}, is in use`);
   allocated.add(wanted);
   return wanted;
 }
@@ -101,11 +101,11 @@ export async function wantedPort(wanted: number | undefined, what: string): Prom
 const FREE_MS_MAX = 5_000;
 
 /** Waits until a cluster no longer uses its ports. @returns the ports that are still in use */
-export async function awaitFree(ports: readonly number[]): Promise<number[]> {
+export async function awaitPortsFree(ports: readonly number[]): Promise<number[]> {
   const untilMs = performance.now() + FREE_MS_MAX;
   let left = [...ports];
   for (;;) {
-    const free = await Promise.all(left.map(async (port) => (await isFree(port)) || (await isReservedElsewhere(port))));
+    const free = await Promise.all(left.map(async (port) => (await isPortFree(port)) || (await isReservedElsewhere(port))));
     left = left.filter((_, index) => !free[index]);
     if (left.length === 0 || performance.now() > untilMs) return left;
     await delay(20);
@@ -115,15 +115,15 @@ export async function awaitFree(ports: readonly number[]): Promise<number[]> {
 /** Whether another Feitian process has reserved the port's block, which can happen after our launcher was killed. */
 export async function isReservedElsewhere(port: number): Promise<boolean> {
   const first = firstOfBlock(port);
-  return first !== undefined && !held.has(first) && !(await isFree(first));
+  return first !== undefined && !held.has(first) && !(await isPortFree(first));
 }
 
 /** Reserves the port of an earlier start, if it is usable and no other Feitian process has reserved it for a server that is about to start. */
 export async function reusePort(port: number): Promise<boolean> {
-  return takenOver.has(port) || (!allocated.has(port) && (await isFree(port)) && (await keepPort(port)));
+  return takenOver.has(port) || (!allocated.has(port) && (await isPortFree(port)) && (await reservePort(port)));
 }
 
-export function isFree(port: number): Promise<boolean> {
+export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));

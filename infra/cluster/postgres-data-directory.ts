@@ -29,7 +29,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { isDatabaseEntry } from '../../services/archive/database-facts.ts';
+import { isDatabaseEntry } from '../../services/archive/database-identity.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';
@@ -69,13 +69,13 @@ export async function resolveDataDirectory(path: string, runAs: UserIds | undefi
 }
 
 /** Moves the new data directory `created` to the path from `resolveDataDirectory`. A mount point's old contents are kept, as in a restore. */
-export async function installData(made: string, path: string): Promise<void> {
-  if (!(await isMountPoint(path))) return await rename(made, path);
+export async function installData(created: string, path: string): Promise<void> {
+  if (!(await isMountPoint(path))) return await rename(created, path);
   const copy = join(path, 'postgres.new');
   await rm(copy, { recursive: true, force: true });
-  await runProgram('cp', ['-a', made, copy], { timeoutMs: COPY_MS_MAX });
-  await rename(copy, join(path, RESTORED));
-  await replaceContents(path, oldDatabaseName(Date.now()));
+  await runProgram('cp', ['-a', created, copy], { timeoutMs: COPY_MS_MAX });
+  await rename(copy, join(path, RESTORED_DATABASE_DIR));
+  await replaceMountContents(path, oldDatabaseName(Date.now()));
 }
 
 /** Gives a directory the owner and permissions of another one. */
@@ -86,11 +86,11 @@ async function copyOwnerAndMode(model: string, path: string): Promise<void> {
 }
 
 /** Called when a cluster has stopped. Moves data from the public directory back into the cluster's directory. */
-export async function moveDataBack(path: string): Promise<void> {
+export async function movePostgresDataBack(path: string): Promise<void> {
   const target = await readlink(path).catch(() => undefined);
   if (target === undefined || !(await isOwnerOf(target, path))) return;
   try {
-    await rename(target, returningPath(path));
+    await rename(target, moveBackTempPath(path));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EXDEV') return; // copying it at each stop would take too long
     throw error;
@@ -99,12 +99,12 @@ export async function moveDataBack(path: string): Promise<void> {
   await rm(ownerFile(target), { force: true });
 }
 
-export const returningPath = (path: string): string => `${path}.home`;
+export const moveBackTempPath = (path: string): string => `${path}.home`;
 
 async function finishMovingBack(path: string): Promise<void> {
-  if (!(await exists(returningPath(path)))) return;
+  if (!(await exists(moveBackTempPath(path)))) return;
   await rm(path, { force: true }); // the link, if there is one
-  await rename(returningPath(path), path);
+  await rename(moveBackTempPath(path), path);
 }
 
 /** Moves the data to `target`, an empty directory that belongs to the Postgres user. */
@@ -172,7 +172,7 @@ async function isOwnerOf(target: string, path: string): Promise<boolean> {
 
 /** Creates an empty data directory below the public directory. */
 async function createPublicDataDirectory(runAs: UserIds | undefined): Promise<string> {
-  const home = await publicHome();
+  const home = await publicDataRoot();
   await removeOrphans(home);
   const target = await mkdtemp(join(home, 'postgres-'));
   if (runAs) await chown(target, runAs.uid, runAs.gid);
@@ -180,7 +180,7 @@ async function createPublicDataDirectory(runAs: UserIds | undefined): Promise<st
 }
 
 /** Removes the data in the public directory that the link at `path` points to. Data in the cluster's directory is not touched. */
-export async function removeLinkedData(path: string): Promise<void> {
+export async function removeLinkedPostgresData(path: string): Promise<void> {
   const target = await readlink(path).catch(() => undefined);
   // The link of a copied directory points to the data of the original.
   if (target && (await isOwnerOf(target, path))) await remove(target);
@@ -190,7 +190,7 @@ export async function removeLinkedData(path: string): Promise<void> {
  * Renames the data at `from` within its directory. If `from` is a link, the data stays where it is and gets a new link. At all times one of the two
  * links points to it.
  */
-export async function moveData(from: string, to: string): Promise<void> {
+export async function movePostgresData(from: string, to: string): Promise<void> {
   const target = await readlink(from).catch(() => undefined);
   if (target === undefined) return await rename(from, to);
   await symlink(target, to);
@@ -199,7 +199,7 @@ export async function moveData(from: string, to: string): Promise<void> {
 }
 
 /** A completely restored database. It becomes `postgres` when the old one has been moved away; see backup/archive/restore.ts. */
-export const RESTORED = 'postgres.restored';
+export const RESTORED_DATABASE_DIR = 'postgres.restored';
 
 /** The directory in which a restored database is made: on the disk of the old one. */
 export async function restoreWorkDirectory(directory: string): Promise<string> {
@@ -215,8 +215,8 @@ export async function restoreWorkDirectory(directory: string): Promise<string> {
  *
  * Resumes if it is called again after an interruption. @returns the directory with the old data, if there was any
  */
-export async function replaceContents(mount: string, before: string): Promise<string | undefined> {
-  const [restored, leaving, entering] = [RESTORED, 'postgres.leaving', 'postgres.entering'].map((name) => join(mount, name)) as [
+export async function replaceMountContents(mount: string, before: string): Promise<string | undefined> {
+  const [restored, leaving, entering] = [RESTORED_DATABASE_DIR, 'postgres.leaving', 'postgres.entering'].map((name) => join(mount, name)) as [
     string,
     string,
     string,
@@ -246,12 +246,12 @@ async function moveEntries(from: string, to: string): Promise<void> {
 export const oldDatabaseName = (nowMs: number): string => `postgres.before-${new Date(nowMs).toISOString().replaceAll(/[-:.]/g, '')}`;
 
 /** Completes the last step of an interrupted operation: moving data back into the directory, or a restore. */
-export async function finishRestore(directory: string): Promise<void> {
-  const [restored, path] = [join(directory, RESTORED), join(directory, 'postgres')];
-  if (await isMountPoint(path)) return void (await replaceContents(path, oldDatabaseName(Date.now())));
+export async function finishInterruptedMove(directory: string): Promise<void> {
+  const [restored, path] = [join(directory, RESTORED_DATABASE_DIR), join(directory, 'postgres')];
+  if (await isMountPoint(path)) return void (await replaceMountContents(path, oldDatabaseName(Date.now())));
   await finishMovingBack(path);
   const [isRestored, isInPlace] = await Promise.all([restored, path].map((each) => lstat(each).catch(() => undefined)));
-  if (isRestored && !isInPlace) await moveData(restored, path);
+  if (isRestored && !isInPlace) await movePostgresData(restored, path);
 }
 
 /**
@@ -268,7 +268,7 @@ async function allowTraversal(directory: string, user: UserIds): Promise<boolean
   return false;
 }
 
-async function publicHome(): Promise<string> {
+async function publicDataRoot(): Promise<string> {
   const home = join(await publicDirectory(), 'data');
   await mkdir(home, { recursive: true, mode: 0o755 });
   return home;

@@ -11,7 +11,7 @@ import { ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';
 import { type PostgresPrograms, postgresPrograms } from '../setup/postgres.ts';
 import { clearPostgresVariables } from './foreign-settings.ts';
-import { quoted } from './mismatch-message.ts';
+import { shellQuoted } from './mismatch-message.ts';
 import { ensurePasswordFile } from './password-file.ts';
 import { installData, resolveDataDirectory, stagingPathOf } from './postgres-data-directory.ts';
 
@@ -60,7 +60,7 @@ export async function preparePostgres(directory: string): Promise<PostgresHome> 
 /** Runs `initdb` in a staging directory and renames the result, so that an interrupted start leaves no partial database. */
 async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, password: string): Promise<void> {
   const staging = stagingPathOf(dataDir);
-  const [made, passwordFile] = [join(staging, 'data'), join(staging, 'password')];
+  const [dataInStaging, passwordFile] = [join(staging, 'data'), join(staging, 'password')];
   try {
     await rm(staging, { recursive: true, force: true });
     await mkdir(staging, { mode: 0o700 });
@@ -68,7 +68,7 @@ async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, 
     if (runAs) for (const path of [staging, passwordFile]) await chown(path, runAs.uid, runAs.gid);
     const args = [
       '--pgdata',
-      made,
+      dataInStaging,
       '--username',
       USER,
       '--pwfile',
@@ -83,7 +83,7 @@ async function initialise({ initdb, runAs }: PostgresPrograms, dataDir: string, 
       ...(process.platform === 'linux' ? ['--sync-method', 'syncfs'] : []),
     ];
     await runProgram(initdb, args, { timeoutMs: 120_000, cwd: '/', env: postgresEnvironment(), ...runAs }).catch(explainInitdb);
-    await installData(made, dataDir);
+    await installData(dataInStaging, dataDir);
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
@@ -99,9 +99,9 @@ function explainInitdb(cause: Error): never {
 export function postgresCommand(
   { programs, dataDir }: PostgresHome,
   port: number,
-  more: Readonly<Record<string, string>> = {},
+  overrides: Readonly<Record<string, string>> = {},
 ): { command: string; args: string[] } {
-  const settings = Object.entries({ ...SETTINGS, port: String(port), ...more }).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  const settings = Object.entries({ ...SETTINGS, port: String(port), ...overrides }).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   return { command: programs.postgres, args: ['-D', dataDir, ...settings] };
 }
 
@@ -130,7 +130,7 @@ export async function awaitPostgres(home: PostgresHome, port: number, signal?: A
         const { code } = error as { code: string };
         if (code === WRONG_PASSWORD) {
           const why = `the database in ${home.dataDir} does not accept the password in keys/postgres-password, so it belongs to another cluster`;
-          const command = `feitian up --dir ${quoted(home.directory)} --accept postgres`;
+          const command = `feitian up --dir ${shellQuoted(home.directory)} --accept postgres`;
           const advice = `Put the right database back; or, to use this one, also copy the password file of its cluster, and start with: ${command}`;
           throw new ClusterError('PartsDiffer', `${why}. ${advice}`, { cause: error });
         }

@@ -64,7 +64,7 @@ export interface ProcessRun {
 }
 
 /** Never rejects. If the process can't be started, the result is a run that has already ended. */
-export async function startRun(spec: ProcessSpec): Promise<ProcessRun> {
+export async function spawnProcessRun(spec: ProcessSpec): Promise<ProcessRun> {
   let child: ChildProcess;
   try {
     child = spawnInto(spec);
@@ -93,7 +93,7 @@ export async function startRun(spec: ProcessSpec): Promise<ProcessRun> {
 const POLL_MS = 200;
 
 /** The run of a process that another launcher has started and that is ready. */
-export function adoptRun({ pid, startTime }: ProcessIdentity, address: string | undefined): ProcessRun {
+export function adoptProcessRun({ pid, startTime }: ProcessIdentity, address: string | undefined): ProcessRun {
   let hasExited = false;
   const watch = async (): Promise<string> => {
     while (await isSameProcess(pid, startTime)) await delay(POLL_MS);

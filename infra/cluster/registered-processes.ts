@@ -1,5 +1,5 @@
 /** Lists a cluster's processes from the entries that they register in Nuwa for their metrics. One that dies or hangs disappears after 5 s. */
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { reachableHost } from '../../services/base/reachable-host.ts';
 import { type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../services/nuwa/contract.ts';
 import type { RoleConfig } from '../../services/roles/config-contract.ts';
@@ -34,7 +34,7 @@ export function clientAddresses(roles: readonly string[], configs: readonly Role
 }
 
 export async function registeredProcesses(nuwa: Pick<NuwaClient, 'list'>): Promise<RegisteredProcess[]> {
-  const listed = await nuwa.list(`${SERVICES_PATH}/${METRICS_SERVICE}`).catch(unless('NoNode'));
+  const listed = await nuwa.list(`${SERVICES_PATH}/${METRICS_SERVICE}`).catch(ignoreCodes('NoNode'));
   const all = (listed?.children ?? []).map(({ value, createdAtMs }): RegisteredProcess => {
     const { node, pid, attributes } = parseServiceInfo(value);
     const { role = 'unknown', host, version, ...others } = attributes as Record<string, string | undefined>;

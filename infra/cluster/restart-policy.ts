@@ -9,7 +9,7 @@ const RESTART: Required<Pick<BackoffOptions, 'firstMs' | 'maxMs'>> = { firstMs: 
 const STABLE_MS = 10_000;
 
 /** Returns the new count of consecutive failures and the restart delay. `upMs`: how long the process was ready before it died, or 0. */
-export function afterDeath(failures: number, upMs: number, random: Random): { failures: number; delayMs: number } {
+export function restartBackoff(failures: number, upMs: number, random: Random): { failures: number; delayMs: number } {
   const counted = upMs >= STABLE_MS ? 1 : failures + 1;
   return { failures: counted, delayMs: backoffMs(counted, random, RESTART) };
 }

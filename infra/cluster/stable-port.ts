@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { tryOr } from '../../services/base/errors.ts';
 import type { ClusterShape } from './options.ts';
-import { reusePort, wantedPort } from './ports.ts';
+import { reusePort, wantedOrFreePort } from './ports.ts';
 import { writePrivateFile } from './private-file.ts';
 
 const portsSchema = z.partialRecord(z.string(), z.number().int());
@@ -15,7 +15,7 @@ export async function stablePort(file: string, ports: ClusterShape['ports'], ser
   const last = readPorts(file)[server];
   const wanted = ports[server];
   const again = wanted === undefined && last !== undefined && (await reusePort(last));
-  const port = again ? last : await wantedPort(wanted, what);
+  const port = again ? last : await wantedOrFreePort(wanted, what);
   // Read again, because other servers start at the same time.
   writePrivateFile(file, `${JSON.stringify({ ...readPorts(file), [server]: port }, undefined, 2)}\n`);
   return port;

@@ -1,12 +1,12 @@
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import type { Identities } from './identities.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import type { ClusterShape } from './options.ts';
 import type { ProcessSpec } from './process-run.ts';
 
 /** What the launcher gives to each step of a local cluster's start. `layout` has the cluster's paths, and `shape` its resolved options. */
 export interface StartContext {
-  layout: Layout;
+  layout: ClusterLayout;
   shape: ClusterShape;
   launchId: string;
   identities: Identities;

@@ -21,8 +21,8 @@ import type { StorageMark } from '../../services/pangu/core/storage-mark.ts';
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { archiverStarter } from '../backup/archive/archiver-process.ts';
-import { postgresSettings, readArchiveSettings } from '../backup/archive/settings.ts';
-import { readRestored } from '../backup/restored-file.ts';
+import { postgresArchiveSettings, readArchiveSettings } from '../backup/archive/settings.ts';
+import { readRestoreRecord } from '../backup/restored-file.ts';
 import { ClusterError } from '../errors.ts';
 import { type RoleName, roleOf } from '../roles/all.ts';
 import { ensureTemporalCli } from '../setup/temporal.ts';
@@ -34,10 +34,10 @@ import type { ClusterInfo } from './cluster-file.ts';
 import { hasFiles } from './directory-contents.ts';
 import { checkExistingDatabase } from './existing-database.ts';
 import { checkExistingTemporal } from './existing-temporal.ts';
-import { originalOf, recordHome } from './home-file.ts';
-import type { Layout } from './layout.ts';
+import { copiedFrom, recordClusterPath } from './home-file.ts';
+import type { ClusterLayout } from './layout.ts';
 import { LAUNCH_ID_VARIABLE } from './leftovers.ts';
-import { type Monitoring, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
+import { type MonitoringUrls, prepareMonitoringProgram, startMonitoring } from './monitoring.ts';
 import { leaderLast } from './nuwa-group.ts';
 import {
   type NuwaServer,
@@ -51,7 +51,7 @@ import type { ClusterShape } from './options.ts';
 import { ensurePasswordFile } from './password-file.ts';
 import {
   anyRoleNeeds,
-  endpointPort,
+  endpointPortKey,
   nuwaSpec,
   type PlanInput,
   type PlannedProcess,
@@ -60,7 +60,7 @@ import {
   STOP_TIERS,
   usesDatabase,
 } from './plan.ts';
-import { freePort, isUsable, keepPort, wantedPort } from './ports.ts';
+import { freePort, isPortUsable, reservePort, wantedOrFreePort } from './ports.ts';
 import { awaitPostgres, checkDatabase, postgresCommand, postgresEnvironment, postgresUrl, preparePostgres } from './postgres.ts';
 import { processName } from './process-run.ts';
 import { stablePort } from './stable-port.ts';
@@ -69,7 +69,7 @@ import {
   awaitTemporal,
   readTemporalMark,
   registerSearchAttributes,
-  stableNamespace,
+  pinNamespace,
   type TemporalPorts,
   temporalCommand,
   WITH_WORKFLOW_PAUSE,
@@ -102,7 +102,7 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const plannedProcesses = planProcesses(shape);
   await makePrivateDirectories(layout, plannedProcesses, shape);
   await ensurePasswordFile(layout.httpTokenFile);
-  const hasBegun = (await readNuwaServers(layout.nuwaFile)) !== undefined;
+  const wasStartedBefore = (await readNuwaServers(layout.nuwaFile)) !== undefined;
   if (!isRunning) await checkNothingLost(layout, shape);
   const nuwaServers = await ownNuwaServers(context);
   const ports = await rolePorts(context, plannedProcesses);
@@ -135,17 +135,17 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     await inOrder(servers, (server) => context.start(nuwaSpec(plan, server)));
   };
   const nuwaReady = step(nuwaServers.length > 1 ? `nuwa × ${nuwaServers.length}` : 'nuwa', startNuwa, () =>
-    kuafuOf(nuwaServers, tls !== undefined).join(', '),
+    nuwaAddresses(nuwaServers, tls !== undefined).join(', '),
   );
 
   const check = async (): Promise<void> => {
     // A new cluster has no parts that could differ, unless it uses an external database.
-    if (isRunning || (!hasBegun && !process.env.FEITIAN_DATABASE_URL)) return;
+    if (isRunning || (!wasStartedBefore && !process.env.FEITIAN_DATABASE_URL)) return;
     const [url, { readMark }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
-    const nuwa = kuafuOf(nuwaServers, tls !== undefined);
+    const nuwa = nuwaAddresses(nuwaServers, tls !== undefined);
     await step('parts', () => checkPartsMatch(context, { url, nuwa, readMark }));
   };
-  const partsChecked = check().then(() => recordHome(layout));
+  const partsChecked = check().then(() => recordClusterPath(layout));
 
   const inputOf = async (roles: readonly RoleName[]): Promise<PlanInput> => {
     await Promise.all([nuwaReady, partsChecked]);
@@ -165,8 +165,8 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     await step(title, () => inOrder(sameName, (planned) => context.start(plannedSpec(input, planned))));
   };
   const started = inOrder([...new Set(plannedProcesses.map(({ name }) => name))], startAll);
-  const watching = (upgrades ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
-  await Promise.all([tablesReady, temporalReady, compiled, partsChecked, watching, started]);
+  const monitoringReady = (upgrades ? started : Promise.resolve()).then(() => startMonitoringIfEnabled(context, plan, temporalReady));
+  await Promise.all([tablesReady, temporalReady, compiled, partsChecked, monitoringReady, started]);
 
   const startNode = async (node: ClusterNode): Promise<void> => {
     const nodeProcesses = planProcesses({ ...shape, nodes: [node] }).filter((planned) => planned.node);
@@ -185,12 +185,12 @@ export async function startEverything(context: StartContext): Promise<StartedClu
     temporal: { address: config.address, namespace: config.namespace, ...(ui ? { ui } : {}) },
     postgres: { url: await databaseReady },
     nuwa: {
-      kuafu: kuafuOf(nuwaServers, tls !== undefined),
+      kuafu: nuwaAddresses(nuwaServers, tls !== undefined),
       zookeeper: nuwaServers.map(({ zookeeperPort }) => `127.0.0.1:${zookeeperPort}`),
     },
     nodes: shape.nodes,
     ...Object.fromEntries(rolesIn(plannedProcesses).flatMap((role) => endpointEntry(role, ports))),
-    ...(await watching),
+    ...(await monitoringReady),
     admin: { keyFile: layout.adminKey },
     ...(tls ? { tls } : {}),
     ...(shape.requireSubmitter ? { requireSubmitter: true } : {}),
@@ -213,7 +213,7 @@ async function oneByOne<T>(items: readonly T[], work: (item: T) => Promise<void>
   for (const item of items) await work(item);
 }
 
-const kuafuOf = (servers: readonly NuwaServer[], tls: boolean): string[] =>
+const nuwaAddresses = (servers: readonly NuwaServer[], tls: boolean): string[] =>
   servers.map(({ port }) => `${tls ? 'tls://' : ''}127.0.0.1:${port}`);
 
 /** The Nuwa servers of this directory. Chooses and stores them at the first start. */
@@ -227,19 +227,19 @@ async function ownNuwaServers({ layout, shape, ports, note }: StartContext): Pro
   const known = await readNuwaServers(layout.nuwaFile);
   if (known && count !== undefined && known.length !== count)
     note('nuwa', `this cluster keeps its ${quantity(known.length, 'server')}, not ${count} as requested`);
-  const original = originalOf(layout);
+  const original = copiedFrom(layout);
   const servers = known
-    ? await reuseNuwaServers(known, wanted, wantedPort, isUsable).catch((error) => {
+    ? await reuseNuwaServers(known, wanted, wantedOrFreePort, isPortUsable).catch((error) => {
         if (original === undefined) throw error;
         const why = `this directory is a copy of ${original}, whose Nuwa servers use the same ports: only one of the two can run, so stop the other one first`;
         throw new ClusterError('StartFailed', why, { cause: error });
       })
-    : await newNuwaServers(wanted, wantedPort);
+    : await newNuwaServers(wanted, wantedOrFreePort);
   writeNuwaServers(layout.nuwaFile, servers);
   for (const { id, port, zookeeperPort } of servers) {
     await mkdir(layout.dataOfNuwa(id), { recursive: true, mode: 0o700 });
     for (const each of [port, zookeeperPort]) {
-      await keepPort(each);
+      await reservePort(each);
       ports.add(each);
     }
   }
@@ -250,11 +250,11 @@ async function startMonitoringIfEnabled(
   context: StartContext,
   { ports, env, prometheus }: PlanInput,
   temporalReady: Promise<StartedTemporal>,
-): Promise<Monitoring> {
+): Promise<MonitoringUrls> {
   if (prometheus === undefined) return {};
   const { config, ui } = await temporalReady;
   const temporal = { namespace: config.namespace, ...(ui ? { ui } : {}) };
-  return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPort('shennong'))}`, prometheus, temporal, env });
+  return await startMonitoring(context, { shennong: `127.0.0.1:${ports.get(endpointPortKey('shennong'))}`, prometheus, temporal, env });
 }
 
 /** @returns the URL of the database */
@@ -277,7 +277,7 @@ async function startDatabase({ layout, shape, ports, step, start, isRunning }: S
       command: home.programs.postgres,
       // Read again at each start, because archiving may have been switched on or off.
       get args() {
-        return postgresCommand(home, port, postgresSettings(layout.dir)).args;
+        return postgresCommand(home, port, postgresArchiveSettings(layout.dir)).args;
       },
       env: { ...postgresEnvironment(), [LAUNCH_ID_VARIABLE]: env[LAUNCH_ID_VARIABLE] },
       ...(home.programs.runAs ? { runAs: home.programs.runAs } : {}),
@@ -319,15 +319,15 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
   const { layout, shape, ports, step, start, note, isRunning } = context;
   const database = join(layout.dir, 'temporal', 'temporal.db');
   // Checked before any `await`, because the start creates these files.
-  const [isNew, hasOwn] = [!existsSync(layout.homeFile), existsSync(database)];
+  const [isNew, hasOwnDatabase] = [!existsSync(layout.homeFile), existsSync(database)];
   const existing = await temporalFromEnvironment(process.env, layout.keys);
   if (existing) {
-    if (hasOwn) note('temporal', `jobs from before TEMPORAL_ADDRESS was set are in ${database}; to see them, unset it and start again`);
+    if (hasOwnDatabase) note('temporal', `jobs from before TEMPORAL_ADDRESS was set are in ${database}; to see them, unset it and start again`);
     await step(
       'temporal',
       async () => {
         // Skipped for a running cluster, whose own workers poll the namespace.
-        if (!isRunning) await checkExistingTemporal(existing, { isFirstUse: isNew || hasOwn });
+        if (!isRunning) await checkExistingTemporal(existing, { isFirstUse: isNew || hasOwnDatabase });
         await registerSearchAttributes(existing);
       },
       () => `${existing.address}, from the environment`,
@@ -337,33 +337,33 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     return { config: existing, ...(ui ? { ui } : {}), env: Object.fromEntries(settings), scrape: '' };
   }
 
-  if (!isNew && !hasOwn)
+  if (!isNew && !hasOwnDatabase)
     note(
       'temporal',
       'this cluster had no Temporal server of its own before. If its jobs are on another server, set TEMPORAL_ADDRESS and start again',
     );
   const cli = await step('temporal CLI', ensureTemporalCli, ({ path, source }) => `${path} (${source})`);
   const wanted = process.env.TEMPORAL_NAMESPACE;
-  const namespace = stableNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
+  const namespace = pinNamespace(join(layout.dir, 'temporal', 'namespace'), wanted);
   if (wanted && wanted !== namespace) note('temporal', `this cluster keeps its namespace ${namespace}; TEMPORAL_NAMESPACE is ${wanted}`);
-  const own: TemporalPorts = {
+  const temporalPorts: TemporalPorts = {
     grpc: await stablePort(layout.portsFile, shape.ports, 'temporal', 'Temporal'),
     ui: await stablePort(layout.portsFile, shape.ports, 'temporalUi', "Temporal's Web UI"),
     http: await stablePort(layout.portsFile, shape.ports, 'temporalHttp', "Temporal's HTTP API"),
     metrics: await stablePort(layout.portsFile, shape.ports, 'temporalMetrics', "Temporal's metrics"),
   };
-  for (const port of Object.values(own)) ports.add(port);
-  const config: TemporalConfig = { address: `127.0.0.1:${own.grpc}`, namespace };
-  const ui = `http://127.0.0.1:${own.ui}`;
-  const dynamicConfig = (await readRestored(layout.dir))?.usesWorkflowPause ? WITH_WORKFLOW_PAUSE : undefined;
+  for (const port of Object.values(temporalPorts)) ports.add(port);
+  const config: TemporalConfig = { address: `127.0.0.1:${temporalPorts.grpc}`, namespace };
+  const ui = `http://127.0.0.1:${temporalPorts.ui}`;
+  const dynamicConfig = (await readRestoreRecord(layout.dir))?.usesWorkflowPause ? WITH_WORKFLOW_PAUSE : undefined;
   const work = async (): Promise<void> => {
     await start({
       role: 'temporal',
-      ...(await temporalCommand(cli.path, database, namespace, own, dynamicConfig)),
+      ...(await temporalCommand(cli.path, database, namespace, temporalPorts, dynamicConfig)),
       // Temporal needs USER and HOME, and does not start if neither /etc/passwd nor the environment has them.
       env: { USER: `${process.getuid!()}`, HOME: layout.dir, ...env },
       log: layout.logOf('temporal'),
-      ready: (signal) => awaitTemporal(own, namespace, signal),
+      ready: (signal) => awaitTemporal(temporalPorts, namespace, signal),
       stopSignal: 'SIGTERM',
       stopTier: STOP_TIERS.engines,
     });
@@ -376,9 +376,9 @@ async function startTemporal(context: StartContext, env: Environment): Promise<S
     config,
     ui,
     env: clientEnv,
-    scrape: `temporal=127.0.0.1:${own.metrics}`,
-    readMark: () => readTemporalMark(own, namespace),
-    writeMark: (mark) => writeTemporalMark(own, namespace, mark),
+    scrape: `temporal=127.0.0.1:${temporalPorts.metrics}`,
+    readMark: () => readTemporalMark(temporalPorts, namespace),
+    writeMark: (mark) => writeTemporalMark(temporalPorts, namespace, mark),
   };
 }
 
@@ -398,7 +398,7 @@ function ownEnvironment(launchId: string): Environment {
 
 /** Other users may have to pass through the cluster's directory to reach Postgres's data. These directories stay closed to them. */
 async function makePrivateDirectories(
-  layout: Layout,
+  layout: ClusterLayout,
   plannedProcesses: readonly PlannedProcess[],
   { fence, disks }: ClusterShape,
 ): Promise<void> {
@@ -420,7 +420,7 @@ async function makePrivateDirectory(path: string): Promise<void> {
 }
 
 /** Sandboxed programs run as other users. They may traverse these directories, but not list them. */
-async function allowTraversalToContainers({ dir, nodeDirectory, dataOf }: Layout, node: string): Promise<void> {
+async function allowTraversalToContainers({ dir, nodeDirectory, dataOf }: ClusterLayout, node: string): Promise<void> {
   for (const directory of [dir, join(dir, 'nodes'), nodeDirectory(node), dataOf('tubo', node)]) await chmod(directory, 0o711);
 }
 
@@ -452,7 +452,7 @@ async function rolePorts(
     if (!endpoint) continue;
     const port = await stablePort(layout.portsFile, shape.ports, role, endpoint.name);
     ports.add(port);
-    byName.set(endpointPort(role), port);
+    byName.set(endpointPortKey(role), port);
   }
   return byName;
 }
@@ -461,7 +461,7 @@ const rolesIn = (plannedProcesses: readonly PlannedProcess[]): RoleName[] => [..
 
 function endpointEntry(role: RoleName, ports: ReadonlyMap<string, number>): [string, object][] {
   const shown = roleOf(role).endpoint?.shown;
-  return shown ? [[shown.key, shown.entry(`127.0.0.1:${ports.get(endpointPort(role))}`)]] : [];
+  return shown ? [[shown.key, shown.entry(`127.0.0.1:${ports.get(endpointPortKey(role))}`)]] : [];
 }
 
 /** Describes a failed start: the step, the reason, and the end of its log if there is one. */

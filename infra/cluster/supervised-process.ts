@@ -12,8 +12,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from '../../services/base/log.ts';
 import { killProcessGroup } from '../../services/base/process.ts';
 import { systemRandom } from '../../services/base/random.ts';
-import { type ProcessRun, type ProcessSpec, processName, startRun } from './process-run.ts';
-import { afterDeath } from './restart-policy.ts';
+import { type ProcessRun, type ProcessSpec, processName, spawnProcessRun } from './process-run.ts';
+import { restartBackoff } from './restart-policy.ts';
 
 export type ProcessState = 'waiting' | 'starting' | 'ready' | 'backing-off' | 'held' | 'stopped';
 
@@ -67,7 +67,7 @@ export class SupervisedProcess {
     const { run, spec: before } = this;
     if (spec.startsBeside) {
       this.#dropNext();
-      this.#next = startRun(spec);
+      this.#next = spawnProcessRun(spec);
       await (await this.#next).waiting;
     }
     this.spec = spec;
@@ -157,7 +157,7 @@ export class SupervisedProcess {
       this.#log.warn({ pid: run.pid, how, upMs }, 'process.ended');
 
       if (this.#wants('up') && !this.#next) {
-        const next = afterDeath(failures, upMs, systemRandom);
+        const next = restartBackoff(failures, upMs, systemRandom);
         failures = next.failures;
         this.#become('backing-off');
         await delay(next.delayMs, undefined, { signal: this.#pause.signal }).catch(() => {});
@@ -180,7 +180,7 @@ export class SupervisedProcess {
   /** A run that was told to stop may take a while to finish its work. Meanwhile the next one can take over. */
   #startNext(leaving: ProcessRun): void {
     this.#leaving = leaving;
-    if (this.spec.startsBeside && this.run === leaving && this.#wants('up')) this.#next ??= startRun(this.spec);
+    if (this.spec.startsBeside && this.run === leaving && this.#wants('up')) this.#next ??= spawnProcessRun(this.spec);
   }
 
   #dropNext(): void {
@@ -189,7 +189,7 @@ export class SupervisedProcess {
   }
 
   async #begin(): Promise<ProcessRun> {
-    const next = this.#next ?? startRun(this.spec);
+    const next = this.#next ?? spawnProcessRun(this.spec);
     this.#next = undefined;
     this.run = await next;
     this.address = undefined;

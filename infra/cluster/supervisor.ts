@@ -5,10 +5,10 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { ClusterError } from '../errors.ts';
 import type { ClusterInfo } from './cluster-file.ts';
 import type { ProcessStatus } from './events.ts';
-import { type HandOver, handedOver } from './hand-over.ts';
+import { type HandOver, describeForHandOver } from './hand-over.ts';
 import { limitLogs } from './limit-logs.ts';
 import { type ProcessRun, type ProcessSpec, processName } from './process-run.ts';
-import type { LauncherRecord } from './record.ts';
+import type { LauncherRecord } from './launcher-record.ts';
 import { SupervisedProcess } from './supervised-process.ts';
 
 /** How often to check the log sizes. A process that writes 10 MB a second exceeds the limit by 300 MB. */
@@ -126,7 +126,7 @@ export class Supervisor {
 
   /** The state that another launcher needs to take over the processes. */
   handedOver(): HandOver['processes'] {
-    return this.#processes.filter(({ run }) => run).map(handedOver);
+    return this.#processes.filter(({ run }) => run).map(describeForHandOver);
   }
 
   statuses(): ProcessStatus[] {

@@ -66,7 +66,7 @@ export async function temporalCommand(
 const CLI_TYPE = { KEYWORD: 'Keyword', INT: 'Int' } as const;
 
 /** Stores the first namespace in `file` and returns it ever after. It has the jobs; a later TEMPORAL_NAMESPACE can be meant for another server. */
-export function stableNamespace(file: string, wanted: string | undefined): string {
+export function pinNamespace(file: string, wanted: string | undefined): string {
   if (existsSync(file)) return readFileSync(file, 'utf8').trim();
   const namespace = wanted || 'default';
   writePrivateFile(file, `${namespace}\n`);
@@ -126,7 +126,7 @@ export async function registerSearchAttributes(config: TemporalConfig): Promise<
   const { namespace } = config;
   try {
     // Temporal Cloud, for example, does not allow listing or adding them over this connection, but they may already be registered.
-    if (await areUsable(client)) return;
+    if (await hasSearchAttributes(client)) return;
     const { operatorService } = client.connection;
     const { customAttributes } = await operatorService.listSearchAttributes({ namespace });
     const missing = Object.entries(SEARCH_ATTRIBUTES).filter(([name]) => !(name in customAttributes));
@@ -148,7 +148,7 @@ export async function registerSearchAttributes(config: TemporalConfig): Promise<
 }
 
 /** Tries a query with our attributes. The server refuses it if the namespace does not know them. */
-async function areUsable(client: Client): Promise<boolean> {
+async function hasSearchAttributes(client: Client): Promise<boolean> {
   const query = Object.keys(SEARCH_ATTRIBUTES)
     .map((name) => `${name} is null`)
     .join(' and ');

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { authorityFiles } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 
 /**
  * TLS in a local cluster: its own certificate authority, which runs as a role, and one certificate for this host.
@@ -16,7 +16,7 @@ const HOST_NAME = 'localhost';
 const ADDRESSES = ['127.0.0.1', '::1'];
 
 /** Whether the cluster in this directory uses TLS. Errors: BadConfig, if it exists without TLS and should now use it. */
-export function resolveTls(layout: Layout, wanted: boolean | undefined): boolean {
+export function resolveTls(layout: ClusterLayout, wanted: boolean | undefined): boolean {
   if (existsSync(join(authorityFiles(layout.dataOf('zhongkui')).authority, 'authority.json'))) return true;
   if (wanted && existsSync(layout.nuwaFile))
     throw new ClusterError(
@@ -30,8 +30,8 @@ export function resolveTls(layout: Layout, wanted: boolean | undefined): boolean
  * Ensures that this host has a valid certificate. The processes normally renew it themselves, through the role `zhongkui`. Call this regularly for
  * cases that they miss, for example when the host was suspended for days.
  */
-export async function ensureHostCertificate({ dataOf, machine: files }: Layout, cluster: string): Promise<void> {
+export async function ensureHostCertificate({ dataOf, machine: files }: ClusterLayout, cluster: string): Promise<void> {
   // Imported lazily, because it is slow to load and most clusters have no TLS.
-  const { joinLocally } = await import('../security/join-locally.ts');
-  await joinLocally({ directory: dataOf('zhongkui'), cluster, machine: HOST_NAME, addresses: ADDRESSES, files });
+  const { ensureLocalCertificate } = await import('../security/local-certificate.ts');
+  await ensureLocalCertificate({ directory: dataOf('zhongkui'), cluster, machine: HOST_NAME, addresses: ADDRESSES, files });
 }

@@ -9,7 +9,7 @@ import { messageOf } from '../../services/base/errors.ts';
 import type { Logger } from '../../services/base/log.ts';
 import type { HostFiles } from '../../services/zhongkui/client.ts';
 import { ClusterError } from '../errors.ts';
-import type { Layout } from './layout.ts';
+import type { ClusterLayout } from './layout.ts';
 import { GRACE_MS } from './leftovers.ts';
 import { untilRejoined } from './nuwa-group.ts';
 import { type ProcessSpec, processName } from './process-run.ts';
@@ -17,7 +17,7 @@ import type { SupervisedProcess } from './supervised-process.ts';
 import type { Supervisor } from './supervisor.ts';
 
 export interface UpgradeOptions {
-  layout: Layout;
+  layout: ClusterLayout;
   /** Host certificate, in a cluster with TLS. */
   tls?: HostFiles;
   /** Supervisor of the running processes. */
@@ -58,7 +58,7 @@ export class Upgrade {
       return;
     }
     const before = process.spec;
-    if (startsAlike(before, spec) && process.state === 'ready') {
+    if (hasSameCommandAndBuild(before, spec) && process.state === 'ready') {
       process.spec = spec;
       return;
     }
@@ -95,5 +95,5 @@ export class Upgrade {
   }
 }
 
-const startsAlike = (a: ProcessSpec, b: ProcessSpec): boolean =>
+const hasSameCommandAndBuild = (a: ProcessSpec, b: ProcessSpec): boolean =>
   a.build === b.build && a.command === b.command && isDeepStrictEqual([...a.args], [...b.args]);

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { tryOr } from '../../services/base/errors.ts';
-import { layoutOf } from './layout.ts';
+import { clusterLayoutOf } from './layout.ts';
 
 /**
  * Whether the `cluster.json` in a directory was written by hand, to use a cluster whose processes run elsewhere. No command may replace or delete
@@ -9,8 +9,8 @@ import { layoutOf } from './layout.ts';
  * A launcher writes `launcher.json` before `cluster.json`, and deletes them in the opposite order. Also, its `cluster.json` lists processes, while
  * that of a multi-host cluster lists none.
  */
-export function isWrittenByHand(directory: string): boolean {
-  const { clusterFile, recordFile } = layoutOf(directory);
+export function hasHandWrittenClusterFile(directory: string): boolean {
+  const { clusterFile, recordFile } = clusterLayoutOf(directory);
   if (!existsSync(clusterFile)) return false;
   return !existsSync(recordFile) || namesNoProcess(clusterFile);
 }

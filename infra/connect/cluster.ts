@@ -4,32 +4,32 @@ import type { KuafuClient } from '../../services/kuafu/contract.ts';
 import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { type ClusterInfo, readClusterInfo } from '../cluster/cluster-file.ts';
-import { isWrittenByHand } from '../cluster/written-by-hand.ts';
+import { hasHandWrittenClusterFile } from '../cluster/written-by-hand.ts';
 import { ClusterError } from '../errors.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { commandIdentity } from './identity.ts';
 
 /** Reads `cluster.json` in a cluster's directory, with advice if it is damaged. */
-export async function clusterIn(dir: string): Promise<ClusterInfo> {
+export async function readClusterFile(dir: string): Promise<ClusterInfo> {
   try {
     return await readClusterInfo(dir);
   } catch (error) {
     if (error instanceof ClusterError) throw error;
-    const advice = isWrittenByHand(dir) ? 'see "Use the cluster" in docs/operations.md' : '`feitian up` rewrites it';
+    const advice = hasHandWrittenClusterFile(dir) ? 'see "Use the cluster" in docs/operations.md' : '`feitian up` rewrites it';
     throw new Error(`${dir}/cluster.json is damaged; ${advice}: ${messageOf(error)}`, { cause: error });
   }
 }
 
 /** A command's connection to the cluster: a Nuwa session and an RPC client. */
-export interface Membership {
+export interface ClusterConnection {
   cluster: ClusterInfo;
   nuwa: NuwaClient;
   kuafu: KuafuClient;
 }
 
 /** Connects to the cluster, runs `use`, and disconnects. */
-export async function inCluster<T>(dir: string, use: (member: Membership) => Promise<T>): Promise<T> {
-  const cluster = await clusterIn(dir);
+export async function withClusterConnection<T>(dir: string, use: (connection: ClusterConnection) => Promise<T>): Promise<T> {
+  const cluster = await readClusterFile(dir);
   const { joinCluster } = await import('../../services/nuwa/client.ts');
   const identity = await commandIdentity(cluster);
   const { nuwa, kuafu, leave } = await joinCluster({
@@ -47,10 +47,10 @@ export async function inCluster<T>(dir: string, use: (member: Membership) => Pro
 }
 
 export function withPangu<T>(dir: string, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
-  return inCluster(dir, (member) => usePangu(member, use));
+  return withClusterConnection(dir, (connection) => usePangu(connection, use));
 }
 
-export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
+export async function usePangu<T>({ cluster, nuwa, kuafu }: ClusterConnection, use: (pangu: PanguClient) => Promise<T>): Promise<T> {
   const { createPangu } = await import('../../services/pangu/client.ts');
   const pangu = createPangu({ cluster: cluster.name, kuafu, nuwa, log: silentLogger });
   try {
@@ -61,7 +61,7 @@ export async function usePangu<T>({ cluster, nuwa, kuafu }: Membership, use: (pa
 }
 
 /** Wraps the handler of a `feitian` command, so that it is called with an open connection to the cluster. */
-export const onCluster = answerOn<Membership>(({ dir }, use) => inCluster(dir, use));
+export const onCluster = answerOn<ClusterConnection>(({ dir }, use) => withClusterConnection(dir, use));
 
 /** Wraps the handler of a `feitian` command, so that it is called with a Pangu client. */
 export const onPangu = answerOn<PanguClient>(({ dir }, use) => withPangu(dir, use));

@@ -14,11 +14,11 @@ let activeCertificate: string | undefined;
 export async function useCommandTls(cluster?: Pick<ClusterInfo, 'tls'>): Promise<void> {
   const files = commandCertificate(cluster);
   if (!files || activeCertificate === files.certificateFile) return;
-  const [{ openCertificateKeeper }, { useHostTls }] = await Promise.all([
+  const [{ openCertificateManager }, { useHostTls }] = await Promise.all([
     import('../../services/zhongkui/client.ts'),
     import('../../services/kuafu/client.ts'),
   ]);
   // Never closed, because it does not keep the process alive.
-  useHostTls(await openCertificateKeeper({ files }));
+  useHostTls(await openCertificateManager({ files }));
   activeCertificate = files.certificateFile;
 }

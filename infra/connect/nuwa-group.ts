@@ -39,7 +39,7 @@ export interface GroupView {
 }
 
 /** Asks all given addresses, then the members that these servers know and that have not answered yet. */
-export async function askGroup(kuafu: KuafuClient, addresses: readonly string[], timeoutMs = STATUS_MS_MAX): Promise<ServerAnswer[]> {
+export async function askNuwaServers(kuafu: KuafuClient, addresses: readonly string[], timeoutMs = STATUS_MS_MAX): Promise<ServerAnswer[]> {
   const ask = async (address: string): Promise<ServerAnswer> => {
     try {
       return { address, status: await kuafu.service(nuwaService, address).status({}, { timeoutMs }) };
@@ -68,7 +68,7 @@ function membersOf(answers: readonly ServerAnswer[]): ServerStatus['members'] {
   return bestInformed(answers)?.members ?? [];
 }
 
-export function viewOf(answers: readonly ServerAnswer[]): GroupView {
+export function groupViewOf(answers: readonly ServerAnswer[]): GroupView {
   const best = bestInformed(answers);
   const leader = best?.role === 'leader' ? best : undefined;
   const members = membersOf(answers);
@@ -177,14 +177,14 @@ const LEADER_RETRY_MS = 200;
  * Runs `call` on the current leader, and retries while the leader changes. Errors: those of the call; no server answers; NotLeader after ten
  * seconds without a leader.
  */
-export async function atLeader<T>(
+export async function callNuwaLeader<T>(
   kuafu: KuafuClient,
   addresses: readonly string[],
   call: (leader: NuwaServerClient) => Promise<T>,
 ): Promise<T> {
   const untilMs = performance.now() + LEADER_MS_MAX;
   for (;;) {
-    const view = viewOf(await askGroup(kuafu, addresses));
+    const view = groupViewOf(await askNuwaServers(kuafu, addresses));
     assertAnswered(view);
     const { leader, servers } = view;
     const found = servers.find(({ id }) => id === leader);

@@ -1,16 +1,16 @@
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_SERVICE, ossService } from '../../services/oss/contract.ts';
 import { answerOn } from '../terminal/answer.ts';
-import { inCluster, type Membership } from './cluster.ts';
+import { withClusterConnection, type ClusterConnection } from './cluster.ts';
 
 export type Oss = ServiceClient<typeof ossService>;
 
-export const ossOf = ({ cluster, kuafu }: Pick<Membership, 'kuafu'> & { cluster: { name: string } }): Oss =>
+export const ossOf = ({ cluster, kuafu }: Pick<ClusterConnection, 'kuafu'> & { cluster: { name: string } }): Oss =>
   kuafu.service(ossService, `nuwa://${cluster.name}/${OSS_SERVICE}/`);
 
 /** Runs `use` with a client of the OSS admin service. */
 export const withOss = <T>(dir: string, use: (oss: Oss, cluster: string) => Promise<T>): Promise<T> =>
-  inCluster(dir, (member) => use(ossOf(member), member.cluster.name));
+  withClusterConnection(dir, (connection) => use(ossOf(connection), connection.cluster.name));
 
 /** Wraps the handler of a `feitian` command, so that it is called with a client of the OSS admin service. */
 export const onOss = answerOn<Oss>(({ dir }, use) => withOss(dir, use));

@@ -1,12 +1,12 @@
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { SHENNONG_SERVICE, shennongService } from '../../services/shennong/contract.ts';
 import { answerOn } from '../terminal/answer.ts';
-import { inCluster, type Membership } from './cluster.ts';
+import { withClusterConnection, type ClusterConnection } from './cluster.ts';
 
 export type Shennong = ServiceClient<typeof shennongService>;
 
-export const shennongOf = ({ cluster, kuafu }: Membership): Shennong =>
+export const shennongOf = ({ cluster, kuafu }: ClusterConnection): Shennong =>
   kuafu.service(shennongService, `nuwa://${cluster.name}/${SHENNONG_SERVICE}/`);
 
 /** Wraps the handler of a `feitian` command, so that it is called with a Shennong client. */
-export const onShennong = answerOn<Shennong>(({ dir }, use) => inCluster(dir, (member) => use(shennongOf(member))));
+export const onShennong = answerOn<Shennong>(({ dir }, use) => withClusterConnection(dir, (connection) => use(shennongOf(connection))));

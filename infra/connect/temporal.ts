@@ -5,11 +5,11 @@ import type { ClusterInfo } from '../cluster/cluster-file.ts';
 import { temporalFromEnvironment } from '../temporal-config.ts';
 import { answerOn } from '../terminal/answer.ts';
 import { withWaitNotice } from '../terminal/wait-notice.ts';
-import { clusterIn } from './cluster.ts';
+import { readClusterFile } from './cluster.ts';
 
 /** Connects to the Temporal server of the cluster and runs `use`. */
 export async function withTemporal<T>(dir: string, use: (client: Client, cluster: ClusterInfo) => Promise<T>): Promise<T> {
-  const cluster = await clusterIn(dir);
+  const cluster = await readClusterFile(dir);
   const config = await temporalConfig(dir, cluster);
   const { connectClient } = await import('../temporal/connect.ts');
   const client = await withWaitNotice(`for Temporal at ${config.address}`, connectClient(config));
@@ -22,18 +22,18 @@ export async function withTemporal<T>(dir: string, use: (client: Client, cluster
 
 /** Address and namespace come from cluster.json. Keys and certificates are never stored there, so they come from the environment. */
 export async function temporalConfig(dir: string, { temporal: { address, namespace } }: ClusterInfo): Promise<TemporalConfig> {
-  const named = await temporalFromEnvironment(process.env, join(dir, 'tls'));
-  return named?.address === address ? { ...named, namespace } : { address, namespace };
+  const fromEnvironment = await temporalFromEnvironment(process.env, join(dir, 'tls'));
+  return fromEnvironment?.address === address ? { ...fromEnvironment, namespace } : { address, namespace };
 }
 
 /** Address of the workflows in Temporal's Web UI; `undefined` when the address of the Web UI is unknown. */
-export function workflowsAddress({ temporal: { ui, namespace } }: ClusterInfo): string | undefined {
+export function workflowsUrl({ temporal: { ui, namespace } }: ClusterInfo): string | undefined {
   const base = ui?.replace(/\/+$/, '');
   return base && `${base}/namespaces/${encodeURIComponent(namespace)}/workflows`;
 }
 
-export function webAddress(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
-  const base = workflowsAddress(cluster);
+export function workflowRunUrl(cluster: ClusterInfo, workflowId: string, runId: string): string | undefined {
+  const base = workflowsUrl(cluster);
   return base && `${base}/${encodeURIComponent(workflowId)}/${runId}/history`;
 }
 

@@ -8,20 +8,20 @@ import type { PanguClient } from '../../services/pangu/contract.ts';
 import { createJobDisplay } from '../cli/fuxi/watch-job.ts';
 import type { ClusterHandle } from '../cluster/launch.ts';
 import { commandIdentity } from '../connect/identity.ts';
-import { webAddress } from '../connect/temporal.ts';
+import { workflowRunUrl } from '../connect/temporal.ts';
 import { connectClient } from '../temporal/connect.ts';
 import { formatBytes, formatCount, formatMs } from '../terminal/units.ts';
 import { type CountedWords, countWords } from './count-words.ts';
 import { loseNodeInMidJob } from './lose-node.ts';
 import type { DemoOptions } from './options.ts';
-import { type PutTexts, putTexts } from './put-texts.ts';
+import { type StoredTexts, putTexts } from './put-texts.ts';
 import type { Screen } from './screen.ts';
 import type { Texts } from './texts.ts';
 import { readCounts } from './top-words.ts';
 import { runTour, type TourLinks } from './tour.ts';
 
 const BOOKS = '/books';
-const TOP = 20;
+const TOP_WORDS = 20;
 
 export interface DemoContext {
   options: DemoOptions;
@@ -42,17 +42,17 @@ export async function runDemo(context: DemoContext): Promise<void> {
   ]);
   const pangu = createPangu({ cluster: info.name, kuafu: member.kuafu, nuwa: member.nuwa });
   try {
-    const put = await timed(phases, 'put', () => putTexts(pangu, BOOKS, texts, signal));
+    const stored = await timed(phases, 'put', () => putTexts(pangu, BOOKS, texts, signal));
     screen.done(
       `text in ${BOOKS}`,
       phases.put!,
-      `${formatBytes(put.bytes)} in ${put.files} ${put.files === 1 ? 'file' : 'files'}, 3 replicas each`,
+      `${formatBytes(stored.bytes)} in ${stored.files} ${stored.files === 1 ? 'file' : 'files'}, 3 replicas each`,
     );
 
     screen.title('Counting words');
     const fuxiMaster = member.kuafu.service(fuxiMasterService, `nuwa://${info.name}/${FUXI_MASTER_SERVICE}/`);
     const picture = createJobDisplay(process.stdout);
-    const loser = loseNodeInMidJob({
+    const nodeKiller = loseNodeInMidJob({
       fuxiMaster,
       hold: (node) => cluster.holdNode(node),
       onLost: (node, { tasks: { map } }) =>
@@ -66,14 +66,14 @@ export async function runDemo(context: DemoContext): Promise<void> {
       signal,
       picture,
       onStart: ({ id, runId }) => {
-        web = webAddress(info, id, runId);
+        web = workflowRunUrl(info, id, runId);
         screen.fact('job', id);
         if (web) screen.fact('web UI', web);
       },
-      onProgress: options.killNode ? loser.onProgress : () => {},
+      onProgress: options.killNode ? nodeKiller.onProgress : () => {},
     });
-    if (options.killNode && !(await loser.lost())) throw new Error('the job ended before a node could be killed');
-    await showAnswer(context, pangu, put, counted, web);
+    if (options.killNode && !(await nodeKiller.lost())) throw new Error('the job ended before a node could be killed');
+    await showAnswer(context, pangu, stored, counted, web);
     if (!options.tour) return;
     const links = await runTour({ info, screen, client, pangu, signal, nuwa: member.nuwa, kuafu: member.kuafu });
     showLinks(context, { ...(web ? { 'word count': web } : {}), ...links });
@@ -87,7 +87,7 @@ export async function runDemo(context: DemoContext): Promise<void> {
 async function showAnswer(
   { screen, phases }: DemoContext,
   pangu: PanguClient,
-  put: PutTexts,
+  stored: StoredTexts,
   { result, progress }: CountedWords,
   web: string | undefined,
 ): Promise<void> {
@@ -98,7 +98,7 @@ async function showAnswer(
   phases.publish = progress.publishMs ?? 0;
 
   const output = result.outputs[0]!;
-  const counts = await readCounts(pangu, output.directory, TOP);
+  const counts = await readCounts(pangu, output.directory, TOP_WORDS);
   screen.title(`The ${counts.top.length} most frequent of ${formatCount(counts.distinct)} words`);
   const width = formatCount(counts.top[0]?.count ?? 0).length;
   for (const { word, count } of counts.top) screen.line(`  ${formatCount(count).padStart(width)}  ${word}`);
@@ -116,9 +116,9 @@ async function showAnswer(
       .map(([phase, ms]) => `${phase} ${formatMs(ms)}`)
       .join(' · '),
   );
-  if (counts.words !== put.words)
-    throw new Error(`the answer is wrong: the text has ${formatCount(put.words)} words, but the job counted ${formatCount(counts.words)}`);
-  screen.fact('checked', `${formatCount(put.words)} words, equal`);
+  if (counts.words !== stored.words)
+    throw new Error(`the answer is wrong: the text has ${formatCount(stored.words)} words, but the job counted ${formatCount(counts.words)}`);
+  screen.fact('checked', `${formatCount(stored.words)} words, equal`);
 }
 
 function showLinks({ screen, options, cluster: { info } }: DemoContext, workflows: TourLinks): void {

@@ -2,7 +2,7 @@ import type { JobProgress } from '../../services/fuxi/contract.ts';
 import type { fuxiMasterService } from '../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 
-export interface NodeLoser {
+export interface NodeKiller {
   /** Call this with the job's progress. Kills one node when half of the map instances are done. */
   onProgress(progress: JobProgress): void;
   /** The node that was killed, if any. Rejects if killing it failed. */
@@ -17,7 +17,7 @@ export interface LoseNodeOptions {
 }
 
 /** For `npm run demo -- --kill-node`: kills a node while the word count runs, to show that the job survives. */
-export function loseNodeInMidJob({ fuxiMaster, hold, onLost }: LoseNodeOptions): NodeLoser {
+export function loseNodeInMidJob({ fuxiMaster, hold, onLost }: LoseNodeOptions): NodeKiller {
   let losing: Promise<string> | undefined;
   const lose = async (progress: JobProgress): Promise<string> => {
     const { nodes } = await fuxiMaster.nodes({});

@@ -4,7 +4,7 @@ import { dirname, relative } from 'node:path';
 import { messageOf } from '../../services/base/errors.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { type ClusterHandle, deleteClusterData, type Step, startCluster } from '../cluster/launch.ts';
-import { layoutOf } from '../cluster/layout.ts';
+import { clusterLayoutOf } from '../cluster/layout.ts';
 import { exists } from '../exists.ts';
 import { type DemoContext, runDemo, timed } from './demo.ts';
 import type { DemoOptions } from './options.ts';
@@ -29,7 +29,7 @@ export async function main(options: DemoOptions): Promise<number> {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
   try {
     const texts = options.files.length > 0 ? await namedTexts(options.files) : await packageTexts(PACKAGES);
-    await makeFresh(options.dir);
+    await removeEarlierDemo(options.dir);
     await demo(options, screen, texts, interrupted.signal);
     return 0;
   } catch (error) {
@@ -38,7 +38,7 @@ export async function main(options: DemoOptions): Promise<number> {
       return 1;
     }
     // The logs are not needed after an interruption.
-    const removed = await makeFresh(options.dir).then(
+    const removed = await removeEarlierDemo(options.dir).then(
       () => ' and removed',
       () => '',
     );
@@ -77,7 +77,7 @@ async function takeDown({ dir }: DemoOptions, screen: Screen, cluster: ClusterHa
     await deleteClusterData(dir);
     screen.done('all stopped', performance.now() - startedMs, 'to look around afterwards, keep it running with `npm run demo -- --keep`');
   } else {
-    screen.line(`  all stopped; logs are in ${shortPath(layoutOf(dir).logs)}`);
+    screen.line(`  all stopped; logs are in ${shortPath(clusterLayoutOf(dir).logs)}`);
   }
 }
 
@@ -95,13 +95,13 @@ function showNextSteps({ dir }: DemoOptions, screen: Screen, cluster: ClusterHan
 }
 
 /** Removes the cluster of an earlier demo. Refuses a directory with anything else in it. */
-async function makeFresh(dir: string): Promise<void> {
+async function removeEarlierDemo(dir: string): Promise<void> {
   const found = await readdir(dir).catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return [];
     throw new Error(`${dir} cannot be used: ${error.message}`, { cause: error });
   });
   if (found.length === 0) return;
-  const layout = layoutOf(dir);
+  const layout = clusterLayoutOf(dir);
   if (await lockHolder(layout.lockFile))
     throw new Error(`a cluster is running in ${shortPath(dir)}; stop it first: npx feitian down --dir ${shortPath(dir)}`);
   if (!(await exists(layout.logs))) throw new Error(`${dir} has other files than those of a cluster; choose another directory with --dir`);

@@ -3,7 +3,7 @@ import { createBytesBar } from '../terminal/bars.ts';
 import type { Texts } from './texts.ts';
 import { WordTally } from './word-tally.ts';
 
-export interface PutTexts {
+export interface StoredTexts {
   files: number;
   bytes: number;
   /** Counted while the files are copied, independently of the job. */
@@ -14,9 +14,9 @@ export interface PutTexts {
 const CHUNK_BYTES = 4 * 1024 * 1024;
 
 /** Copies the input files of the demo's word count to a directory in Pangu, and counts their words on the way. */
-export async function putTexts(pangu: PanguClient, directory: string, texts: Texts, signal: AbortSignal): Promise<PutTexts> {
+export async function putTexts(pangu: PanguClient, directory: string, texts: Texts, signal: AbortSignal): Promise<StoredTexts> {
   const tally = new WordTally();
-  const put: PutTexts = { files: 0, bytes: 0, words: 0 };
+  const totals: StoredTexts = { files: 0, bytes: 0, words: 0 };
   const bar = createBytesBar('  put', texts.bytes);
   try {
     for await (const { name, pieces } of texts.files()) {
@@ -25,15 +25,15 @@ export async function putTexts(pangu: PanguClient, directory: string, texts: Tex
         signal.throwIfAborted();
         tally.add(piece);
         await file.write(piece);
-        put.bytes += piece.length;
+        totals.bytes += piece.length;
         bar.add(piece.length);
       }
       tally.endOfFile();
       await file.close();
-      put.files++;
+      totals.files++;
     }
   } finally {
     bar.stop();
   }
-  return { ...put, words: tally.words };
+  return { ...totals, words: tally.words };
 }

@@ -17,7 +17,7 @@ import type { NuwaClient } from '../../services/nuwa/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { watchRollout } from '../cli/dayu/watch-rollout.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
-import { webAddress } from '../connect/temporal.ts';
+import { workflowRunUrl } from '../connect/temporal.ts';
 import { explainFailure } from '../temporal/failure.ts';
 import { formatCount } from '../terminal/units.ts';
 import { releaseHello } from './hello-releases.ts';
@@ -48,7 +48,7 @@ export async function runTour(context: TourContext): Promise<TourLinks> {
   const release = (version: string, environment?: Record<string, string>) => releaseHello({ ...context, dayuMaster }, version, environment);
   const links: TourLinks = {};
   const rollOut = async (version: string) => {
-    const rolled = await roll(context, version);
+    const rolled = await runRollout(context, version);
     if (rolled.web) links[`rollout of ${version}`] = rolled.web;
     return rolled;
   };
@@ -86,7 +86,7 @@ interface RolloutOutcome {
   failure?: { type: string; message: string };
 }
 
-async function roll({ client, info, signal }: TourContext, version: string): Promise<RolloutOutcome> {
+async function runRollout({ client, info, signal }: TourContext, version: string): Promise<RolloutOutcome> {
   signal.throwIfAborted();
   const nodes = info.nodes.slice(0, NODES_MAX).map(({ id }) => id);
   const document: RolloutDocument = { application: APPLICATION, version, targets: { nodes }, gate: GATE };
@@ -97,7 +97,7 @@ async function roll({ client, info, signal }: TourContext, version: string): Pro
     staticSummary: `${APPLICATION} ${version}`,
   });
   await watchRollout(handle);
-  const web = webAddress(info, handle.workflowId, handle.firstExecutionRunId);
+  const web = workflowRunUrl(info, handle.workflowId, handle.firstExecutionRunId);
   const failure = await handle.result().then(() => undefined, explainFailure);
   return { version, ...(web ? { web } : {}), ...(failure ? { failure } : {}) };
 }

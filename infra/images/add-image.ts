@@ -1,7 +1,7 @@
 /** For `feitian ecs image`: turns a source of any format into a raw disk, and stores that in Pangu as an image for ECS guests. */
 import { open, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, unless } from '../../services/base/errors.ts';
+import { hasCode, ignoreCodes } from '../../services/base/errors.ts';
 import { DISK_BYTES_MAX, DISK_CHUNK_BYTES, EcsError, MIB } from '../../services/ecs/contract.ts';
 import { HEAD_BYTES } from '../../services/ecs/core/disk-layout.ts';
 import { type Image, layoutOf } from '../../services/ecs/images.ts';
@@ -15,7 +15,7 @@ import { compressionOf, type Format, formatOf } from './image-format.ts';
 import { isInPangu, openSource, type Stores, withoutQuery } from './image-source.ts';
 import { requirePrograms } from './programs.ts';
 import { checkQcow2Header, qcow2ToRaw } from './qcow2.ts';
-import { tarPrograms, tarToExt4 } from './tar-to-ext4.ts';
+import { programsForTarToExt4, tarToExt4 } from './tar-to-ext4.ts';
 import { inWorkspace, type Workspace, withProgress } from './workspace.ts';
 
 /** Errors: BadImage, ImageExists, ProgramMissing. */
@@ -26,7 +26,7 @@ export async function addImage(stores: Stores, name: string, source: string): Pr
   try {
     return await inWorkspace(async (workspace) => {
       const { file, format } = await fetchFile(stores, source, workspace);
-      return store(pangu, name, await toRaw(file, format, workspace), workspace);
+      return storeRawDisk(pangu, name, await toRaw(file, format, workspace), workspace);
     });
   } catch (error) {
     throw hasCode(error, 'BadImage') ? new EcsError('BadImage', `${withoutQuery(source)}: ${error.reason}`, { cause: error }) : error;
@@ -35,14 +35,14 @@ export async function addImage(stores: Stores, name: string, source: string): Pr
 
 export async function addDebian(pangu: PanguClient, name: string, options: DebianOptions): Promise<Image> {
   await checkNameIsFree(pangu, name);
-  return inWorkspace(async (workspace) => store(pangu, name, await buildDebian(options, workspace), workspace));
+  return inWorkspace(async (workspace) => storeRawDisk(pangu, name, await buildDebian(options, workspace), workspace));
 }
 
 /** True for a random-access file with the layout of a guest's disk: the disks and snapshots of guests, and other images. */
 async function canBeCloned(pangu: PanguClient, path: string): Promise<boolean> {
   const { kind, chunkBytes, size } = await pangu.stat(path);
   if (kind !== 'random' || chunkBytes !== DISK_CHUNK_BYTES || size % MIB !== 0 || size > DISK_BYTES_MAX) return false;
-  return (await layoutOf(pangu, path).catch(unless('BadImage'))) !== undefined;
+  return (await layoutOf(pangu, path).catch(ignoreCodes('BadImage'))) !== undefined;
 }
 
 /** Returns the source as an uncompressed local file. Its first bytes are checked before the rest is read. */
@@ -64,7 +64,7 @@ async function fetchFile(stores: Stores, name: string, workspace: Workspace): Pr
     const { head, all } = compression ? await peek(decompress(compression, outer.all, signal), HEAD_BYTES) : outer;
     const format = formatOf(head);
     if (format === 'qcow2') checkQcow2Header(head);
-    requirePrograms('convert this image', { raw: [], qcow2: ['qemu-img' as const], tar: tarPrograms() }[format]);
+    requirePrograms('convert this image', { raw: [], qcow2: ['qemu-img' as const], tar: programsForTarToExt4() }[format]);
     if (source.file && !compression) return { file: source.file, format };
     const file = join(workspace.directory, 'source');
     await withProgress('reading', source.size, (report) => {
@@ -99,6 +99,6 @@ async function toRaw(file: string, format: Format, workspace: Workspace): Promis
   return raw;
 }
 
-async function store(pangu: PanguClient, name: string, raw: string, { signal }: Workspace): Promise<Image> {
+async function storeRawDisk(pangu: PanguClient, name: string, raw: string, { signal }: Workspace): Promise<Image> {
   return withProgress('storing', (await stat(raw)).size, (onProgress) => storeImage(pangu, name, raw, { onProgress, signal }));
 }

@@ -5,8 +5,8 @@ import { shellWords } from '../../services/base/shell-words.ts';
 import { say } from '../terminal/action.ts';
 import { bootSectors, PARTITION_OFFSET } from './boot-sectors.ts';
 import { BOOT_PACKAGES, DPKG_OPTIONS, GRUB_FILES, GRUB_SCRIPT, INITRD_SCRIPT, SYSTEM_PACKAGES, SYSTEM_SCRIPT } from './debian-recipe.ts';
-import { requirePrograms, run } from './programs.ts';
-import { tarPrograms, tarToExt4 } from './tar-to-ext4.ts';
+import { requirePrograms, runImageTool } from './programs.ts';
+import { programsForTarToExt4, tarToExt4 } from './tar-to-ext4.ts';
 import type { Workspace } from './workspace.ts';
 
 export interface DebianOptions {
@@ -21,7 +21,7 @@ const inChroot = (script: string): string => `chroot "$1" sh -ec ${shellWords([s
 
 /** @returns a raw disk in the workspace */
 export async function buildDebian({ suite, include = [], mirror }: DebianOptions, workspace: Workspace): Promise<string> {
-  requirePrograms('build an image', ['mmdebstrap', ...tarPrograms()]);
+  requirePrograms('build an image', ['mmdebstrap', ...programsForTarToExt4()]);
   const fileOf = (name: string): string => join(workspace.directory, name);
   const [tar, disk, boot, core] = [fileOf('root.tar'), fileOf('disk.raw'), fileOf('boot.img'), fileOf('core.img')];
   // Only x64 has a BIOS to boot from. On other architectures the image works only for containers.
@@ -58,7 +58,7 @@ async function mmdebstrap(args: string[], signal: AbortSignal): Promise<void> {
     if (step) say(`  ${step} …`);
     if (line.startsWith('E: ')) errors.push(line.slice('E: '.length));
   };
-  await run('mmdebstrap', args, { signal, onLine }).catch((error) => {
+  await runImageTool('mmdebstrap', args, { signal, onLine }).catch((error) => {
     // Later errors follow from the first. Unless the first is about finding packages, only the program's last output explains it.
     if (!/locate|candidate|fetch|Release file|held broken/.test(errors[0] ?? '')) throw error;
     const advice = 'check --suite, --include and --mirror, and that this host reaches the mirror';

@@ -4,7 +4,7 @@ import { hasErrno } from '../../services/base/errno.ts';
 import { saveDisk } from '../../services/ecs/save-disk.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { say } from '../terminal/action.ts';
-import { requirePrograms, run } from './programs.ts';
+import { requirePrograms, runImageTool } from './programs.ts';
 import { inWorkspace, withProgress } from './workspace.ts';
 
 export interface ExportedDisk {
@@ -42,7 +42,7 @@ export async function exportDisk(pangu: PanguClient, path: string, file: string,
 async function toQcow2(raw: string, file: string, signal: AbortSignal): Promise<string> {
   say('converting to qcow2 …');
   await using handle = await open(file, 'wx', 0o600);
-  await run('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', raw, file], { signal });
+  await runImageTool('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', raw, file], { signal });
   await handle.sync();
   return file;
 }

@@ -7,14 +7,14 @@ import { hasErrno } from '../../services/base/errno.ts';
 import { messageOf } from '../../services/base/errors.ts';
 import { isObject, parseObjectPath } from '../../services/datasets/core/object-path.ts';
 import { MIB } from '../../services/ecs/contract.ts';
-import { type Objects, readObject } from '../../services/ots/objects.ts';
+import { type OssClient, readObject } from '../../services/ots/objects.ts';
 import { type PanguClient, PanguError } from '../../services/pangu/contract.ts';
 import { UsageError } from '../terminal/action.ts';
 import type { Bytes } from './byte-streams.ts';
 
 export interface Stores {
   pangu: PanguClient;
-  objects: Objects;
+  objects: OssClient;
 }
 
 export interface Source {
@@ -51,7 +51,7 @@ async function openPanguFile(pangu: PanguClient, path: string, signal: AbortSign
   return { bytes: addAbortSignal(signal, pangu.createReadStream(path)), size };
 }
 
-async function openObject(objects: Objects, path: string): Promise<Source> {
+async function openObject(objects: OssClient, path: string): Promise<Source> {
   const { bucket, key } = parseObjectPath(path);
   if (bucket === '' || key === '') throw new UsageError('name an object as oss://BUCKET/KEY');
   const object = (await objects.list({ bucket, prefix: key })).objects.find((each) => each.key === key);

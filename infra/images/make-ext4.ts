@@ -21,7 +21,7 @@ const FEATURES =
 
 /** `disk`: a new file. The file system begins at `offset` and ends with the file. */
 export async function makeExt4(root: string, disk: string, offset: number): Promise<void> {
-  const { blocks, inodes } = measure(root);
+  const { blocks, inodes } = countBlocksAndInodes(root);
   // A tenth more is for inode tables and other metadata.
   const needed = 1.1 * Math.max(blocks * BLOCK_BYTES + JOURNAL_MIB * MIB, inodes * BYTES_PER_INODE) + SPARE_BYTES;
   const bytes = Math.ceil(needed / MIB) * MIB;
@@ -36,7 +36,7 @@ export async function makeExt4(root: string, disk: string, offset: number): Prom
   await runProgram(findProgram('mke2fs') ?? 'mke2fs', args, { timeoutMs: MAKE_MS_MAX });
 }
 
-function measure(root: string): { blocks: number; inodes: number } {
+function countBlocksAndInodes(root: string): { blocks: number; inodes: number } {
   const blocksByInode = new Map<bigint, number>();
   const visit = (path: string): void => {
     const stat = lstatSync(path, { bigint: true });

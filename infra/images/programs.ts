@@ -68,7 +68,7 @@ interface RunOptions {
  * Runs a program to its end and returns its standard output. Unlike `runProgram`, an abort sends SIGINT to the program and all its
  * children and waits for them: mmdebstrap has to unmount, and nothing may still write to a directory that is being removed.
  */
-export async function run(program: string, args: readonly string[], { signal, env, onLine }: RunOptions = {}): Promise<string> {
+export async function runImageTool(program: string, args: readonly string[], { signal, env, onLine }: RunOptions = {}): Promise<string> {
   signal?.throwIfAborted();
   const child = spawn(findProgram(program) ?? program, args, {
     detached: true,

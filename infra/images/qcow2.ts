@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { checkDiskBytes } from '../../services/ecs/store-image.ts';
-import { ProgramFailed, run } from './programs.ts';
+import { ProgramFailed, runImageTool } from './programs.ts';
 
 /** Byte offsets of header fields; see docs/interop/qcow2 in QEMU. */
 const HEADER_OFFSETS = { version: 4, backingFile: 8, size: 24, encryption: 32, incompatibleFeatures: 72, end: 80 };
@@ -27,7 +27,7 @@ export function checkQcow2Header(head: Buffer): void {
 /** Both paths must be absolute, because qemu-img takes `name:` for a protocol. Errors: BadImage. */
 export async function qcow2ToRaw(file: string, raw: string, signal: AbortSignal): Promise<void> {
   const qemuImg = (verb: string, ...args: string[]): Promise<string> =>
-    run('qemu-img', [verb, '-f', 'qcow2', ...args], { signal }).catch((error) => {
+    runImageTool('qemu-img', [verb, '-f', 'qcow2', ...args], { signal }).catch((error) => {
       if (!(error instanceof ProgramFailed) || /error while writing|\block\b/.test(error.output)) throw error;
       if (verb === 'check' && error.exitCode === EXIT_LEAKS) return '';
       throw damaged(error.output.split('\n')[0]!);

@@ -2,14 +2,14 @@ import { createRequire } from 'node:module';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { say } from '../terminal/action.ts';
-import { type Program, ProgramFailed, run } from './programs.ts';
+import { type Program, ProgramFailed, runImageTool } from './programs.ts';
 import type { Workspace } from './workspace.ts';
 
 /** The exit code of tar-to-ext4-main.ts for a bad archive. It is EX_DATAERR of sysexits.h. */
 export const EXIT_BAD_IMAGE = 65;
 
 const isRoot = (): boolean => process.getuid?.() === 0;
-export const tarPrograms = (): Program[] => (isRoot() ? ['mke2fs'] : ['mke2fs', 'fakeroot']);
+export const programsForTarToExt4 = (): Program[] => (isRoot() ? ['mke2fs'] : ['mke2fs', 'fakeroot']);
 
 /**
  * For ECS images: writes the root file system of a tar, or of an archive of Docker or OCI, as ext4 at `offset` of the new file `disk`. Only root can
@@ -23,7 +23,7 @@ export async function tarToExt4(tar: string, disk: string, offset: number, { dir
   const [program, ...args] = isRoot() ? node : ['fakeroot', '--', ...node];
   try {
     // fakeroot does not see what Node does through io_uring.
-    await run(program!, args, { signal, env: { UV_USE_IO_URING: '0' } });
+    await runImageTool(program!, args, { signal, env: { UV_USE_IO_URING: '0' } });
   } catch (error) {
     if (!(error instanceof ProgramFailed)) throw error;
     if (error.exitCode === EXIT_BAD_IMAGE) throw new EcsError('BadImage', error.output);

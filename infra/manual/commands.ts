@@ -14,41 +14,41 @@ export function describeCommands(program: Command, pagesOf: PagesByGroup): strin
   const overview = [...new Set(commands.map((each) => each.helpGroup()))].map((heading) => {
     const members = commands.filter((each) => each.helpGroup() === heading);
     const rows = members.map((each) => [linkTo(each), each.summary() || each.description(), pagesOf[each.name()] ?? '']);
-    return table([heading.replace(':', '') || 'command', '', 'explained in'], rows);
+    return markdownTable([heading.replace(':', '') || 'command', '', 'explained in'], rows);
   });
   const shared = sharedOptions(program);
   const sharedRows = [...shared].map(([option, users]) => [...option.split('\n'), users.map((each) => `\`${each}\``).join(', ')]);
   return [
     ...overview,
     '## Options of many commands',
-    table(['option', '', 'commands'], sharedRows),
+    markdownTable(['option', '', 'commands'], sharedRows),
     ...commands.flatMap((each) => chapter(each, shared)),
   ].join('\n\n');
 }
 
 function chapter(command: Command, shared: SharedOptions): string[] {
   const below = commandsBelow(command);
-  const [title, about] = [`## ${pathOf(command)}`, asText(command.description())];
+  const [title, about] = [`## ${pathOf(command)}`, escapeHtml(command.description())];
   if (below.length === 0) return [title, `\`${usage(command)}\`: ${about}`, ...details(command, shared)];
   const sections = below.filter((each) => hasDetails(each, shared));
   const rows = below.map((each) => [sections.includes(each) ? linkTo(each, usage(each)) : `\`${usage(each)}\``, each.description()]);
-  return [title, about, table(['command', ''], rows), ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)])];
+  return [title, about, markdownTable(['command', ''], rows), ...sections.flatMap((each) => [`### ${pathOf(each)}`, ...details(each, shared)])];
 }
 
 /** The options, examples and notes of a command, which do not fit into its table row. */
 function details(command: Command, shared: SharedOptions): string[] {
   const options = optionsOf(command).filter((option) => !shared.has(option));
   const rows = options.map((option) => option.split('\n'));
-  const { examples, notes } = textsOf(command);
+  const { examples, notes } = examplesAndNotesOf(command);
   return [
-    ...(rows.length > 0 ? [table(['option', ''], rows)] : []),
+    ...(rows.length > 0 ? [markdownTable(['option', ''], rows)] : []),
     ...(examples.length > 0 ? [codeBlock(examples.join('\n'), 'sh')] : []),
     ...notes,
   ];
 }
 
 const hasDetails = (command: Command, shared: SharedOptions): boolean =>
-  optionsOf(command).some((option) => !shared.has(option)) || textsOf(command).notes.length > 0;
+  optionsOf(command).some((option) => !shared.has(option)) || examplesAndNotesOf(command).notes.length > 0;
 
 /** Options shared by many commands, each with the names of these commands. */
 type SharedOptions = ReadonlyMap<string, string[]>;
@@ -72,7 +72,7 @@ function optionsOf(command: Command): string[] {
 }
 
 /** Parses the help text after a command's options: lines that begin with `$` are examples, all others are notes. */
-function textsOf(command: Command): { examples: string[]; notes: string[] } {
+function examplesAndNotesOf(command: Command): { examples: string[]; notes: string[] } {
   const written: string[] = [];
   command.configureOutput({ writeOut: (text) => written.push(text) }).outputHelp();
   const lines = written.slice(1).join('').split('\n');
@@ -85,7 +85,7 @@ function textsOf(command: Command): { examples: string[]; notes: string[] } {
       .map((paragraph) => paragraph.trim())
       .filter((paragraph) => paragraph !== '')
       // Two spaces within a line indicate an aligned table.
-      .map((paragraph) => (/\S {2,}\S/.test(paragraph) ? codeBlock(paragraph) : asText(paragraph))),
+      .map((paragraph) => (/\S {2,}\S/.test(paragraph) ? codeBlock(paragraph) : escapeHtml(paragraph))),
   };
 }
 
@@ -108,15 +108,15 @@ const usage = (command: Command): string =>
 
 const linkTo = (command: Command, text = pathOf(command)): string => `[\`${text}\`](#${pathOf(command).replaceAll(' ', '-')})`;
 
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
-  return [line(head), line(head.map(() => '---')), ...rows.map((row) => line(row.map(asText)))].join('\n');
+  return [line(head), line(head.map(() => '---')), ...rows.map((row) => line(row.map(escapeHtml)))].join('\n');
 }
 
 const codeBlock = (text: string, language = ''): string => `\`\`\`${language}\n${text}\n\`\`\``;
 
 /** Escapes `<` outside code spans, where `<name>` would be an HTML element. */
-const asText = (text: string): string =>
+const escapeHtml = (text: string): string =>
   text
     .split('`')
     .map((part, i) => (i % 2 === 0 ? part.replaceAll('<', '\\<') : part))

@@ -64,16 +64,16 @@ export async function generatedPages(): Promise<Page[]> {
     [COMPOSE]: { roles: containers.map(describeContainer).join('\n\n') },
   };
   return Promise.all(
-    Object.entries(parts).map(async ([name, byMark]) => {
+    Object.entries(parts).map(async ([name, byPartName]) => {
       const file = new URL(name, ROOT);
       const text = await readFile(file, 'utf8');
-      return { file, text, wanted: Object.entries(byMark).reduce((page, [mark, part]) => replacePart(page, mark, part), text) };
+      return { file, text, wanted: Object.entries(byPartName).reduce((page, [partName, part]) => replacePart(page, partName, part), text) };
     }),
   );
 }
 
-function replacePart(page: string, mark: string, part: string): string {
-  const begin = `<!-- generated: ${mark} -->\n`;
+function replacePart(page: string, partName: string, part: string): string {
+  const begin = `<!-- generated: ${partName} -->\n`;
   const [before, after] = page.split(begin);
   const end = /^.*<!-- end -->$/m.exec(after ?? '');
   if (!end) throw new Error(`the page has no part between ${begin} and <!-- end -->`);

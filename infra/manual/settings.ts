@@ -1,5 +1,5 @@
 /** Formats the manual's tables of settings and roles, for `npm run docs`. */
-import { table } from './commands.ts';
+import { markdownTable } from './commands.ts';
 
 export interface Setting {
   flag: string;
@@ -10,7 +10,7 @@ export interface Setting {
 }
 
 export function describeSettings(settings: readonly Setting[]): string {
-  return table(
+  return markdownTable(
     ['variable', 'flag', 'default', ''],
     settings.map((each) => [`\`${each.variable}\``, `\`${each.flag}\``, each.default ?? '', each.description]),
   );
@@ -24,7 +24,7 @@ export interface RoleFacts {
 }
 
 export function describeRoles(roles: readonly RoleFacts[]): string {
-  return table(
+  return markdownTable(
     ['role', '', 'requires'],
     roles.map(({ name, about, requires }) => [`\`${name}\``, about, requires.map((each) => `\`${each}\``).join(', ')]),
   );

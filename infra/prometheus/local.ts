@@ -1,7 +1,7 @@
 /** Adapts prometheus.yml and alertmanager.yml of this folder to a local cluster, at each of its starts. */
 import { readFile } from 'node:fs/promises';
 import { parse, stringify } from 'yaml';
-import { type AlertmanagerConfig, type Notify, withRecipients } from './notify.ts';
+import { type AlertmanagerConfig, type AlertRecipients, withRecipients } from './notify.ts';
 
 /** The addresses (`host:port`) and files that a local cluster puts into the configuration of Prometheus and Alertmanager. */
 export interface LocalEndpoints {
@@ -63,7 +63,7 @@ export async function localAlertmanagerConfig({
   shennong,
   httpTokenFile,
   notify,
-}: Pick<LocalEndpoints, 'shennong' | 'httpTokenFile'> & { notify?: Notify | undefined }): Promise<string> {
+}: Pick<LocalEndpoints, 'shennong' | 'httpTokenFile'> & { notify?: AlertRecipients | undefined }): Promise<string> {
   const config = (await read('alertmanager.yml')) as AlertmanagerConfig;
   for (const { webhook_configs } of config.receivers as unknown as ShennongReceiver[])
     for (const hook of webhook_configs)

@@ -1,7 +1,7 @@
 /** The people and chats that get alerts (`feitian events --notify`), as receivers in Alertmanager's configuration, next to Shennong's. */
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { unlessErrno } from '../../services/base/errno.ts';
+import { ignoreErrno } from '../../services/base/errno.ts';
 import { SMTPS_PORT } from '../../services/shennong/jobs-contract.ts';
 
 export const notifySchema = z.object({
@@ -11,7 +11,7 @@ export const notifySchema = z.object({
     .object({ host: z.string(), user: z.string().optional(), passwordFile: z.string().optional(), from: z.string().optional() })
     .optional(),
 });
-export type Notify = z.output<typeof notifySchema>;
+export type AlertRecipients = z.output<typeof notifySchema>;
 
 /** File with the recipients. It is separate from Alertmanager's configuration, which each start of the cluster rewrites. */
 export const NOTIFY_FILE = 'notify.json';
@@ -27,22 +27,22 @@ export interface AlertmanagerConfig {
 }
 
 /** @returns undefined if no recipients were configured */
-export async function readNotify(file: string): Promise<Notify | undefined> {
-  const text = await readFile(file, 'utf8').catch(unlessErrno('ENOENT'));
+export async function readAlertRecipients(file: string): Promise<AlertRecipients | undefined> {
+  const text = await readFile(file, 'utf8').catch(ignoreErrno('ENOENT'));
   return text === undefined ? undefined : notifySchema.parse(JSON.parse(text));
 }
 
 /** @returns the configuration with its recipients replaced by these */
-export function withRecipients({ route, receivers, ...others }: AlertmanagerConfig, notify: Notify | undefined): AlertmanagerConfig {
+export function withRecipients({ route, receivers, ...others }: AlertmanagerConfig, notify: AlertRecipients | undefined): AlertmanagerConfig {
   const { routes: _, ...top } = route;
   const own = receivers.filter(({ name }) => name !== RECEIVER_NAME);
   if (!notify || notify.to.length === 0) return { ...others, route: top, receivers: own };
   const routes = [{ receiver: top.receiver, continue: true }, ROUTE];
-  return { ...others, route: { ...top, routes }, receivers: [...own, { name: RECEIVER_NAME, ...configsOf(notify) }] };
+  return { ...others, route: { ...top, routes }, receivers: [...own, { name: RECEIVER_NAME, ...receiverConfigsOf(notify) }] };
 }
 
 /** The settings of an Alertmanager receiver that notifies all recipients. */
-export function configsOf({ to, smtp }: Notify): Record<string, object[]> {
+export function receiverConfigsOf({ to, smtp }: AlertRecipients): Record<string, object[]> {
   const configs: Record<string, object[]> = { webhook_configs: [], slack_configs: [], email_configs: [] };
   for (const target of to) {
     const url = new URL(target);
@@ -60,7 +60,7 @@ const slackConfig = (url: string): object => ({
   text: SUMMARIES,
 });
 
-function mailConfig(to: string, { host, user, passwordFile, from }: NonNullable<Notify['smtp']>): object {
+function mailConfig(to: string, { host, user, passwordFile, from }: NonNullable<AlertRecipients['smtp']>): object {
   const sender = from ?? (user?.includes('@') ? user : `feitian@${host.replace(/:\d+$/, '')}`);
   const login = user ? { auth_username: user, ...(passwordFile ? { auth_password_file: passwordFile } : {}) } : {};
   // `require_tls` means STARTTLS. On port 465 Alertmanager uses implicit TLS, and versions before 0.31 would then fail to find STARTTLS. Without a
@@ -70,7 +70,7 @@ function mailConfig(to: string, { host, user, passwordFile, from }: NonNullable<
 }
 
 /** @returns what is wrong with a recipient's address, if anything */
-export function targetProblem(target: string, hasSmtp: boolean): string | undefined {
+export function recipientProblem(target: string, hasSmtp: boolean): string | undefined {
   const isWeb = (text: string): boolean => URL.canParse(text) && /^https?:$/.test(new URL(text).protocol);
   if (target.startsWith('mailto:')) {
     if (!/^mailto:[^@\s]+@[^@\s]+$/.test(target)) return `${target} has no mail address`;

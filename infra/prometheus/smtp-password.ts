@@ -5,7 +5,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writePrivateFile } from '../cluster/private-file.ts';
-import { NOTIFY_FILE, type Notify, readNotify } from './notify.ts';
+import { NOTIFY_FILE, type AlertRecipients, readAlertRecipients } from './notify.ts';
 
 /** How often the password file is checked for changes. */
 const POLL_MS = 10_000;
@@ -13,11 +13,11 @@ const POLL_MS = 10_000;
 /** Path of the copy in Alertmanager's directory. */
 const copyIn = (directory: string): string => join(directory, 'smtp-password');
 
-export function withPasswordCopy(directory: string, notify: Notify): Notify {
+export function withPasswordCopy(directory: string, notify: AlertRecipients): AlertRecipients {
   return notify.smtp?.passwordFile ? { ...notify, smtp: { ...notify.smtp, passwordFile: copyIn(directory) } } : notify;
 }
 
-export async function copyPassword(directory: string, { smtp }: Notify): Promise<void> {
+export async function copySmtpPassword(directory: string, { smtp }: AlertRecipients): Promise<void> {
   if (!smtp?.passwordFile) return await rm(copyIn(directory), { force: true });
   const password = (await readFile(smtp.passwordFile, 'utf8')).trim();
   const copied = await readFile(copyIn(directory), 'utf8').catch(() => undefined);
@@ -25,10 +25,10 @@ export async function copyPassword(directory: string, { smtp }: Notify): Promise
 }
 
 /** Keeps the copy up to date for as long as this process runs. While the password file is unreadable, the last copy stays in use. */
-export function followPassword(directory: string): void {
+export function keepSmtpPasswordCopied(directory: string): void {
   const refresh = async (): Promise<void> => {
-    const notify = await readNotify(join(directory, NOTIFY_FILE));
-    if (notify) await copyPassword(directory, notify);
+    const notify = await readAlertRecipients(join(directory, NOTIFY_FILE));
+    if (notify) await copySmtpPassword(directory, notify);
   };
   setInterval(() => void refresh().catch(() => {}), POLL_MS).unref();
 }

@@ -14,7 +14,7 @@ import { stringify } from 'yaml';
 import { tryOr } from '../../services/base/errors.ts';
 import { freePort } from '../cluster/ports.ts';
 import type { Environment } from '../temporal-config.ts';
-import { configsOf, type Notify } from './notify.ts';
+import { receiverConfigsOf, type AlertRecipients } from './notify.ts';
 
 /** Mail servers may delay their response to an unknown client by some seconds. */
 const TIMEOUT_MS = 30_000;
@@ -26,7 +26,7 @@ export interface TestMessage {
 }
 
 /** `program` is the path of Alertmanager, and `cluster` the name shown in the message. */
-export async function sendTestMessages(program: string, notify: Notify, cluster: string, env: Environment): Promise<TestMessage[]> {
+export async function sendTestMessages(program: string, notify: AlertRecipients, cluster: string, env: Environment): Promise<TestMessage[]> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-notify-'));
   const config = join(directory, 'alertmanager.yml');
   await writeFile(config, stringify(configFor(notify)), { mode: 0o600 });
@@ -34,15 +34,15 @@ export async function sendTestMessages(program: string, notify: Notify, cluster:
   const args = [`--config.file=${config}`, `--storage.path=${directory}`, `--web.listen-address=${address}`, '--cluster.listen-address='];
   const alertmanager = spawn(program, [...args, '--log.level=debug', '--log.format=json'], { env, stdio: ['ignore', 'ignore', 'pipe'] });
   const closed = once(alertmanager, 'close');
-  const late = setTimeout(() => alertmanager.kill('SIGKILL'), TIMEOUT_MS);
+  const killTimer = setTimeout(() => alertmanager.kill('SIGKILL'), TIMEOUT_MS);
   const posting = new AbortController();
   try {
     void postAlert(address, cluster, posting.signal).catch(() => {});
-    const answers = await readOutcomes(alertmanager, notify.to.length);
-    return notify.to.map((to, i) => ({ to, ...(answers.get(receiverOf(i)) ?? { error: `no answer within ${TIMEOUT_MS / 1000} s` }) }));
+    const outcomes = await readOutcomes(alertmanager, notify.to.length);
+    return notify.to.map((to, i) => ({ to, ...(outcomes.get(receiverOf(i)) ?? { error: `no answer within ${TIMEOUT_MS / 1000} s` }) }));
   } finally {
     posting.abort();
-    clearTimeout(late);
+    clearTimeout(killTimer);
     alertmanager.kill('SIGKILL');
     await closed;
     await rm(directory, { recursive: true, force: true });
@@ -51,8 +51,8 @@ export async function sendTestMessages(program: string, notify: Notify, cluster:
 
 const receiverOf = (i: number): string => `person-${i}`;
 
-function configFor({ to, ...others }: Notify): object {
-  const receivers = to.map((each, i) => ({ name: receiverOf(i), ...withoutRedirects(configsOf({ ...others, to: [each] })) }));
+function configFor({ to, ...others }: AlertRecipients): object {
+  const receivers = to.map((each, i) => ({ name: receiverOf(i), ...withoutRedirects(receiverConfigsOf({ ...others, to: [each] })) }));
   const routes = receivers.map(({ name }) => ({ receiver: name, continue: true }));
   return { route: { receiver: receiverOf(0), group_wait: '0s', routes }, receivers };
 }
@@ -80,16 +80,16 @@ async function readOutcomes(
   alertmanager: ChildProcessByStdio<null, null, Readable>,
   count: number,
 ): Promise<Map<string, { error?: string }>> {
-  const answers = new Map<string, { error?: string }>();
+  const outcomes = new Map<string, { error?: string }>();
   let last = '';
   for await (const line of createInterface({ input: alertmanager.stderr })) {
     last = line;
-    const answer = parseOutcome(line);
-    if (answer && !answers.has(answer.receiver)) answers.set(answer.receiver, answer.error === undefined ? {} : { error: answer.error });
-    if (answers.size === count) return answers;
+    const outcome = parseOutcome(line);
+    if (outcome && !outcomes.has(outcome.receiver)) outcomes.set(outcome.receiver, outcome.error === undefined ? {} : { error: outcome.error });
+    if (outcomes.size === count) return outcomes;
   }
   if (!alertmanager.killed) throw new Error(`Alertmanager ended: ${last}`);
-  return answers;
+  return outcomes;
 }
 
 /** Parses the outcome of an attempt from a line of Alertmanager's log, if it has one. Versions 0.21 to 0.34 use the same wording. */

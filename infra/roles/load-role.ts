@@ -7,10 +7,10 @@ export async function startRole(name: RoleName, config: RoleConfig): Promise<Run
   const start = await roleOf(name).load();
   const port = onDemand(async () => (await import('../temporal/workflow-port.ts')).createWorkflowPort(config.temporal!));
   const disconnect = async (): Promise<void> => (await port.ifOpened())?.close();
-  const stopped = (stop: () => Promise<void>) => () => stop().finally(disconnect);
+  const thenDisconnect = (stop: () => Promise<void>) => () => stop().finally(disconnect);
   try {
     const role = await start({ ...config, workflows: port.get });
-    return { ...role, stop: stopped(role.stop), ...(role.end ? { end: stopped(role.end) } : {}) };
+    return { ...role, stop: thenDisconnect(role.stop), ...(role.end ? { end: thenDisconnect(role.end) } : {}) };
   } catch (error) {
     await disconnect();
     throw error;

@@ -1,7 +1,7 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import type { NodeProvider } from '../../activities/dayu/node-services.ts';
-import { askControl, type ControlRequestInput } from '../cluster/control.ts';
-import { layoutOf } from '../cluster/layout.ts';
+import { callLauncher, type ControlRequestInput } from '../cluster/control.ts';
+import { clusterLayoutOf } from '../cluster/layout.ts';
 import { type ClusterCode, ClusterError } from '../errors.ts';
 import { exists } from '../exists.ts';
 
@@ -13,12 +13,12 @@ const RETRYABLE_CODES: readonly ClusterCode[] = ['NotRunning', 'Leftovers'];
  * clusters an operator does. If the launcher is dead, the activity is retried until it is back, because nothing else can start nodes.
  */
 export function createNodeProvider(dir: string | undefined): NodeProvider {
-  const layout = dir === undefined ? undefined : layoutOf(dir);
+  const layout = dir === undefined ? undefined : clusterLayoutOf(dir);
   /** @returns false if there is no local cluster */
   const ask = async (request: ControlRequestInput): Promise<boolean> => {
     if (!layout || !(await exists(layout.recordFile))) return false;
     try {
-      await askControl(layout.controlSocket, request);
+      await callLauncher(layout.controlSocket, request);
       return true;
     } catch (error) {
       if (!(error instanceof ClusterError) || RETRYABLE_CODES.includes(error.code)) throw error;

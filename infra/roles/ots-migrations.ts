@@ -15,9 +15,9 @@ export async function migrateOts(url: string, { mayCreate }: { mayCreate: boolea
   try {
     return await client.begin(async (sql) => {
       await sql`select pg_advisory_xact_lock(${MIGRATION_LOCK})`;
-      const isMade = (await sql`select from pg_tables where schemaname = 'ots' and tablename = 'migrations'`).length > 0;
-      if (!isMade && !mayCreate) return false;
-      const applied = isMade ? (await sql`select name from ots.migrations`).map(({ name }) => name) : [];
+      const hasMigrationsTable = (await sql`select from pg_tables where schemaname = 'ots' and tablename = 'migrations'`).length > 0;
+      if (!hasMigrationsTable && !mayCreate) return false;
+      const applied = hasMigrationsTable ? (await sql`select name from ots.migrations`).map(({ name }) => name) : [];
       // Writes nothing if all migrations are applied, so an OTS server can start while the database is read-only.
       for (const file of files.filter((each) => !applied.includes(each))) {
         await sql.unsafe(await readFile(join(folder, file), 'utf8'));

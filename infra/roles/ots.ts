@@ -4,14 +4,14 @@ import { OTS_SERVICE } from '../../services/ots/contract.ts';
 import type { OtsHost } from '../../services/ots/host.ts';
 import { startOts } from '../../services/ots/server.ts';
 import type { StartRole } from '../../services/roles/config-contract.ts';
-import { openPast, removeAbandonedCopies } from '../backup/archive/open-past.ts';
+import { openDatabaseAtTime, removeAbandonedCopies } from '../backup/archive/open-past.ts';
 import { readArchiveSettings } from '../backup/archive/settings.ts';
 import { migrateOts } from './ots-migrations.ts';
 
 /** Gives the role `ots` point-in-time copies of its database, and migrations. Only a local cluster has a `clusterDir` and a WAL archive. */
 export const otsHost = (dataDir: string, clusterDir: string | undefined): OtsHost => ({
   ownArchive: () => (clusterDir ? readArchiveSettings(clusterDir) : undefined),
-  openReplay: (request) => openPast(dataDir, request),
+  openReplay: (request) => openDatabaseAtTime(dataDir, request),
   migrate: migrateOts,
 });
 

@@ -8,7 +8,7 @@ import { withHeartbeats } from '../../activities/heartbeats.ts';
 import type { NodeActivities } from '../../activities/index.ts';
 import { createPrepareDatabaseNode, createRejectedDatabaseParameters } from '../../activities/rds/prepare-node.ts';
 import { createLogger } from '../../services/base/log.ts';
-import type { InstancesUse } from '../../services/dayu/agent/agent.ts';
+import type { ReservedResources } from '../../services/dayu/agent/agent.ts';
 import { startDayuAgent } from '../../services/dayu/agent/server.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
 import { tuboQueue } from '../../services/fuxi/contract.ts';
@@ -37,9 +37,9 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   await prepareRuntime(log);
   const [connection, workflows] = await Promise.all([connectWorker(temporal), createWorkflowPort(temporal)]);
   // Start the Dayu agent first: it adopts the running services, and reclaims the previous Tubo's entry in Nuwa, which the new Tubo then replaces.
-  let used: InstancesUse | undefined;
+  let used: ReservedResources | undefined;
   let tubo: Tubo | undefined;
-  const onUse = (use: InstancesUse): void => {
+  const onUse = (use: ReservedResources): void => {
     used = use;
     tubo?.leaveToServices(use);
   };

@@ -2,7 +2,7 @@ import type { Logger } from '../../services/base/log.ts';
 import { useHostTls } from '../../services/kuafu/client.ts';
 import type { Identity } from '../../services/kuafu/guard-contract.ts';
 import { joinCluster } from '../../services/nuwa/client.ts';
-import { openCertificateKeeper, reportCertificate } from '../../services/zhongkui/client.ts';
+import { openCertificateManager, reportCertificate } from '../../services/zhongkui/client.ts';
 import type { SecurityConfig } from '../../services/zhongkui/contract.ts';
 import { type CertificateAnswer, joinService, type RenewRequest, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
 
@@ -30,7 +30,7 @@ export async function openHostTls(files: NonNullable<SecurityConfig['tls']>, { l
   ended.catch(() => {}); // avoid an unhandled rejection; awaiting callers still get the error
   // A renewal that is still running when the process stops is cancelled.
   const renew: Renew = (request) => Promise.race([ended, renewing.then((by) => by(request))]);
-  const keeper = await openCertificateKeeper({ files, ask: { renew }, log });
+  const keeper = await openCertificateManager({ files, ask: { renew }, log });
   useHostTls(keeper);
   const stopReporting = reportCertificate(keeper);
   log.info({ machine: keeper.current.machine, expires: new Date(keeper.current.notAfterMs).toISOString() }, 'role.certified');

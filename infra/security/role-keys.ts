@@ -7,7 +7,7 @@ import { ensureIdentity, ensureIssuer, keyDirectory, readTrustFile, writeTrustFi
 import { ClusterError } from '../errors.ts';
 import { isRoleName, ROLE_NAMES, type RoleName, roleOf } from '../roles/all.ts';
 import { withKeysLock } from './keys-lock.ts';
-import { adminGrants, grantsOfAll } from './role-grants.ts';
+import { adminGrants, combinedRoleGrants } from './role-grants.ts';
 
 /** A process that needs a key. */
 export interface KeyedProcess {
@@ -28,7 +28,7 @@ export interface Deployment {
 const NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 
 /** The processes of a deployment that need a key. Errors: BadConfig, which lists all problems. */
-export function processesOf({ nodes = [], nuwaServers = [], together = {} }: Deployment): KeyedProcess[] {
+export function processesNeedingKeys({ nodes = [], nuwaServers = [], together = {} }: Deployment): KeyedProcess[] {
   const nodeRoles = ROLE_NAMES.filter((role) => roleOf(role).needs.node);
   const problems = [...nodes, ...nuwaServers, ...Object.keys(together)]
     .filter((name) => !NAME.test(name))
@@ -95,7 +95,7 @@ async function ensureAll(
   const identities = [];
   for (const { name, roles } of processes) {
     const full = `service/${name}`;
-    identities.push({ name: full, roles, file: await ensure(target.fileOf(full), full, grantsOfAll(roles, cluster)) });
+    identities.push({ name: full, roles, file: await ensure(target.fileOf(full), full, combinedRoleGrants(roles, cluster)) });
   }
   return { trustFile: target.trustFile, adminFile, identities, madeAnew };
 }

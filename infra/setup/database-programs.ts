@@ -5,7 +5,7 @@ import { RdsError } from '../../services/rds/contract.ts';
 import type { DatabasePrograms } from '../../services/rds/programs-contract.ts';
 import { installOnce } from './install-once.ts';
 import { onPath } from './on-path.ts';
-import { BUILDS_VARIABLE, buildIn, extensionsMissingIn, findBuild, installBuild } from './postgres-builds.ts';
+import { BUILDS_VARIABLE, suitableBuildIn, extensionsMissingIn, findBuild, installBuild } from './postgres-builds.ts';
 import { postgresUser } from './postgres-user.ts';
 import { findPython, pipInstall } from './python.ts';
 
@@ -27,7 +27,7 @@ export function databasePrograms(host: string): DatabasePrograms {
 
     async postgres({ version, tools, extensions = [], newest }, preferred) {
       const wanted = { version, tools, extensions, runAs: await postgresUser() };
-      const present = (preferred === undefined ? undefined : await buildIn(preferred, wanted)) ?? (await findBuild(wanted));
+      const present = (preferred === undefined ? undefined : await suitableBuildIn(preferred, wanted)) ?? (await findBuild(wanted));
       if (present && !newest) return present;
       const why = await installBuild(wanted, present).then(() => 'what was installed does not run here', messageOf);
       const found = await findBuild(wanted);

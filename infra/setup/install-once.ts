@@ -11,7 +11,7 @@ const COMPLETE = '.complete';
 const INSTALL_MS_MAX = 15 * 60_000;
 
 /** Directory for the programs that RDS installs, such as Postgres and Patroni. If we are root, other users can enter it, because one runs them. */
-export async function installations(): Promise<string> {
+export async function installationsDirectory(): Promise<string> {
   const directory = join(process.getuid!() === 0 ? await publicDirectory() : await cacheDirectory(), 'databases');
   await mkdir(directory, { recursive: true });
   if (process.getuid!() === 0) await chmod(directory, 0o755);
@@ -25,7 +25,7 @@ export const isInstalled = (directory: string): Promise<boolean> => exists(join(
  * writes the path into its files.
  */
 export async function installOnce(name: string, install: (directory: string) => Promise<void>): Promise<string> {
-  const directory = join(await installations(), name);
+  const directory = join(await installationsDirectory(), name);
   if (await isInstalled(directory)) return directory;
   while (!(await acquireLock(`${directory}.lock`)).acquired) await delay(200);
   try {

@@ -4,7 +4,7 @@ import { readdir, realpath } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { runProgram, type UserIds } from '../../services/base/run-program.ts';
 import type { PostgresBuild } from '../../services/rds/programs-contract.ts';
-import { installations, installOnce, isInstalled, runInstaller } from './install-once.ts';
+import { installationsDirectory, installOnce, isInstalled, runInstaller } from './install-once.ts';
 import { onPath } from './on-path.ts';
 import { postgresPrograms } from './postgres.ts';
 import { findPython, pipInstall } from './python.ts';
@@ -26,7 +26,7 @@ export interface BuildRequirements {
 const minorOf = ({ version }: { version: string }): number => Number(version.split('.')[1] ?? 0);
 
 /** Undefined if the directory has no build that meets the needs. */
-export async function buildIn(
+export async function suitableBuildIn(
   bin: string,
   { version, tools, extensions = [], runAs }: BuildRequirements,
 ): Promise<PostgresBuild | undefined> {
@@ -59,12 +59,12 @@ export async function findBuild(wanted: BuildRequirements): Promise<PostgresBuil
     ...(await installedBuilds(version)),
     ...(bundled ? [dirname(bundled.postgres)] : []),
   ];
-  const builds = await Promise.all(directories.filter((directory) => directory !== '').map((bin) => buildIn(bin, wanted)));
+  const builds = await Promise.all(directories.filter((directory) => directory !== '').map((bin) => suitableBuildIn(bin, wanted)));
   return builds.filter((build) => build !== undefined).sort((a, b) => minorOf(b) - minorOf(a))[0];
 }
 
 async function installedBuilds(version: number): Promise<string[]> {
-  const home = await installations();
+  const home = await installationsDirectory();
   const found: string[] = [];
   for (const name of await readdir(home))
     if (name.startsWith(`postgres-${version}.`) && (await isInstalled(join(home, name))))
@@ -89,7 +89,7 @@ export async function installBuild({ version, runAs }: BuildRequirements, presen
       'conda-forge',
       `postgresql=${spec}`,
     ];
-    const plan = await runInstaller([...create(join(await installations(), 'trial'), String(version)), '--dry-run', '--json']).catch(() => {
+    const plan = await runInstaller([...create(join(await installationsDirectory(), 'trial'), String(version)), '--dry-run', '--json']).catch(() => {
       throw new Error(`conda-forge has no such version, or can't be reached`);
     });
     const { LINK } = (JSON.parse(plan) as { actions: { LINK: { name: string; version: string }[] } }).actions;

@@ -34,12 +34,12 @@ export async function cachedProgram(cache: string, program: Program): Promise<st
   const versions = await readdir(join(cache, program.name)).catch(() => [] as string[]);
   for (const version of versions.sort((a, b) => b.localeCompare(a, 'en', { numeric: true }))) {
     const path = join(cache, program.name, version, program.name);
-    if (await runs(program, path)) return path;
+    if (await programRuns(program, path)) return path;
   }
   return undefined;
 }
 
-export async function runs(program: Program, path: string): Promise<boolean> {
+export async function programRuns(program: Program, path: string): Promise<boolean> {
   return program.version(path).then(
     () => true,
     () => false,

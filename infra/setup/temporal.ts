@@ -12,7 +12,7 @@ import { fetchWithGo } from './fetch-go.ts';
 import { fetchWithPip } from './fetch-pip.ts';
 import { fetchWithSdk } from './fetch-sdk.ts';
 import { onPath } from './on-path.ts';
-import { cachedProgram, type Program, runs } from './program-cache.ts';
+import { cachedProgram, type Program, programRuns } from './program-cache.ts';
 
 const CLI: Program = {
   name: 'temporal',
@@ -54,7 +54,7 @@ export async function ensureTemporalCli(options: FindOptions = {}): Promise<Foun
   const env = options.env ?? process.env;
   const rejected: { title: string; reason: string }[] = [];
   for (const path of await onPath(CLI.name, env)) {
-    if (await runs(CLI, path)) return { path, source: 'PATH' };
+    if (await programRuns(CLI, path)) return { path, source: 'PATH' };
     rejected.push({ title: path, reason: 'it does not run, or is a different program' });
   }
 

@@ -9,7 +9,7 @@ export interface Unit {
   files: { path: string; mode: number; text: string }[];
 }
 
-export interface UnitFacts {
+export interface UnitOptions {
   /** The program and arguments that run `feitian`. */
   feitian: readonly string[];
   user: string;
@@ -21,21 +21,21 @@ export interface UnitFacts {
 }
 
 /** The unit of a process with these roles. A role runs once per host, so the unit is named after one of them. */
-export function roleUnit(roles: readonly RoleName[], facts: UnitFacts): Unit {
+export function roleUnit(roles: readonly RoleName[], unitOptions: UnitOptions): Unit {
   const main = roles.includes('tubo') ? 'tubo' : ROLE_NAMES.find((role) => roles.includes(role))!;
   // Units stop in the opposite order. Tubo's services need the others until they have ended.
-  const earlier =
+  const startsAfter =
     main === 'tubo'
       ? ROLE_NAMES.filter((role) => role !== main)
       : ROLE_NAMES.slice(0, ROLE_NAMES.indexOf(main)).filter((role) => role !== 'tubo');
-  return unitOf(`feitian-${main}`, facts, {
+  return unitOf(`feitian-${main}`, unitOptions, {
     unit: [
       `Description=Feitian: ${roles.join(' ')}`,
-      `After=${earlier.map((role) => `feitian-${role}.service`).join(' ')}`,
+      `After=${startsAfter.map((role) => `feitian-${role}.service`).join(' ')}`,
       'StartLimitIntervalSec=0',
     ],
     service: [
-      `ExecStart=${commandLine([...facts.feitian, 'run', ...roles])}`,
+      `ExecStart=${commandLine([...unitOptions.feitian, 'run', ...roles])}`,
       'Restart=always',
       'RestartSec=1',
       'TimeoutStopSec=30',
@@ -68,23 +68,23 @@ const TUBO_DIRECTIVES = [
 ];
 
 /** The unit of a whole local cluster. `options` are the arguments of `feitian up`, including `--dir`. */
-export function localClusterUnit(name: string, dir: string, options: readonly string[], facts: UnitFacts): Unit {
-  return unitOf(`feitian-cluster-${name}`, facts, {
+export function localClusterUnit(name: string, dir: string, options: readonly string[], unitOptions: UnitOptions): Unit {
+  return unitOf(`feitian-cluster-${name}`, unitOptions, {
     unit: [`Description=Feitian: the cluster ${name}`],
     service: [
       'Type=oneshot',
       'RemainAfterExit=yes',
-      `ExecStart=${commandLine([...facts.feitian, 'up', ...options])}`,
-      `ExecStop=${commandLine([...facts.feitian, 'down', '--dir', dir])}`,
+      `ExecStart=${commandLine([...unitOptions.feitian, 'up', ...options])}`,
+      `ExecStop=${commandLine([...unitOptions.feitian, 'down', '--dir', dir])}`,
       'TimeoutStopSec=120',
       ...DELEGATE,
     ],
   });
 }
 
-function unitOf(name: string, facts: UnitFacts, lines: { unit: string[]; service: string[] }): Unit {
-  const { user, workingDirectory, directories, settings } = facts;
-  const texts = [user, workingDirectory, ...directories, ...facts.feitian, ...Object.values(settings)];
+function unitOf(name: string, unitOptions: UnitOptions, lines: { unit: string[]; service: string[] }): Unit {
+  const { user, workingDirectory, directories, settings } = unitOptions;
+  const texts = [user, workingDirectory, ...directories, ...unitOptions.feitian, ...Object.values(settings)];
   if (texts.some((text) => /\p{Cc}/u.test(text)))
     throw new Error('a setting or a path has a line break or another control character, which a unit cannot hold');
   const settingsFile = `/etc/feitian/${name}.env`;

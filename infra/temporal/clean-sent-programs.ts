@@ -11,7 +11,7 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import { oldEntries } from './old-entries.ts';
-import { OPEN } from './running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
 const POLL_MS = 3_600_000;
 const KEPT_MS = 60 * 86_400_000;
@@ -31,7 +31,7 @@ export async function cleanSentPrograms({ pangu, client, log, before }: Services
   const old = await oldEntries(pangu, SENT_PROGRAMS_DIRECTORY, before.getTime());
   if (old.length === 0) return;
   const { count } = await client.workflow.count(
-    `WorkflowType IN ('fuxiJob', 'fuxiBackfill') AND ${OPEN} AND StartTime < '${before.toISOString()}'`,
+    `WorkflowType IN ('fuxiJob', 'fuxiBackfill') AND ${OPEN_WORKFLOWS_QUERY} AND StartTime < '${before.toISOString()}'`,
   );
   if (count > 0) return;
   const scheduled = await scheduledInputs(client);

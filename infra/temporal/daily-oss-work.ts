@@ -3,7 +3,7 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import { OSS_WORKFLOWS, type ossWorkService } from '../../services/oss/work-contract.ts';
 import { isExpiryPaused } from '../backup/restored-file.ts';
-import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
+import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
 
 const POLL_MS = 10 * 60_000;
 
@@ -20,7 +20,7 @@ export function startDailyOssWork({ ossWork, client, log }: Services): Loop {
       if (kind === 'lifecycle' && (await isExpiryPaused(process.env.FEITIAN_DIR))) continue;
       const workflowId = `oss-${kind}-${day}`;
       const options = { workflowId, workflowIdReusePolicy: 'REJECT_DUPLICATE' as const, args: [{ user: 'oss' }] };
-      if (await startIfIdle(client, OSS_WORKFLOWS[kind], options)) log.info({ workflowId }, 'oss.work_started');
+      if (await startUnlessIdInUse(client, OSS_WORKFLOWS[kind], options)) log.info({ workflowId }, 'oss.work_started');
     }
   };
   return startLoop({ name: 'oss.daily_work', intervalMs: POLL_MS, clock: systemClock, log, round });

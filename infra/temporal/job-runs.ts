@@ -7,30 +7,30 @@ import type { Client, WorkflowExecutionInfo } from '@temporalio/client';
 import { timetableOf } from '../../services/base/timetable.ts';
 import { backfilledJobId, backfillSchema, FUXI_BACKFILL } from '../../services/fuxi/backfill-contract.ts';
 import type { Fields } from '../../services/fuxi/core/job-dates.ts';
-import { datedBy, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
+import { dateAndPeriodOf, identityOf, type RunIdentity } from '../../services/fuxi/core/run-identity.ts';
 import { type JobRecord, type JobRunsPort, jobRecordSchema, type LedgerRun } from '../../services/shennong/jobs-contract.ts';
 import { findSchedule, JOB_WORKFLOW_TYPE, type JobSchedule } from './job-schedules.ts';
 import { TERMINATION_REASON } from './paused-work.ts';
-import { inputOf, OPEN, quoted } from './running-workflows.ts';
+import { workflowInputOf, OPEN_WORKFLOWS_QUERY, quotedForQuery } from './running-workflows.ts';
 
 const REPORT_WORKFLOW_TYPE = 'fuxiReport';
 /** Size of the input cache. A waiting job polls every few seconds, and the input of a run never changes. */
 const INPUTS_KEPT_MAX = 1_000;
-const CLOSE_EVENT = 2;
+const HISTORY_FILTER_CLOSE_EVENT = 2;
 
 export function createJobRuns(client: Client): JobRunsPort {
   const inputs = new Map<string, unknown>();
   const cachedInputOf = async (run: WorkflowExecutionInfo): Promise<unknown> => {
     if (inputs.size > INPUTS_KEPT_MAX) inputs.clear();
-    const input = inputs.has(run.runId) ? inputs.get(run.runId) : await inputOf(client, run);
+    const input = inputs.has(run.runId) ? inputs.get(run.runId) : await workflowInputOf(client, run);
     inputs.set(run.runId, input);
     return input;
   };
   return {
     async unrecordedRuns(name) {
       // A job has no name until a worker has read its document.
-      const ofJob = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND (FeitianJobName = ${quoted(name)} OR FeitianJobName IS NULL)`;
-      const query = `${OPEN} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
+      const ofJob = `WorkflowType = '${JOB_WORKFLOW_TYPE}' AND (FeitianJobName = ${quotedForQuery(name)} OR FeitianJobName IS NULL)`;
+      const query = `${OPEN_WORKFLOWS_QUERY} AND (WorkflowType IN ('${FUXI_BACKFILL}', '${REPORT_WORKFLOW_TYPE}') OR (${ofJob}))`;
       const runs: LedgerRun[] = [];
       for await (const run of client.workflow.list({ query })) runs.push(...runsOf(run, await cachedInputOf(run), name));
       return runs;
@@ -59,13 +59,13 @@ export async function startedDates(
   const job = identityOf(document, { plannedMs: sinceMs, hasParent: false });
   const conditions = [
     `WorkflowType = '${JOB_WORKFLOW_TYPE}'`,
-    `FeitianJobName = ${quoted(job.name)} AND FeitianQuotaGroup = ${quoted(job.quotaGroup)}`,
+    `FeitianJobName = ${quotedForQuery(job.name)} AND FeitianQuotaGroup = ${quotedForQuery(job.quotaGroup)}`,
     `StartTime > '${new Date(sinceMs).toISOString()}'`,
     ...(withScheduled ? [] : ['TemporalScheduledById IS NULL']),
   ];
   const dates: string[] = [];
   for await (const run of client.workflow.list({ query: conditions.join(' AND ') })) {
-    const { date, parameters } = identityOfRun(run, await inputOf(client, run));
+    const { date, parameters } = identityOfRun(run, await workflowInputOf(client, run));
     if (isDeepStrictEqual(parameters, job.parameters)) dates.push(date);
   }
   return dates;
@@ -84,7 +84,7 @@ function bufferedRuns({ document, described }: JobSchedule, identity: RunIdentit
   const dates = timetable.dates(from, timetable.dateAt(Date.now()), count).filter((date) => date > from);
   return dates.slice(0, count).map((date) => ({
     ...identity,
-    ...datedBy(timetable, date),
+    ...dateAndPeriodOf(timetable, date),
     workflowId: `the run of ${date} in ${described.scheduleId}`,
     runId: '',
     outcome: 'queued',
@@ -115,7 +115,7 @@ function runsOf(run: WorkflowExecutionInfo, input: unknown, name: string): Ledge
   const timetable = timetableOf(backfill.job as Fields);
   return backfill.dates.map((date) => ({
     ...identity,
-    ...datedBy(timetable, date),
+    ...dateAndPeriodOf(timetable, date),
     workflowId: backfilledJobId(name, date),
     runId,
     outcome: 'queued',
@@ -128,7 +128,7 @@ async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<
   const { history } = await client.workflowService.getWorkflowExecutionHistory({
     namespace: client.options.namespace,
     execution: { workflowId, runId },
-    historyEventFilterType: CLOSE_EVENT,
+    historyEventFilterType: HISTORY_FILTER_CLOSE_EVENT,
   });
   const end = history?.events?.at(-1);
   const { identity, reason: given } = end?.workflowExecutionTerminatedEventAttributes ?? {};
@@ -139,7 +139,7 @@ async function recordOfEnd(client: Client, run: WorkflowExecutionInfo): Promise<
     FAILED: end?.workflowExecutionFailedEventAttributes?.failure?.message ?? '',
   };
   return {
-    ...identityOfRun(run, await inputOf(client, run)),
+    ...identityOfRun(run, await workflowInputOf(client, run)),
     workflowId,
     runId,
     outcome: status.name === 'CANCELLED' || given === TERMINATION_REASON ? 'cancelled' : 'failed',

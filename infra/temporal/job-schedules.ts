@@ -11,10 +11,10 @@ import { scheduleSchema } from '../../services/fuxi/core/run-fields.ts';
 export const JOB_WORKFLOW_TYPE = 'fuxiJob';
 
 const PREFIX = 'job-';
-const POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
+const OVERLAP_POLICIES = { wait: 'BUFFER_ALL', skip: 'SKIP', cancel: 'CANCEL_OTHER', allow: 'ALLOW_ALL' } as const;
 
 /** The name of the job that a schedule belongs to; undefined if it is not a job's schedule. */
-export const scheduledJob = ({ scheduleId, workflowType }: { scheduleId: string; workflowType: string }): string | undefined =>
+export const jobNameOfSchedule = ({ scheduleId, workflowType }: { scheduleId: string; workflowType: string }): string | undefined =>
   workflowType === JOB_WORKFLOW_TYPE && scheduleId.startsWith(PREFIX) ? scheduleId.slice(PREFIX.length) : undefined;
 
 export const scheduleHandle = (client: Pick<Client, 'schedule'>, name: string): ScheduleHandle => client.schedule.getHandle(PREFIX + name);
@@ -48,7 +48,7 @@ export function scheduleOptions(document: Fields, memo: Fields = {}): ScheduleOp
       staticSummary: name,
       memo,
     },
-    policies: { overlap: POLICIES[overlap], catchupWindow: parseMs(catchUp)! },
+    policies: { overlap: OVERLAP_POLICIES[overlap], catchupWindow: parseMs(catchUp)! },
   };
 }
 

@@ -3,20 +3,20 @@ import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
 import { listLiveNodes } from '../../services/keepers/client.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
-import { Keepers, purgeDatabase, Records } from '../../services/rds/client.ts';
+import { Keepers, purgeDatabase, DatabaseRecords } from '../../services/rds/client.ts';
 import { type Database, REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { primaryOf } from '../../services/rds/core/goals.ts';
 import { DATABASE_METRICS } from '../../services/rds/metrics.ts';
 import { databaseWorkflowId } from '../../services/rds/work-contract.ts';
-import { readRestored } from '../backup/restored-file.ts';
-import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
+import { readRestoreRecord } from '../backup/restored-file.ts';
+import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
 
 const POLL_MS = 15_000;
 /**
  * How long a node must be down before its standbys move. Longer than a reboot, because a new standby must copy the whole database. A failed move is
  * retried after the same time.
  */
-const LOST_MS = 10 * 60_000;
+const NODE_LOST_AFTER_MS = 10 * 60_000;
 
 type Services = MaintenanceServices & { pangu: PanguClient };
 
@@ -28,7 +28,7 @@ export function startDatabaseMaintenance(services: Services): Loop {
 /** One round of RDS maintenance, run by every worker: reports metrics, moves standbys off lost nodes, and purges long-removed databases. */
 export function createMaintenanceRound(services: Services): (nowMs: number) => Promise<void> {
   const { nuwa, client, log } = services;
-  const records = new Records(nuwa);
+  const records = new DatabaseRecords(nuwa);
   const metrics = createMetrics(DATABASE_METRICS);
   let downSinceMs = new Map<string, number>();
 
@@ -37,7 +37,7 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
     // Without a primary, the lost node may have the only copy of some commits.
     if (!primaryOf(instances) || instances.some((each) => each.node === node)) return;
     const document = { database: database.name, leave: [node], user: 'rds' };
-    await startIfIdle(client, 'rdsChange', {
+    await startUnlessIdInUse(client, 'rdsChange', {
       workflowId: databaseWorkflowId(database.name),
       args: [document],
       staticSummary: `leave ${node}`,
@@ -54,23 +54,23 @@ export function createMaintenanceRound(services: Services): (nowMs: number) => P
     const down = databases.flatMap(({ nodes }) => nodes).filter((node) => !up.includes(node));
     downSinceMs = new Map(down.map((node) => [node, downSinceMs.get(node) ?? nowMs]));
     for (const [node, sinceMs] of downSinceMs) {
-      if (nowMs - sinceMs < LOST_MS) continue;
+      if (nowMs - sinceMs < NODE_LOST_AFTER_MS) continue;
       downSinceMs.set(node, nowMs);
       for (const database of databases) if (database.nodes.includes(node)) await move(database, node);
     }
 
-    const restored = await readRestored(process.env.FEITIAN_DIR);
+    const restored = await readRestoreRecord(process.env.FEITIAN_DIR);
     if (restored?.expiryPaused) return;
     for (const database of await records.removed())
       if (nowMs - database.removedAtMs! > REMOVED_KEEP_MS)
-        await purgeDatabase(services, ownPartOf(database, restored?.at)).catch((error) =>
+        await purgeDatabase(services, withoutInheritedBackups(database, restored?.at)).catch((error) =>
           log.warn({ error, database: database.name }, 'rds.not_purged'),
         );
   };
 }
 
 /** Drops the external backup location of a database that came with a restore, so that its purge spares the backups of the original cluster. */
-function ownPartOf(database: Database, restoredAt: string | undefined): Database {
+function withoutInheritedBackups(database: Database, restoredAt: string | undefined): Database {
   const isOriginals = restoredAt !== undefined && database.createdAtMs < Date.parse(restoredAt);
   return isOriginals ? { ...database, backups: undefined } : database;
 }

@@ -1,5 +1,5 @@
 import { systemClock } from '../../services/base/clock.ts';
-import { unless } from '../../services/base/errors.ts';
+import { ignoreCodes } from '../../services/base/errors.ts';
 import { type Loop, startLoop } from '../../services/base/loop.ts';
 import { createMetrics } from '../../services/base/metrics.ts';
 import { isUpgrading } from '../../services/dayu/client.ts';
@@ -11,7 +11,7 @@ import { quotaUsageOf, RESOURCES } from '../../services/ecs/core/quota.ts';
 import { GUEST_RECORD_METRICS } from '../../services/ecs/metrics.ts';
 import { guestWorkflowId, MAINTENANCE_WORKFLOW } from '../../services/ecs/work-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
-import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
+import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
 
 const POLL_MS = 2_000;
 const IDLE_POLL_MS = 15_000;
@@ -19,21 +19,21 @@ const IDLE_POLL_MS = 15_000;
 /** Reports metrics of ECS guests, and starts the maintenance workflow `ecsCare` for those that need recovery. Every worker runs this loop. */
 export function startGuestMaintenance(services: MaintenanceServices & { dayuMaster: ServiceClient<typeof dayuMasterService> }): Loop {
   const { nuwa, dayuMaster, client, log } = services;
-  const report = createReport();
+  const report = createMetricsReporter();
   /** Pending action (`care`) of each guest, by guest id. `dueMs` is when its workflow is started next. */
-  let needs = new Map<string, { care: Maintenance; dueMs: number }>();
+  let pending = new Map<string, { care: Maintenance; dueMs: number }>();
 
   /** No boots during an upgrade, which restarts every node, or while the guests of a restored cluster wait for its operator. */
   const mayBoot = async (name: string): Promise<boolean> => {
     if (await isUpgrading(nuwa)) return false;
-    const service = await dayuMaster.application({ application: applicationOf(name) }).catch(unless('UnknownApplication'));
+    const service = await dayuMaster.application({ application: applicationOf(name) }).catch(ignoreCodes('UnknownApplication'));
     return !service?.held;
   };
 
   const start = async ({ name }: Guest, action: Maintenance): Promise<boolean> => {
     if ((action === 'failOver' || action === 'retryBoot') && !(await mayBoot(name))) return false;
     const options = { workflowId: guestWorkflowId(name), staticSummary: `${action} ${name}` };
-    if (!(await startIfIdle(client, MAINTENANCE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] }))) return false;
+    if (!(await startUnlessIdInUse(client, MAINTENANCE_WORKFLOW, { ...options, args: [{ machine: name, user: 'ecs' }] }))) return false;
     log.info({ machine: name, care: action }, 'ecs.care');
     return true;
   };
@@ -43,14 +43,14 @@ export function startGuestMaintenance(services: MaintenanceServices & { dayuMast
     report(guests, guests.length > 0 ? await new Guests(nuwa).quotas() : {});
     if (guests.length === 0) return IDLE_POLL_MS;
     const factsOf = await readMaintenanceFacts(services);
-    const [before, nowMs] = [needs, systemClock.monotonicMs()];
-    needs = new Map();
+    const [before, nowMs] = [pending, systemClock.monotonicMs()];
+    pending = new Map();
     for (const guest of guests) {
       const action = maintenanceFor(guest, factsOf(guest));
       if (!action) continue;
       const known = before.get(guest.id);
       const need = known?.care === action ? known : { care: action, dueMs: nowMs + MAINTENANCE[action].afterMs };
-      needs.set(guest.id, need);
+      pending.set(guest.id, need);
       if (nowMs >= need.dueMs && (await start(guest, action))) need.dueMs = nowMs + MAINTENANCE[action].againMs;
     }
     return POLL_MS;
@@ -58,7 +58,7 @@ export function startGuestMaintenance(services: MaintenanceServices & { dayuMast
   return startLoop({ name: 'ecs.care', intervalMs: POLL_MS, clock: systemClock, log, round });
 }
 
-function createReport(): (guests: readonly Guest[], quotas: Quotas) => void {
+function createMetricsReporter(): (guests: readonly Guest[], quotas: Quotas) => void {
   const { wanted, quotaShare } = createMetrics(GUEST_RECORD_METRICS);
   return (guests, quotas) => {
     wanted.reset();

@@ -13,7 +13,7 @@ export interface MaintenanceServices {
 }
 
 /** Starts a workflow on Feitian's task queue. @returns false if its id is in use */
-export async function startIfIdle(client: Client, type: string, options: Omit<WorkflowStartOptions, 'taskQueue'>) {
+export async function startUnlessIdInUse(client: Client, type: string, options: Omit<WorkflowStartOptions, 'taskQueue'>) {
   try {
     await client.workflow.start(type, { taskQueue: FEITIAN_QUEUE, ...options });
     return true;

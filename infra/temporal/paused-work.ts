@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Client } from '@temporalio/client';
-import { OPEN } from './running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
 /** Reason for terminating a workflow during or after a restore. Such a job counts as cancelled, so no failure notification is sent. */
 export const TERMINATION_REASON = 'not resumed after a restore';
@@ -41,8 +41,8 @@ async function pausedSchedules(client: Client): Promise<PausedSchedule[]> {
   const found: PausedSchedule[] = [];
   for await (const { scheduleId, state } of client.schedule.list()) {
     if (state.note !== PAUSE_REASON) continue;
-    const now = await client.schedule.getHandle(scheduleId).describe().catch(ignoreNotFound);
-    if (now && isPausedByRestore(now.state)) found.push({ scheduleId, workflowType: now.action.workflowType });
+    const description = await client.schedule.getHandle(scheduleId).describe().catch(ignoreNotFound);
+    if (description && isPausedByRestore(description.state)) found.push({ scheduleId, workflowType: description.action.workflowType });
   }
   return found.sort((a, b) => (a.scheduleId < b.scheduleId ? -1 : 1));
 }
@@ -54,18 +54,18 @@ export const pausedWorkflow = async (client: Client, id: string): Promise<Paused
 
 async function pausedWorkflows(client: Client): Promise<PausedWorkflow[]> {
   const byRunId = new Map<string, Run & { type: string; parent: string | undefined }>();
-  for await (const { workflowId, runId, type, status, parentExecution } of client.workflow.list({ query: OPEN })) {
+  for await (const { workflowId, runId, type, status, parentExecution } of client.workflow.list({ query: OPEN_WORKFLOWS_QUERY })) {
     if (status.name !== 'PAUSED') continue;
-    const now = await client.workflow.getHandle(workflowId, runId).describe().catch(ignoreNotFound);
-    if (now?.status.name === 'PAUSED' && now.raw.workflowExtendedInfo?.pauseInfo?.reason === PAUSE_REASON)
+    const description = await client.workflow.getHandle(workflowId, runId).describe().catch(ignoreNotFound);
+    if (description?.status.name === 'PAUSED' && description.raw.workflowExtendedInfo?.pauseInfo?.reason === PAUSE_REASON)
       byRunId.set(runId, { workflowId, runId, type, parent: parentExecution?.runId ?? undefined });
   }
   const all = [...byRunId.values()];
-  const below = (parentRunId: string): Run[] =>
-    all.filter(({ parent }) => parent === parentRunId).flatMap(({ workflowId, runId }) => [{ workflowId, runId }, ...below(runId)]);
+  const descendantsOf = (parentRunId: string): Run[] =>
+    all.filter(({ parent }) => parent === parentRunId).flatMap(({ workflowId, runId }) => [{ workflowId, runId }, ...descendantsOf(runId)]);
   return all
     .filter(({ parent }) => parent === undefined || !byRunId.has(parent))
-    .map(({ workflowId, runId, type }) => ({ workflowId, runId, type, children: below(runId) }))
+    .map(({ workflowId, runId, type }) => ({ workflowId, runId, type, children: descendantsOf(runId) }))
     .sort((a, b) => (a.workflowId < b.workflowId ? -1 : 1));
 }
 

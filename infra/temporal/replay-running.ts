@@ -8,16 +8,16 @@ import { messageOf } from '../../services/base/errors.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import { workflowBundle } from '../workflow-bundle.ts';
-import { OPEN } from './running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 
-export interface Replayed {
+export interface ReplayReport {
   workflows: number;
   failures: { workflowId: string; runId: string; reason: string }[];
 }
 
-export async function replayRunning(client: Client, signal: AbortSignal): Promise<Replayed> {
+export async function replayRunning(client: Client, signal: AbortSignal): Promise<ReplayReport> {
   Runtime.install({ logger: new DefaultLogger('ERROR', () => {}) }); // the caller reports the errors
-  const replayed: Replayed = { workflows: 0, failures: [] };
+  const replayed: ReplayReport = { workflows: 0, failures: [] };
   const results = Worker.runReplayHistories({ workflowBundle: await workflowBundle(silentLogger) }, histories(client, signal));
   for await (const { workflowId, runId, error } of results) {
     replayed.workflows++;
@@ -28,7 +28,7 @@ export async function replayRunning(client: Client, signal: AbortSignal): Promis
 }
 
 async function* histories(client: Client, signal: AbortSignal): AsyncGenerator<HistoryAndWorkflowId> {
-  for await (const { workflowId, runId, taskQueue } of client.workflow.list({ query: OPEN })) {
+  for await (const { workflowId, runId, taskQueue } of client.workflow.list({ query: OPEN_WORKFLOWS_QUERY })) {
     if (signal.aborted) return;
     if (taskQueue !== FEITIAN_QUEUE) continue;
     try {

@@ -3,13 +3,13 @@ import type { Client } from '@temporalio/client';
 import { tryOr } from '../../services/base/errors.ts';
 
 /** Temporal visibility query for open workflows. Testing for the status `Running` would miss paused ones. */
-export const OPEN = 'CloseTime IS NULL';
+export const OPEN_WORKFLOWS_QUERY = 'CloseTime IS NULL';
 
 /** Quotes a string for a visibility query. */
-export const quoted = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
+export const quotedForQuery = (text: string): string => `'${text.replace(/[\\']/g, '\\$&')}'`;
 
 /** The first argument of a run, from its first history event. Undefined if it is not JSON. */
-export async function inputOf(
+export async function workflowInputOf(
   { workflowService, options }: Client,
   { workflowId, runId }: { workflowId: string; runId: string },
 ): Promise<unknown> {

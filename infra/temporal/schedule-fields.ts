@@ -2,7 +2,7 @@
 import type { Client } from '@temporalio/client';
 import { tsToMs } from '@temporalio/common';
 import type { temporal } from '@temporalio/proto';
-import { offsetOf } from '../../services/base/clock-changes.ts';
+import { utcOffsetOf } from '../../services/base/clock-changes.ts';
 import { isTimeZone } from '../../services/base/cron.ts';
 import type { ScheduleFields } from '../../services/fuxi/core/run-identity.ts';
 
@@ -40,7 +40,7 @@ export function scheduleFields(spec: Spec, timezone: string | undefined): Schedu
 
 function areWholeHoursApart(one: string, other: string): boolean {
   const nowMs = Date.now();
-  return isTimeZone(one) && isTimeZone(other) && (offsetOf(one)(nowMs) - offsetOf(other)(nowMs)) % HOUR_MS === 0;
+  return isTimeZone(one) && isTimeZone(other) && (utcOffsetOf(one)(nowMs) - utcOffsetOf(other)(nowMs)) % HOUR_MS === 0;
 }
 
 function valuesOf(ranges: Ranges): number[] {

@@ -54,7 +54,7 @@ export const BUFFER_MAX = 1_000;
 export const isBufferFull = ({ described }: JobSchedule): boolean => Number(described.raw.info?.bufferSize ?? 0) >= BUFFER_MAX;
 
 /** Computes the effects of updating a schedule to this document. `kept` lists the skipped runs to store in its memo. */
-export async function planChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: SkippedRun[] }> {
+export async function planScheduleChange(client: Client, before: JobSchedule, document: Fields): Promise<ScheduleChange & { kept: SkippedRun[] }> {
   const nowMs = Date.now();
   const [old, timetable] = [timetableOf(before.document), timetableOf(document)];
   const lastMs = lastRunMs(before);
@@ -64,10 +64,10 @@ export async function planChange(client: Client, before: JobSchedule, document: 
   const leftOut = change.leftOut.filter((date) => !periods.has(timetable.periodOf(date)));
   // Maps earlier skipped runs to the new times, the only ones that a backfill knows. A period whose new time is still ahead is dropped, because that
   // run will cover it.
-  const earlier = (await skippedRuns(client, before)).flatMap(({ date, atMs, waits }) => {
+  const skippedBefore = (await skippedRuns(client, before)).flatMap(({ date, atMs, waits }) => {
     const day = date.slice(0, 10);
     const moved = waits ? undefined : timetable.dates(day, day).find((each) => timetable.periodOf(each) === timetable.periodOf(date));
     return moved !== undefined && moved <= timetable.dateAt(nowMs) ? { date: moved, atMs } : [];
   });
-  return { ...change, leftOut, kept: [...earlier, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
+  return { ...change, leftOut, kept: [...skippedBefore, ...leftOut.map((date) => ({ date, atMs: nowMs }))].slice(0, KEPT_MAX) };
 }

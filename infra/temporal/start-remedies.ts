@@ -6,7 +6,7 @@ import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { shennongService } from '../../services/shennong/contract.ts';
 import { remedyId, troubleOf } from '../../services/shennong/core/troubles.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../services/shennong/remedy-contract.ts';
-import { type MaintenanceServices, startIfIdle } from './maintenance.ts';
+import { type MaintenanceServices, startUnlessIdInUse } from './maintenance.ts';
 
 const POLL_MS = 10_000;
 
@@ -20,7 +20,7 @@ export function startRemedies({ shennong, client, log }: Services): Loop {
       const [trouble, workflowId] = [troubleOf(event), remedyId(event)];
       if (!trouble || started.has(workflowId)) continue;
       const options = { workflowId, args: [trouble], staticSummary: `remedy for ${event.alert}` };
-      await startIfIdle(client, REMEDY_WORKFLOW_TYPE, { ...options, workflowIdReusePolicy: 'REJECT_DUPLICATE' });
+      await startUnlessIdInUse(client, REMEDY_WORKFLOW_TYPE, { ...options, workflowIdReusePolicy: 'REJECT_DUPLICATE' });
     }
     started = new Set(events.map(remedyId));
   };

@@ -7,7 +7,7 @@ import type { Client, WorkflowHandle, WorkflowHandleWithFirstExecutionRunId, Wor
 import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
 import type { Verb, VerbOptions } from '../cli/shared/verb.ts';
 import type { ClusterInfo } from '../cluster/cluster-file.ts';
-import { type Temporal, webAddress, withTemporal } from '../connect/temporal.ts';
+import { type Temporal, workflowRunUrl, withTemporal } from '../connect/temporal.ts';
 import { print, printJson, SilentFailure } from '../terminal/action.ts';
 import { describeFailure, explainFailure } from './failure.ts';
 import { lastProgress } from './follow-workflow.ts';
@@ -18,7 +18,7 @@ export interface StartOptions extends VerbOptions {
   watch?: boolean;
 }
 
-export const withFollowing = (command: Verb): Verb =>
+export const withWaitOptions = (command: Verb): Verb =>
   command.option('--wait', 'wait until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show the progress');
 
 /** An id that people can type, such as `drain-node-4-1a2b3c`. */
@@ -36,28 +36,28 @@ export function startWorkflow(
 }
 
 /** The fields that a command prints for a workflow that it has started. */
-export interface Started {
+export interface StartedWorkflow {
   id: string;
   runId?: string;
   ui?: string;
 }
 
-export function startedOf(
+export function startedWorkflowOf(
   cluster: ClusterInfo,
   { workflowId: id, firstExecutionRunId: runId }: WorkflowHandleWithFirstExecutionRunId,
-): Started {
-  return { id, runId, ui: webAddress(cluster, id, runId) };
+): StartedWorkflow {
+  return { id, runId, ui: workflowRunUrl(cluster, id, runId) };
 }
 
-export function printStarted(started: Started, { json }: VerbOptions): void {
+export function printStarted(started: StartedWorkflow, { json }: VerbOptions): void {
   if (json) printJson(started);
   else print(started.ui ? `${started.id}\n${started.ui}` : started.id);
 }
 
 /** How to wait for one kind of workflow. */
-export interface Following {
+export interface WaitStrategy {
   /** Waits for the end and prints the result. */
-  untilEnd(handle: WorkflowHandle, started: Started, options: StartOptions, at: Temporal): Promise<void>;
+  untilEnd(handle: WorkflowHandle, started: StartedWorkflow, options: StartOptions, at: Temporal): Promise<void>;
   /** Without `--wait`, watches only the start of the workflow. @returns whether it has already ended, so that its result is printed */
   hasEndedEarly?(handle: WorkflowHandle): Promise<boolean>;
 }
@@ -65,11 +65,11 @@ export interface Following {
 export async function startAndFollow(
   options: StartOptions,
   start: (client: Client, cluster: ClusterInfo) => Promise<WorkflowHandleWithFirstExecutionRunId>,
-  { untilEnd, hasEndedEarly }: Following,
+  { untilEnd, hasEndedEarly }: WaitStrategy,
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await start(client, cluster);
-    const started = startedOf(cluster, handle);
+    const started = startedWorkflowOf(cluster, handle);
     if (!options.json) printStarted(started, options);
     if (options.wait || options.watch || (await hasEndedEarly?.(handle)))
       return await untilEnd(handle, started, options, { client, cluster });
@@ -77,7 +77,7 @@ export async function startAndFollow(
   });
 }
 
-interface End<Progress, Result> {
+interface WorkflowEnd<Progress, Result> {
   /** Absent when no worker answers. */
   progress?: Progress;
   /** Absent when the workflow failed. */
@@ -87,10 +87,10 @@ interface End<Progress, Result> {
 /** Builds `untilEnd` for workflows with a result and a `progress` query. The exit code is 1 if the workflow fails or `isGood` is false. */
 export function createEndReporter<Progress, Result>(kind: {
   watch(handle: WorkflowHandle): Promise<void>;
-  describe(end: End<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
+  describe(end: WorkflowEnd<Progress, Result>, handle: WorkflowHandle): string | undefined | Promise<string | undefined>;
   /** @default always true */
   isGood?(result: Result): boolean;
-}): Following['untilEnd'] {
+}): WaitStrategy['untilEnd'] {
   return async (handle, started, { json, watch }) => {
     if (watch) await kind.watch(handle);
     const ended = await handle.result().then(

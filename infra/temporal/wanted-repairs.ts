@@ -10,7 +10,7 @@ import { PANGU_WORKFLOWS, REPAIR_ID } from '../../services/pangu/work-contract.t
 
 const POLL_MS = 5_000;
 /** Minimum time between two repairs, so that one that could not copy everything is not started again at once. */
-const START_MS = 60_000;
+const REPAIR_INTERVAL_MS_MIN = 60_000;
 
 /**
  * Starts repair workflows for Pangu. Its masters have no access to Temporal, so they only report that many replicas are missing. All workers poll for
@@ -35,7 +35,7 @@ export function startWantedRepairs(
             staticSummary: `${quantity(lacking?.chunks ?? 0, 'chunk lacks', 'chunks lack')} replicas`,
           });
           log.info({ workflowId: REPAIR_ID, ...lacking }, 'repair.started');
-          pauseMs = START_MS;
+          pauseMs = REPAIR_INTERVAL_MS_MIN;
         }
       } catch (error) {
         log.info({ error: messageOf(error) }, 'repair.not-asked');

@@ -6,19 +6,19 @@ import { OTS_WORKFLOWS, type OtsWorkPort, otsWorkflowId } from '../../services/o
 import type { TemporalConfig } from '../../services/roles/config-contract.ts';
 import type { WorkflowCounter } from '../../services/shennong/contract.ts';
 import type { JobRunsPort } from '../../services/shennong/jobs-contract.ts';
-import { isExpiryPaused, readRestored } from '../backup/restored-file.ts';
+import { isExpiryPaused, readRestoreRecord } from '../backup/restored-file.ts';
 import { connectClient } from './connect.ts';
 import { createJobRuns } from './job-runs.ts';
-import { isRunning, OPEN } from './running-workflows.ts';
+import { isRunning, OPEN_WORKFLOWS_QUERY } from './running-workflows.ts';
 import { startQuery } from './start-query.ts';
 import { startRollout } from './start-rollout.ts';
 
-interface Port extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
+interface AllWorkflowPorts extends WorkflowPort, RolloutPort, QueryPort, OtsWorkPort, WorkflowCounter, JobRunsPort {
   close(): Promise<void>;
 }
 
 /** Implements the interfaces (ports) through which services start, signal, find and count workflows without importing Temporal's client. */
-export async function createWorkflowPort(config: TemporalConfig): Promise<Port> {
+export async function createWorkflowPort(config: TemporalConfig): Promise<AllWorkflowPorts> {
   const client = await connectClient(config);
   return {
     ...createJobRuns(client),
@@ -33,9 +33,9 @@ export async function createWorkflowPort(config: TemporalConfig): Promise<Port> 
     },
     async listRunning(workflowType, phase) {
       const running = [];
-      const query = `WorkflowType = '${workflowType}' AND ${OPEN}${phase ? ` AND FeitianPhase = '${phase}'` : ''}`;
+      const query = `WorkflowType = '${workflowType}' AND ${OPEN_WORKFLOWS_QUERY}${phase ? ` AND FeitianPhase = '${phase}'` : ''}`;
       // Skips runs that a backup's restore has paused: they hold no containers and cannot answer, and signals would fill their history.
-      const restored = await readRestored(process.env.FEITIAN_DIR);
+      const restored = await readRestoreRecord(process.env.FEITIAN_DIR);
       for await (const { workflowId, runId, status, startTime } of client.workflow.list({ query }))
         if (!(restored && status.name === 'PAUSED' && startTime < new Date(restored.at))) running.push({ workflowId, runId });
       return running;

@@ -2,7 +2,7 @@ import { widthOf } from '../../services/base/columns.ts';
 import { type Column, columnOf, renderTable } from './table.ts';
 
 /** Rows per batch. Columns never get narrower, so that the batches of a long list stay aligned. */
-const ROWS = 1_000;
+const BATCH_ROWS = 1_000;
 
 /** A table that is printed while its rows arrive, in batches, so that a long list is never held in memory. */
 export class GrowingTable {
@@ -21,7 +21,7 @@ export class GrowingTable {
   /** @returns false when stdout was closed, as by `| head` */
   async add(row: string[]): Promise<boolean> {
     this.#rows.push(row);
-    return this.#rows.length < ROWS || this.#flush();
+    return this.#rows.length < BATCH_ROWS || this.#flush();
   }
 
   async end(): Promise<boolean> {

@@ -4,7 +4,7 @@ import { type Readable, Transform } from 'node:stream';
 export const STDIO_NAME = '-';
 
 /** Pipes a stream to stdout. A consumer that closes the pipe early (`| head`) is not an error. @returns false when the pipe is closed */
-export async function toStandardOutput(source: Readable): Promise<boolean> {
+export async function pipeToStdout(source: Readable): Promise<boolean> {
   for await (const piece of source) if (!(await writeOut(piece as Buffer))) return false;
   return true;
 }
@@ -26,7 +26,7 @@ export function writeOut(piece: Uint8Array | string): Promise<boolean> {
 const ignore = (): void => {};
 
 /** A pass-through stream that reports the length of each chunk. */
-export function counting(onBytes: (length: number) => void): Transform {
+export function byteCounter(onBytes: (length: number) => void): Transform {
   return new Transform({
     transform(chunk: Uint8Array, _encoding, done) {
       onBytes(chunk.length);

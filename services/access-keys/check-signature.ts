@@ -4,7 +4,7 @@ import { parseAuthorization } from './core/authorization-header.ts';
 import { canonicalRequest } from './core/canonical-request.ts';
 import type { Credential } from './core/credential.ts';
 import { isPresigned, parsePresigned } from './core/presigned-query.ts';
-import type { Expected, Signature } from './core/signature.ts';
+import type { ExpectedScope, Signature } from './core/signature.ts';
 import { SignatureError } from './core/signature-error.ts';
 import type { FindKey, KeyHolder } from './find-key.ts';
 import { formatScope, isSameSignature, sha256, sign, signingKey } from './signing-key.ts';
@@ -20,7 +20,7 @@ export interface ReceivedRequest {
   readonly query: ReadonlyMap<string, string>;
 }
 
-export interface SignatureOptions extends Expected {
+export interface SignatureOptions extends ExpectedScope {
   readonly findKey: FindKey;
   /** The last line of the canonical request: the body's SHA-256 in hex, or the protocol's placeholder for it. Called only for a signed request. */
   payloadHash(): string;
@@ -84,7 +84,7 @@ async function find(accessKeyId: string, findKey: FindKey): Promise<KeyHolder & 
   return found;
 }
 
-function signatureOf({ message: { headers }, query }: ReceivedRequest, expected: Expected): Signature | undefined {
+function signatureOf({ message: { headers }, query }: ReceivedRequest, expected: ExpectedScope): Signature | undefined {
   const inQuery = isPresigned(query);
   if (headers.authorization === undefined) return inQuery ? parsePresigned(query, expected) : undefined;
   if (inQuery)

@@ -9,5 +9,5 @@ export { SignatureError } from './core/signature-error.ts';
 export { createFindKey, type FindKey, type KeyHolder } from './find-key.ts';
 export type { KeysContext } from './ops/context.ts';
 export { checkKey, createKey, keys, narrowKey, revokeKey } from './ops/keys.ts';
-export { may } from './permission.ts';
+export { isAllowed } from './permission.ts';
 export { temporaryKey } from './temporary-key.ts';

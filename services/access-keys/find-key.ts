@@ -16,7 +16,7 @@ type Found = (KeyHolder & { readonly secret: string }) | undefined;
 export type FindKey = (accessKeyId: string) => Promise<Found>;
 
 /** TTL of the key cache: a revocation takes effect everywhere within this time. */
-export const KEY_FRESH_MS = 5_000;
+export const KEY_CACHE_TTL_MS = 5_000;
 /** Maximum number of cache entries. Unknown ids are cached too, so this bounds the memory that requests with random ids can take. */
 const CACHE_ENTRIES_MAX = 10_000;
 
@@ -34,7 +34,7 @@ export function createFindKey(db: Queryable, clusterKey: Buffer, clock: Pick<Clo
     if (cached && nowMs < cached.untilMs) return cached.found;
     if (cache.size >= CACHE_ENTRIES_MAX) cache.clear();
     const found = readKey(db, accessKeyId, clusterKey);
-    cache.set(accessKeyId, { found, untilMs: nowMs + KEY_FRESH_MS });
+    cache.set(accessKeyId, { found, untilMs: nowMs + KEY_CACHE_TTL_MS });
     found.catch(() => cache.delete(accessKeyId));
     return found;
   };

@@ -9,15 +9,15 @@ function refusalOf(caller: Caller, operation: string, resource: string): string 
   return caller === NOBODY ? undefined : caller.refusal(operation, resource);
 }
 
-export const may = (caller: Caller, operation: string, resource: string): boolean => refusalOf(caller, operation, resource) === undefined;
+export const isAllowed = (caller: Caller, operation: string, resource: string): boolean => refusalOf(caller, operation, resource) === undefined;
 
 /** Whether the caller has `admin` on every resource that the key can reach. */
-export const manages = (caller: Caller, { capabilities }: Pick<AccessKey, 'capabilities'>): boolean =>
-  capabilities.every(({ resource }) => may(caller, 'admin', resource));
+export const mayManageKey = (caller: Caller, { capabilities }: Pick<AccessKey, 'capabilities'>): boolean =>
+  capabilities.every(({ resource }) => isAllowed(caller, 'admin', resource));
 
 /** Throws PermissionDenied. */
-export function assertManages(caller: Caller, key: AccessKey): void {
-  if (!manages(caller, key))
+export function assertMayManageKey(caller: Caller, key: AccessKey): void {
+  if (!mayManageKey(caller, key))
     throw new KuafuError('PermissionDenied', `${caller.name} has no admin right on all that ${key.accessKeyId} can reach`);
 }
 

@@ -18,7 +18,7 @@ import type { UserIds } from '../base/run-program.ts';
 import { FILES, MANIFEST, takeBaseBackup } from './base-backup.ts';
 import { connectForBackup } from './connect.ts';
 import { ArchiveError, type ArchiveStatus } from './contract.ts';
-import { readDatabaseFacts } from './database-facts.ts';
+import { readDatabaseIdentity } from './database-identity.ts';
 import { isSegment, SEGMENT_BYTES } from './log-names.ts';
 import { type QuietSince, quietSince } from './quiet.ts';
 import { answerRequests } from './requests.ts';
@@ -29,13 +29,13 @@ import {
   markerSchema,
   newSeriesId,
   prefixOf,
-  QUIET,
+  QUIET_FILE,
   readHistory,
   readSeries,
   removeSeries,
   type StoredSeries as Series,
-  type SeriesFacts,
-  stampOf,
+  type SeriesIdentity,
+  formatTimestamp,
   storeLogFile,
   writeSeries,
 } from './stored-series.ts';
@@ -196,30 +196,30 @@ export class Archiver {
   async #openFirst(): Promise<Series> {
     const { store, series: id, cluster, followsTimelines } = this.#options;
     const all = (await readSeries(store)).filter((series) => series.cluster === cluster);
-    const facts = await this.#databaseFacts();
-    const found = all.findLast((series) => (followsTimelines ? series.system === facts.system : series.id === id));
+    const identity = await this.#databaseFacts();
+    const found = all.findLast((series) => (followsTimelines ? series.system === identity.system : series.id === id));
     this.#older = all.filter((series) => series !== found);
-    const isSameDatabase = found?.system === facts.system && (followsTimelines || found.timeline === facts.timeline);
+    const isSameDatabase = found?.system === identity.system && (followsTimelines || found.timeline === identity.timeline);
     if (found && isSameDatabase) return (this.#series = found);
     if (found) this.#older.push(found);
-    return await this.#begin(facts);
+    return await this.#begin(identity);
   }
 
-  async #begin(given?: SeriesFacts): Promise<Series> {
-    const facts = given ?? (await this.#databaseFacts());
+  async #begin(given?: SeriesIdentity): Promise<Series> {
+    const identity = given ?? (await this.#databaseFacts());
     const id = newSeriesId(Date.now());
-    await writeSeries(this.#options.store, id, facts);
+    await writeSeries(this.#options.store, id, identity);
     this.#options.onSeries?.(id);
     if (this.#series) this.#older.push(this.#series);
     this.#hasGap = false;
     this.#quiet = undefined;
     this.#options.log.info({ series: id }, 'archive.series_began');
     this.#pollNow.abort(); // make a base backup now: without one, nothing of the new series can be restored
-    return (this.#series = { id, ...facts, bases: [], log: new Map() });
+    return (this.#series = { id, ...identity, bases: [], log: new Map() });
   }
 
-  async #databaseFacts(): Promise<SeriesFacts> {
-    return { cluster: this.#options.cluster, ...(await readDatabaseFacts(this.#options.dataDir)) };
+  async #databaseFacts(): Promise<SeriesIdentity> {
+    return { cluster: this.#options.cluster, ...(await readDatabaseIdentity(this.#options.dataDir)) };
   }
 
   async #pollLoop(): Promise<void> {
@@ -259,13 +259,13 @@ export class Archiver {
     this.#quiet = quietSince(this.#quiet, { atMs, ...(found as { oldest: string; next: string; segment: string }) });
     if (!this.#quiet || !series.log.has(this.#quiet.segment)) return;
     series.quiet = { segment: this.#quiet.segment, untilMs: atMs };
-    await writeJson(this.#options.store, `${prefixOf(series.id)}${QUIET}`, series.quiet);
+    await writeJson(this.#options.store, `${prefixOf(series.id)}${QUIET_FILE}`, series.quiet);
   }
 
   async #makeBaseBackup(series: Series): Promise<void> {
     const { store, dataDir, log, databaseUrl } = this.#options;
     const startedMs = Date.now();
-    const id = stampOf(startedMs);
+    const id = formatTimestamp(startedMs);
     await this.#removeUnfinished(series);
     const sql = connectForBackup(databaseUrl);
     try {
@@ -341,10 +341,10 @@ export class Archiver {
   async #reportStatus(): Promise<void> {
     const { dataDir, onStatus } = this.#options;
     const series = this.#series ? [...this.#older, this.#series] : this.#older;
-    const marks = await readdir(join(dataDir, 'pg_wal', 'archive_status')).catch(() => []);
+    const statusFiles = await readdir(join(dataDir, 'pg_wal', 'archive_status')).catch(() => []);
     const problem = this.#problems.get('log') ?? this.#problems.get('look') ?? this.#problems.get('base');
     const spans = spansOf(series);
-    const waiting = marks.filter((name) => name.endsWith('.ready')).length;
+    const waiting = statusFiles.filter((name) => name.endsWith('.ready')).length;
     onStatus({
       // Unknown until the archive has been read. `moments` are the restorable time ranges.
       ...(this.#series ? { moments: mergeSpans(spans), baseAtMs: spans.at(-1)?.fromMs } : {}),

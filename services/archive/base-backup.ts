@@ -13,10 +13,10 @@ import { Header } from 'tar';
 import { z } from 'zod';
 import { gzipped, writeJson } from '../backup/client.ts';
 import type { BackupStore } from '../backup/contract.ts';
-import { unlessErrno } from '../base/errno.ts';
+import { ignoreErrno } from '../base/errno.ts';
 import { disableTimeouts } from './connect.ts';
 import { ArchiveError } from './contract.ts';
-import { isDatabaseEntry } from './database-facts.ts';
+import { isDatabaseEntry } from './database-identity.ts';
 import { segmentBefore } from './log-names.ts';
 import { REQUESTS_DIRECTORY } from './requests.ts';
 
@@ -55,9 +55,9 @@ export async function takeBaseBackup(options: BaseBackupOptions): Promise<BaseMa
   const files: CopiedFile[] = [];
   let ended: { label: string; map: string; lsn: string; at: Date } | undefined;
   async function* content(): AsyncGenerator<Buffer> {
-    for await (const piece of tarOfData(dataDir, files)) {
+    for await (const chunk of tarOfData(dataDir, files)) {
       signal.throwIfAborted();
-      yield piece;
+      yield chunk;
     }
     const [stop] = await sql`select labelfile as label, spcmapfile as map, lsn::text as lsn from pg_backup_stop(wait_for_archive => false)`;
     const [clock] = await sql`select clock_timestamp() as at`;
@@ -119,7 +119,7 @@ async function* tarOfData(dataDir: string, files: CopiedFile[]): AsyncGenerator<
 
 async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: string; isDirectory: boolean }> {
   // The directory is gone if its database was dropped meanwhile, which the WAL also records.
-  const entries = (await readdir(join(dataDir, parent), { withFileTypes: true }).catch(unlessErrno('ENOENT'))) ?? [];
+  const entries = (await readdir(join(dataDir, parent), { withFileTypes: true }).catch(ignoreErrno('ENOENT'))) ?? [];
   for (const entry of entries) {
     const path = parent === '' ? entry.name : `${parent}/${entry.name}`;
     if (isExcluded(path)) continue;
@@ -136,7 +136,7 @@ async function* walk(dataDir: string, parent: string): AsyncGenerator<{ path: st
 
 /** Copies the file's size as of opening. WAL replay redoes later changes, so growth is ignored and a truncated file is padded with zeros. */
 async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): AsyncGenerator<Buffer> {
-  const file = await open(join(dataDir, path), 'r').catch(unlessErrno('ENOENT'));
+  const file = await open(join(dataDir, path), 'r').catch(ignoreErrno('ENOENT'));
   if (!file) return; // a table that was dropped meanwhile
   try {
     const { size } = await file.stat();
@@ -145,10 +145,10 @@ async function* tarOfFile(dataDir: string, path: string, files: CopiedFile[]): A
     for (let at = 0; at < size; ) {
       const wanted = Buffer.alloc(Math.min(READ_BYTES, size - at));
       const { bytesRead } = await file.read(wanted, 0, wanted.length, at);
-      const piece = bytesRead === 0 ? wanted : wanted.subarray(0, bytesRead);
-      hash.update(piece);
-      yield piece;
-      at += piece.length;
+      const chunk = bytesRead === 0 ? wanted : wanted.subarray(0, bytesRead);
+      hash.update(chunk);
+      yield chunk;
+      at += chunk.length;
     }
     yield padding(size);
     files.push({ path, bytes: size, sha256: hash.digest('hex') });

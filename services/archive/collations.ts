@@ -73,7 +73,7 @@ export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: ()
     const allow = (is: boolean) => inDatabase('postgres', (sql) => sql.unsafe(`alter database ${quoted} allow_connections ${is}`));
     if (!isOpen) await allow(true);
     try {
-      rebuilt += await inDatabase(name, (sql) => adoptIn(sql, name, beforeRebuild));
+      rebuilt += await inDatabase(name, (sql) => adoptCollationsIn(sql, name, beforeRebuild));
     } finally {
       if (!isOpen) await allow(false);
     }
@@ -81,7 +81,7 @@ export async function adoptCollations(inDatabase: InDatabase, beforeRebuild?: ()
   return rebuilt;
 }
 
-async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise<void>): Promise<number> {
+async function adoptCollationsIn(sql: Sql, database: string, beforeRebuild?: () => Promise<void>): Promise<number> {
   await disableTimeouts(sql);
   const changed = (await collationsInUse(sql)).filter(hasChanged);
   const lacking = changed.find(({ actual }) => actual === null);
@@ -94,15 +94,15 @@ async function adoptIn(sql: Sql, database: string, beforeRebuild?: () => Promise
   if (changed.length > 0) {
     const oids = `{${changed.map(({ oid }) => oid)}}`;
     const names = changed.map(({ name }) => name).join(', ');
-    const context = `this build of Postgres has another version of the collation ${names}, and in the database ${database}`;
-    await assertPartitionsHold(sql, oids, context);
+    const messagePrefix = `this build of Postgres has another version of the collation ${names}, and in the database ${database}`;
+    await assertNoMisplacedRows(sql, oids, messagePrefix);
     await invalidateCollations(sql, changed);
     await beforeRebuild?.();
     // Records, ranges, arrays and JSON compare text with collations that their indexes don't name.
     const affected = sql`indcollation::oid[] && ${oids}::text::oid[] or indexprs is not null or indpred is not null or exists (
         select from pg_opclass o join pg_type t on t.oid = opcintype
         where o.oid = any (indclass) and (t.typname in ('record', 'anyarray', 'anyrange', 'anymultirange') or t.typname = 'jsonb' and opcmethod = (select oid from pg_am where amname = 'btree')))`;
-    rebuilt = await rebuild(sql, affected, context);
+    rebuilt = await rebuild(sql, affected, messagePrefix);
   }
   if (changed.length > 0 || (await hasOtherVersions(sql)))
     await sql.unsafe(`update pg_collation set collversion = pg_collation_actual_version(oid) where collversion <> pg_collation_actual_version(oid);
@@ -125,20 +125,20 @@ export async function rebuildForUnicode(sql: Sql, database: string): Promise<num
   return await rebuild(sql, affected, `this version of Postgres has another version of Unicode, and in the database ${database}`);
 }
 
-async function rebuild(sql: Sql, affected: postgres.Fragment, context: string): Promise<number> {
+async function rebuild(sql: Sql, affected: postgres.Fragment, messagePrefix: string): Promise<number> {
   const found = await sql`select indexrelid::regclass::text as name from pg_index join pg_class c on c.oid = indexrelid
     where indexrelid >= ${FIRST_USER_OID} and relkind = 'i' and relpersistence <> 't' and indisvalid and (${affected})`;
   // Index functions run as the table's owner, and may rely on the default search path.
   for (const { name } of found)
     await sql.unsafe(`set search_path = "$user", public; reindex index ${name}; reset search_path`).catch((cause) => {
       const advice = cause.code === '23505' ? '. Delete or change the rows that are equal' : '';
-      throw new ArchiveError('NotPossible', `${context} the index ${name} cannot be rebuilt: ${messageOf(cause)}${advice}`, { cause });
+      throw new ArchiveError('NotPossible', `${messagePrefix} the index ${name} cannot be rebuilt: ${messageOf(cause)}${advice}`, { cause });
     });
   return found.length;
 }
 
 /** Throws if the new collation order puts a row in another partition. Queries would miss that row, and no index rebuild moves it. */
-async function assertPartitionsHold(sql: Sql, oids: string, context: string): Promise<void> {
+async function assertNoMisplacedRows(sql: Sql, oids: string, messagePrefix: string): Promise<void> {
   const partitions = await sql`
     select c.oid::regclass::text as name, pg_get_partition_constraintdef(c.oid) as bounds, relowner::regrole::text as owner,
       bool_or(partexprs is not null) as "hasExpressions"
@@ -156,7 +156,7 @@ async function assertPartitionsHold(sql: Sql, oids: string, context: string): Pr
     if (Number(row!.count) > 0)
       throw new ArchiveError(
         'NotPossible',
-        `${context} ${name} has ${quantity(Number(row!.count), 'row that belongs', 'rows that belong')} in another partition with it. Take them out, and insert them again afterwards`,
+        `${messagePrefix} ${name} has ${quantity(Number(row!.count), 'row that belongs', 'rows that belong')} in another partition with it. Take them out, and insert them again afterwards`,
       );
   }
 }

@@ -17,7 +17,7 @@ const PAGE = { continues: 0x1, isLong: 0x2, headerBytes: 24, longHeaderBytes: 40
 const RECORD_HEADER_BYTES = 24;
 /** Enough for the headers and the first fields of the records above. */
 const HEAD_BYTES = 64;
-const MANAGER = { log: 0, transaction: 1 };
+const RESOURCE_MANAGER = { log: 0, transaction: 1 };
 const LOG = { switch: 0x40, backupEnd: 0x50 };
 const PREPARE = 0x10;
 /** Commit, prepare, abort, commit prepared, abort prepared. */
@@ -43,15 +43,15 @@ export class RecordReader {
     const [flags, address, restBytes] = [page.readUInt16LE(2), page.readBigUInt64LE(8), page.readUInt32LE(16)];
     const records: LogRecord[] = [];
     let at = flags & PAGE.isLong ? PAGE.longHeaderBytes : PAGE.headerBytes;
-    const open = this.#open;
+    const unfinished = this.#open;
     this.#open = undefined;
     // Without this flag, a crash truncated the unfinished record, which is then ignored.
     if (flags & PAGE.continues) {
-      if (open && open.missingBytes !== restBytes) throw damaged(address);
+      if (unfinished && unfinished.missingBytes !== restBytes) throw damaged(address);
       const missingBytes = restBytes - (PAGE_BYTES - at);
-      const head = open && Buffer.concat([open.head, page.subarray(at, at + HEAD_BYTES - open.head.length)]);
-      if (open && missingBytes > 0) this.#open = { lsn: open.lsn, head: head!, missingBytes };
-      else if (open) records.push(...decode(open.lsn, head!));
+      const head = unfinished && Buffer.concat([unfinished.head, page.subarray(at, at + HEAD_BYTES - unfinished.head.length)]);
+      if (unfinished && missingBytes > 0) this.#open = { lsn: unfinished.lsn, head: head!, missingBytes };
+      else if (unfinished) records.push(...decode(unfinished.lsn, head!));
       at += aligned(restBytes);
     }
     while (at < PAGE_BYTES && records.at(-1)?.kind !== 'switch') {
@@ -70,10 +70,10 @@ const damaged = (lsn: bigint): ArchiveError => new ArchiveError('Damaged', `the 
 
 function decode(lsn: bigint, head: Buffer): LogRecord[] {
   const [info, manager] = [head[16]!, head[17]!];
-  if (manager === MANAGER.log && (info & 0xf0) === LOG.switch) return [{ kind: 'switch' }];
-  if (manager === MANAGER.log && (info & 0xf0) === LOG.backupEnd)
+  if (manager === RESOURCE_MANAGER.log && (info & 0xf0) === LOG.switch) return [{ kind: 'switch' }];
+  if (manager === RESOURCE_MANAGER.log && (info & 0xf0) === LOG.backupEnd)
     return [{ kind: 'backupEnd', lsn, startLsn: dataOf(lsn, head).readBigUInt64LE(0) }];
-  if (manager !== MANAGER.transaction || !TRANSACTION_ENDS.includes(info & 0x70)) return [];
+  if (manager !== RESOURCE_MANAGER.transaction || !TRANSACTION_ENDS.includes(info & 0x70)) return [];
   return [{ kind: 'transaction', lsn, atUs: POSTGRES_EPOCH_US + dataOf(lsn, head).readBigInt64LE((info & 0x70) === PREPARE ? 16 : 0) }];
 }
 

@@ -17,7 +17,7 @@ export interface RecoveryTarget {
 }
 
 /** `span`: a base backup with the WAL that follows it. `label`: that backup's `backup_label` file. Errors: Damaged, RecoveryFailed. */
-export async function recoveryTarget(store: BackupStore, span: Span, label: string, targetMs: number): Promise<RecoveryTarget> {
+export async function findRecoveryTarget(store: BackupStore, span: Span, label: string, targetMs: number): Promise<RecoveryTarget> {
   const startLsn = parseLsn(/^START WAL LOCATION: (\S+)/m.exec(label)![1]!);
   const targetUs = BigInt(Math.floor(targetMs)) * 1_000n;
   const reader = new RecordReader();
@@ -36,8 +36,8 @@ export async function recoveryTarget(store: BackupStore, span: Span, label: stri
 async function* recordsOf(store: BackupStore, segment: LogFile, reader: RecordReader): AsyncGenerator<LogRecord> {
   let rest: Buffer = Buffer.alloc(0);
   try {
-    for await (const piece of openLogFile(store, segment))
-      for (rest = Buffer.concat([rest, piece]); rest.length >= PAGE_BYTES; rest = rest.subarray(PAGE_BYTES))
+    for await (const chunk of openLogFile(store, segment))
+      for (rest = Buffer.concat([rest, chunk]); rest.length >= PAGE_BYTES; rest = rest.subarray(PAGE_BYTES))
         for (const record of reader.read(rest.subarray(0, PAGE_BYTES))) {
           if (record.kind === 'switch') return;
           yield record;

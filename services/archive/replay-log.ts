@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import type { BackupStore } from '../backup/contract.ts';
 import type { UserIds } from '../base/run-program.ts';
 import { isSegment, timelineOf } from './log-names.ts';
-import { type RecoveryTarget, recoveryTarget } from './recovery-target.ts';
+import { type RecoveryTarget, findRecoveryTarget } from './recovery-target.ts';
 import { ABSENT, answerRequests, REQUESTS_DIRECTORY, RESTORE_COMMAND } from './requests.ts';
 import type { Span } from './spans.ts';
 import { openLogFile } from './stored-series.ts';
@@ -42,7 +42,7 @@ export async function replayLog<T>(replay: Replay, recover: Recover<T>): Promise
   const answering = answerRequests({ dataDir, runAs, signal: stopping.signal }, (file, path) => serveLogFile(replay, file, path));
   try {
     if (pointInTime === 'latest') return await recover(settings);
-    const target = await recoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), pointInTime);
+    const target = await findRecoveryTarget(store, span, await readFile(join(dataDir, 'backup_label'), 'utf8'), pointInTime);
     return await recover(
       { ...settings, recovery_target_lsn: target.lsn, recovery_target_inclusive: 'on', recovery_target_action: 'promote' },
       target,

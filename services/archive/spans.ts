@@ -76,7 +76,7 @@ function spanOf(series: Series, base: BaseBackup): Span | undefined {
 }
 
 /** The span to restore a point in time from: the newest one, which needs the least WAL. Errors: NoMoment, listing the restorable ranges. */
-export function spanFor(series: readonly Series[], pointInTime: number | 'latest', show = formatTime): Span {
+export function spanFor(series: readonly Series[], pointInTime: number | 'latest', formatMs = formatTime): Span {
   const spans = spansOf(series);
   if (spans.length === 0) throw new ArchiveError('NoMoment', 'the archive has no complete base backup yet, so nothing can be restored');
   if (pointInTime === 'latest') return spans.reduce((best, span) => (span.toMs >= best.toMs ? span : best));
@@ -86,7 +86,7 @@ export function spanFor(series: readonly Series[], pointInTime: number | 'latest
   const why = missing === undefined ? '' : `: the log file ${missing} is missing`;
   throw new ArchiveError(
     'NoMoment',
-    `${show(pointInTime)} cannot be restored${why}. The archive has ${describeRanges(mergeSpans(spans), show)}`,
+    `${formatMs(pointInTime)} cannot be restored${why}. The archive has ${describeRanges(mergeSpans(spans), formatMs)}`,
   );
 }
 
@@ -101,8 +101,8 @@ export function mergeSpans(spans: readonly Pick<Span, 'fromMs' | 'toMs'>[]): { f
   return result;
 }
 
-export function describeRanges(ranges: readonly { fromMs: number; toMs: number }[], show = formatTime): string {
-  return ranges.map(({ fromMs, toMs }) => `${show(fromMs)} to ${show(toMs)}`).join(' and ');
+export function describeRanges(ranges: readonly { fromMs: number; toMs: number }[], formatMs = formatTime): string {
+  return ranges.map(({ fromMs, toMs }) => `${formatMs(fromMs)} to ${formatMs(toMs)}`).join(' and ');
 }
 
 /**
@@ -115,13 +115,13 @@ export function expiredFiles(series: readonly Series[], sinceMs: number): { base
   const bases: { series: string; id: string }[] = [];
   const log: string[] = [];
   for (const each of series) {
-    const own = spans.filter((span) => span.series === each);
-    const isOver = each.id < newest && own.every(({ toMs }) => toMs < sinceMs);
-    const oldest = own.findLast(({ fromMs }) => fromMs <= sinceMs);
-    if (!isOver && !oldest) continue;
-    const isNeeded = (base: BaseBackup): boolean => !isOver && base.endedMs >= oldest!.fromMs;
+    const seriesSpans = spans.filter((span) => span.series === each);
+    const isSeriesExpired = each.id < newest && seriesSpans.every(({ toMs }) => toMs < sinceMs);
+    const oldest = seriesSpans.findLast(({ fromMs }) => fromMs <= sinceMs);
+    if (!isSeriesExpired && !oldest) continue;
+    const isNeeded = (base: BaseBackup): boolean => !isSeriesExpired && base.endedMs >= oldest!.fromMs;
     bases.push(...each.bases.filter((base) => !isNeeded(base)).map(({ id }) => ({ series: each.id, id })));
-    const files = [...each.log.values()].filter(({ file }) => isOver || (isSegment(file) && file < oldest!.base.firstSegment));
+    const files = [...each.log.values()].filter(({ file }) => isSeriesExpired || (isSegment(file) && file < oldest!.base.firstSegment));
     log.push(...files.map(({ name }) => name));
   }
   return { bases, log };

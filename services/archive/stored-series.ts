@@ -33,37 +33,37 @@ const seriesSchema = z.object({
   timeline: z.int(),
   segmentBytes: z.int(),
 });
-export type SeriesFacts = z.output<typeof seriesSchema>;
+export type SeriesIdentity = z.output<typeof seriesSchema>;
 
 /** A series that the archiver keeps in memory and adds to. */
-export interface StoredSeries extends Series, SeriesFacts {
+export interface StoredSeries extends Series, SeriesIdentity {
   bases: readonly BaseBackup[];
   log: Map<string, LogFile>;
   quiet?: { segment: string; untilMs: number };
 }
 
-const FACTS = 'series.json';
-export const QUIET = 'quiet.json';
+const IDENTITY_FILE = 'series.json';
+export const QUIET_FILE = 'quiet.json';
 
 const quietSchema = z.object({ segment: z.string(), untilMs: z.number() });
 
 export const prefixOf = (series: string): string => `${ARCHIVE}${series}/`;
 
 /** A sortable timestamp for file names: `20261221T103000123Z`. */
-export const stampOf = (ms: number): string => new Date(ms).toISOString().replaceAll(/[-:.]/g, '');
+export const formatTimestamp = (ms: number): string => new Date(ms).toISOString().replaceAll(/[-:.]/g, '');
 
-function timeOf(stamp: string): number {
-  return Date.parse(stamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
+function parseTimestamp(timestamp: string): number {
+  return Date.parse(timestamp.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z$/, '$1-$2-$3T$4:$5:$6.$7Z'));
 }
 
-export const newSeriesId = (nowMs: number): string => `${stampOf(nowMs)}-${newId().slice(0, 6)}`;
+export const newSeriesId = (nowMs: number): string => `${formatTimestamp(nowMs)}-${newId().slice(0, 6)}`;
 
-export const writeSeries = (store: BackupStore, id: string, facts: SeriesFacts): Promise<void> =>
-  writeJson(store, `${prefixOf(id)}${FACTS}`, facts);
+export const writeSeries = (store: BackupStore, id: string, identity: SeriesIdentity): Promise<void> =>
+  writeJson(store, `${prefixOf(id)}${IDENTITY_FILE}`, identity);
 
 /** Removes the remaining files of a series that has neither base backups nor WAL. */
 export async function removeSeries(store: BackupStore, id: string): Promise<void> {
-  for (const file of [QUIET, FACTS]) await store.remove(`${prefixOf(id)}${file}`);
+  for (const file of [QUIET_FILE, IDENTITY_FILE]) await store.remove(`${prefixOf(id)}${file}`);
 }
 
 export async function readSeries(store: BackupStore): Promise<StoredSeries[]> {
@@ -72,7 +72,7 @@ export async function readSeries(store: BackupStore): Promise<StoredSeries[]> {
   const ids = new Set(names.map((name) => name.split('/')[1]!));
   const found = await Promise.all(
     [...ids].map((id) =>
-      readOne(
+      readOneSeries(
         store,
         id,
         names.filter((name) => name.startsWith(prefixOf(id))),
@@ -82,15 +82,15 @@ export async function readSeries(store: BackupStore): Promise<StoredSeries[]> {
   return found.filter((series) => series !== undefined).sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-async function readOne(store: BackupStore, id: string, names: readonly string[]): Promise<StoredSeries | undefined> {
+async function readOneSeries(store: BackupStore, id: string, names: readonly string[]): Promise<StoredSeries | undefined> {
   const prefix = prefixOf(id);
-  if (!names.includes(`${prefix}${FACTS}`)) return undefined; // creating this series was interrupted
-  const facts = (await readJson(store, `${prefix}${FACTS}`, seriesSchema))!;
-  const quietFile = `${prefix}${QUIET}`;
+  if (!names.includes(`${prefix}${IDENTITY_FILE}`)) return undefined; // creating this series was interrupted
+  const identity = (await readJson(store, `${prefix}${IDENTITY_FILE}`, seriesSchema))!;
+  const quietFile = `${prefix}${QUIET_FILE}`;
   const quiet = names.includes(quietFile) ? await readJson(store, quietFile, quietSchema) : undefined;
   const bases = await Promise.all(names.filter((name) => name.endsWith(`/${MANIFEST}`)).map((name) => readBase(store, name)));
   const log = names.map(parseLogName).filter((file) => file !== undefined);
-  const series = { id, ...facts, bases, log: new Map(log.map((file) => [file.file, file])), ...(quiet ? { quiet } : {}) };
+  const series = { id, ...identity, bases, log: new Map(log.map((file) => [file.file, file])), ...(quiet ? { quiet } : {}) };
   const history = await readHistory(store, series);
   return { ...series, ...(history ? { history } : {}) };
 }
@@ -106,15 +106,15 @@ async function readBase(store: BackupStore, name: string): Promise<BaseBackup> {
 }
 
 export function parseLogName(name: string): LogFile | undefined {
-  const [, file, stamp] = /\/log\/(.+)\.(\d{8}T\d{9}Z)\.gz$/.exec(name) ?? [];
-  return file === undefined ? undefined : { file, writtenMs: timeOf(stamp!), name };
+  const [, file, timestamp] = /\/log\/(.+)\.(\d{8}T\d{9}Z)\.gz$/.exec(name) ?? [];
+  return file === undefined ? undefined : { file, writtenMs: parseTimestamp(timestamp!), name };
 }
 
 /** Stores a WAL file, with its modification time in the name. */
 export async function storeLogFile(store: BackupStore, series: string, file: string, path: string): Promise<LogFile> {
   const { mtimeMs } = await stat(path);
   const writtenMs = Math.floor(mtimeMs);
-  const name = `${prefixOf(series)}log/${file}.${stampOf(writtenMs)}.gz`;
+  const name = `${prefixOf(series)}log/${file}.${formatTimestamp(writtenMs)}.gz`;
   await store.put(name, gzipped(createReadStream(path, { highWaterMark: 1_048_576 })));
   return { file, writtenMs, name };
 }

@@ -1,7 +1,7 @@
 /** A backup store in a directory of Pangu, for the archives of databases. A file appears when it is closed, so it is always complete. */
 import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { hasCode, unless } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import type { BackupStore, ListedFile } from './contract.ts';
 import { BackupError } from './errors.ts';
@@ -30,7 +30,7 @@ export class PanguStore implements BackupStore {
   }
 
   async has(name: string): Promise<boolean> {
-    return (await this.#pangu.stat(this.#pathOf(name)).catch(unless('ENOENT'))) !== undefined;
+    return (await this.#pangu.stat(this.#pathOf(name)).catch(ignoreCodes('ENOENT'))) !== undefined;
   }
 
   async *list(prefix: string): AsyncIterable<ListedFile> {
@@ -49,7 +49,7 @@ export class PanguStore implements BackupStore {
   async remove(name: string): Promise<void> {
     const options = { force: true, skipTrash: true };
     for (let path = this.#pathOf(name); path.length >= this.location.length; path = posix.dirname(path))
-      if (!(await this.#pangu.rm(path, options).then(() => true, unless('ENOTEMPTY')))) return;
+      if (!(await this.#pangu.rm(path, options).then(() => true, ignoreCodes('ENOTEMPTY')))) return;
   }
 
   /** Nothing to do: Pangu itself removes files that were never closed. */

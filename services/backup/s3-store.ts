@@ -43,7 +43,7 @@ const PERMANENT_STATUSES = [400, 401, 403, 404];
 const FULL = /Quota|StorageFull|InsufficientStorage/;
 const UNREACHABLE = ['ECONNREFUSED', 'ECONNRESET', 'ENOTFOUND', 'EAI_AGAIN', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT'];
 
-interface Opened {
+interface Connection {
   /** Imported only when it is needed, because that takes a tenth of a second. */
   sdk: typeof import('@aws-sdk/client-s3');
   client: S3Client;
@@ -52,7 +52,7 @@ interface Opened {
 export class S3Store implements BackupStore {
   readonly location: string;
   readonly #address: S3Address;
-  #opened: Promise<Opened> | undefined;
+  #opened: Promise<Connection> | undefined;
 
   constructor(address: S3Address) {
     this.#address = address;
@@ -145,7 +145,7 @@ export class S3Store implements BackupStore {
     return { Bucket: this.#address.bucket, Key: `${this.#address.prefix}${partsOfName(name).join('/')}` };
   }
 
-  async #request<T>(request: (opened: Opened) => Promise<T>): Promise<T> {
+  async #request<T>(request: (opened: Connection) => Promise<T>): Promise<T> {
     this.#opened ??= this.#open().catch((error) => {
       this.#opened = undefined;
       throw error;
@@ -165,7 +165,7 @@ export class S3Store implements BackupStore {
     }
   }
 
-  async #open(): Promise<Opened> {
+  async #open(): Promise<Connection> {
     const settings = await findS3Settings(this.#address).catch((cause) => {
       throw new BackupError('BadStore', `${this.location}: ${messageOf(cause)}`, { cause });
     });

@@ -16,10 +16,10 @@ export async function* asCompleted<T, R>(
   try {
     let number = 0;
     for await (const item of items) {
-      const own = number++;
-      const working = work(item).then((result): [number, R] => [own, result]);
+      const index = number++;
+      const working = work(item).then((result): [number, R] => [index, result]);
       working.catch(() => {}); // `next` handles the error, unless another call fails first
-      running.set(own, working);
+      running.set(index, working);
       if (running.size >= width) yield await next();
     }
     while (running.size > 0) yield await next();

@@ -15,7 +15,7 @@ export interface ClockChange {
 const STEP_MS = 7 * DAY_MS;
 
 export function clockChanges(timeZone: string, { year, years }: { year: number; years: number }): ClockChange[] {
-  const offsetAt = offsetOf(timeZone);
+  const offsetAt = utcOffsetOf(timeZone);
   const changes: ClockChange[] = [];
   const endMs = Date.UTC(year + years, 0);
   let before = offsetAt(Date.UTC(year, 0));
@@ -37,7 +37,7 @@ export function clockChanges(timeZone: string, { year, years }: { year: number; 
 }
 
 /** Returns a function that gives the time zone's UTC offset at a timestamp, in ms. */
-export function offsetOf(timeZone: string): (ms: number) => number {
+export function utcOffsetOf(timeZone: string): (ms: number) => number {
   const fields = { year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric' } as const;
   const format = new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', ...fields });
   return (ms) => {

@@ -1,6 +1,6 @@
-import { wrap } from './wrap.ts';
+import { wrapText } from './wrap.ts';
 
 /** Returns the lines of a Markdown code block that shows `text` literally. */
 export function codeBlock(text: string): string[] {
-  return ['```', wrap(text).replaceAll('```', "'''"), '```'];
+  return ['```', wrapText(text).replaceAll('```', "'''"), '```'];
 }

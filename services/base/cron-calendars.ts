@@ -8,7 +8,7 @@
 
 import { type ClockChange, clockChanges } from './clock-changes.ts';
 import { type Cron, MONTHS, runsOn, WEEKDAYS } from './cron.ts';
-import { endOf, isWholeHours, runsOfChange, timesWithin, unreliableTimes } from './cron-changes.ts';
+import { endOfChange, isWholeHours, runsOfChange, timesWithin, unreliableTimes } from './cron-changes.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';
 
 type Numbers = number[] | '*';
@@ -44,9 +44,9 @@ const YEARS = 30;
 /** `year` is the current year. */
 export function cronCalendars(cron: Cron, year: number): CronCalendars {
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
-  const changing = cron.hours.length === 24 ? [] : changes.filter((change) => runsInOrBefore(cron, change));
-  const late = changing.filter((change) => timesWithin(cron, change).length > 0);
-  return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, changing, late);
+  const deduplicated = cron.hours.length === 24 ? [] : changes.filter((change) => runsInOrBefore(cron, change));
+  const caughtUp = deduplicated.filter((change) => timesWithin(cron, change).length > 0);
+  return hourlyInUtc(cron, changes) ?? inTimeZone(cron, changes, deduplicated, caughtUp);
 }
 
 /** Like `cronCalendars`, for a schedule in which each run processes one period of data, so that no two runs may be merged (cron-changes.ts). */
@@ -54,11 +54,11 @@ export function periodCalendars(cron: Cron, year: number): CronCalendars & { int
   const changes = clockChanges(cron.timeZone, { year, years: YEARS });
   const inUtc = changes.every(isWholeHours) && hourlyInUtc(cron, changes);
   if (inUtc) return inUtc;
-  const changing = changes.filter((change) => runsInOrBefore(cron, unreliableTimes(change)));
-  const late = changing.filter((change) => runsOfChange(cron, change)[0]?.startMs === endOf(change));
-  const others = changing.filter((change) => !late.includes(change)).flatMap((change) => runsOfChange(cron, change));
+  const deduplicated = changes.filter((change) => runsInOrBefore(cron, unreliableTimes(change)));
+  const caughtUp = deduplicated.filter((change) => runsOfChange(cron, change)[0]?.startMs === endOfChange(change));
+  const others = deduplicated.filter((change) => !caughtUp.includes(change)).flatMap((change) => runsOfChange(cron, change));
   return {
-    ...inTimeZone(cron, changes, changing.map(unreliableTimes), late),
+    ...inTimeZone(cron, changes, deduplicated.map(unreliableTimes), caughtUp),
     intervals: others.map(({ startMs }) => ({ every: startMs })),
   };
 }
@@ -77,7 +77,7 @@ function hourlyInUtc({ minutes, hours, days, months, weekdays }: Cron, changes: 
 }
 
 /** Builds local-time calendars. The changes in `deduplicated` have their repeated times excluded; those in `caughtUp` get a run at their end. */
-function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[], late: ClockChange[]): CronCalendars {
+function inTimeZone(cron: Cron, changes: ClockChange[], deduplicated: ClockChange[], caughtUp: ClockChange[]): CronCalendars {
   const { days, months, weekdays, isEitherDay, timeZone } = cron;
   const time = { minute: allOr(cron.minutes, 60), hour: allOr(cron.hours, 24) };
   const ofYear = months.length < 12 ? { month: months.map((month) => MONTHS[month - 1]!) } : {};
@@ -88,14 +88,14 @@ function inTimeZone(cron: Cron, changes: ClockChange[], changing: ClockChange[],
     : [{ ...time, ...ofYear, ...ofMonth, ...ofWeek }];
   // On a day whose midnight is skipped, Temporal uses the weekday of the previous day.
   const withoutMidnight = changes.filter(({ kind, fromMs }) => kind === 'missing' && fromMs % DAY_MS === 0 && runsOn(cron, fromMs));
-  const instead = late.map(({ untilMs }) => ({ fromMs: untilMs, untilMs: untilMs + MINUTE_MS }));
-  const repeated = changing.filter(({ kind }) => kind === 'repeated').flatMap(hoursOf);
+  const catchUpMinutes = caughtUp.map(({ untilMs }) => ({ fromMs: untilMs, untilMs: untilMs + MINUTE_MS }));
+  const repeated = deduplicated.filter(({ kind }) => kind === 'repeated').flatMap(hoursOf);
   return {
     timezone: timeZone,
     calendars: [
       ...usual,
       ...(weekdays.length < 7 ? onDates(withoutMidnight, () => time, 'no midnight') : []),
-      ...onDates(instead, timeOf, 'clocks change'),
+      ...onDates(catchUpMinutes, timeOf, 'clocks change'),
     ],
     skip: onDates(repeated, timeOf, 'clocks go back'),
   };

@@ -30,7 +30,7 @@ export function timesWithin(cron: Cron, { fromMs, untilMs }: ClockChange): numbe
 }
 
 /** End of the skipped or repeated times, in UTC. */
-export const endOf = ({ untilMs, offsetMs }: ClockChange): number => untilMs - offsetMs;
+export const endOfChange = ({ untilMs, offsetMs }: ClockChange): number => untilMs - offsetMs;
 
 /** False for a few time zones: clocks change by half an hour on Lord Howe Island, and at 02:45 on the Chatham Islands. */
 export const isWholeHours = ({ fromMs, untilMs }: ClockChange): boolean => fromMs % HOUR_MS === 0 && untilMs % HOUR_MS === 0;
@@ -44,12 +44,12 @@ export function isHourlyAround({ hours }: Cron, { fromMs, untilMs }: ClockChange
 }
 
 /** Start of the catch-up run for a clock change, in UTC. */
-const lateStartMs = (cron: Cron, change: ClockChange): number => endOf(change) + (runsAt(cron, change.untilMs) ? APART_MS : 0);
+const catchUpStartMs = (cron: Cron, change: ClockChange): number => endOfChange(change) + (runsAt(cron, change.untilMs) ? APART_MS : 0);
 
 /** If `startMs` is the start of a catch-up run, returns the scheduled local time that the run stands for. */
 export function delayedTime(cron: Cron, change: ClockChange, startMs: number): number | undefined {
   const isOwnRun = change.kind === 'repeated' && runsAt(cron, change.untilMs);
-  return startMs === lateStartMs(cron, change) && !isOwnRun ? timesWithin(cron, change)[0] : undefined;
+  return startMs === catchUpStartMs(cron, change) && !isOwnRun ? timesWithin(cron, change)[0] : undefined;
 }
 
 /** The local times that Temporal's calendars get wrong: the change itself, and the hours around a repeated range that is not one whole hour. */
@@ -63,9 +63,9 @@ export function unreliableTimes(change: ClockChange): ClockChange {
 export function runsOfChange(cron: Cron, change: ClockChange): ChangeRun[] {
   const times = timesWithin(cron, unreliableTimes(change));
   if (times.length === 0) return [];
-  const late = [{ localMs: times[0]!, startMs: lateStartMs(cron, change) }];
-  if (change.kind === 'missing') return isWholeHours(change) && isHourlyAround(cron, change) ? [] : late;
-  if (isOneWholeHour(change) && times.length === 1 && !runsAt(cron, change.untilMs) && !isHourlyAround(cron, change)) return late;
+  const catchUp = [{ localMs: times[0]!, startMs: catchUpStartMs(cron, change) }];
+  if (change.kind === 'missing') return isWholeHours(change) && isHourlyAround(cron, change) ? [] : catchUp;
+  if (isOneWholeHour(change) && times.length === 1 && !runsAt(cron, change.untilMs) && !isHourlyAround(cron, change)) return catchUp;
   const offsetAt = (localMs: number): number => change.offsetMs + (localMs < change.untilMs ? change.untilMs - change.fromMs : 0);
   return times.map((localMs) => ({ localMs, startMs: localMs - offsetAt(localMs) + APART_MS }));
 }

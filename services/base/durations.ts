@@ -1,11 +1,11 @@
 import type { Sample } from './metrics.ts';
-import { SECONDS } from './seconds.ts';
+import { DURATION_BUCKETS } from './seconds.ts';
 
-const BOUNDS_MS = SECONDS.map((seconds) => seconds * 1000);
+const BOUNDS_MS = DURATION_BUCKETS.map((seconds) => seconds * 1000);
 
 /** A cheap histogram of durations for hot paths: `observe` takes a few nanoseconds, and Prometheus samples are only built when scraped. */
-export class Durations {
-  readonly #buckets: number[] = new Array(SECONDS.length + 1).fill(0);
+export class DurationHistogram {
+  readonly #buckets: number[] = new Array(DURATION_BUCKETS.length + 1).fill(0);
   #sumMs = 0;
   count = 0;
 
@@ -22,7 +22,7 @@ export class Durations {
     let below = 0;
     for (const [i, count] of this.#buckets.entries()) {
       below += count;
-      yield { labels: { ...labels, le: SECONDS[i] ?? '+Inf' }, value: below, suffix: '_bucket' };
+      yield { labels: { ...labels, le: DURATION_BUCKETS[i] ?? '+Inf' }, value: below, suffix: '_bucket' };
     }
     yield { labels, value: this.#sumMs / 1000, suffix: '_sum' };
     yield { labels, value: this.count, suffix: '_count' };

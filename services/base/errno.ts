@@ -2,7 +2,7 @@
 export const hasErrno = (error: unknown, ...codes: string[]): boolean => codes.includes((error as NodeJS.ErrnoException)?.code ?? '');
 
 /** Returns a `catch` handler that turns a system error with one of these codes into undefined, and rethrows any other error. */
-export function unlessErrno(...codes: string[]): (error: unknown) => undefined {
+export function ignoreErrno(...codes: string[]): (error: unknown) => undefined {
   return (error) => {
     if (!hasErrno(error, ...codes)) throw error;
   };

@@ -42,7 +42,7 @@ export function reasonOf(error: unknown): string {
 }
 
 /** Returns a `catch` handler that turns an error with one of these codes into undefined, and rethrows any other error. */
-export function unless(...codes: string[]): (error: unknown) => undefined {
+export function ignoreCodes(...codes: string[]): (error: unknown) => undefined {
   return (error) => {
     if (!hasCode(error, ...codes)) throw error;
   };

@@ -9,18 +9,18 @@
 
 const ESCAPED = /[%\\]|\p{Cc}|\p{Zl}|\p{Zp}|[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/u;
 const EACH_ESCAPED = new RegExp(ESCAPED, 'gu');
-const EACH_WIDE = /[^\0-\x7f]/gu;
+const EACH_NON_ASCII = /[^\0-\x7f]/gu;
 /** Unpaired surrogates can't be encoded in UTF-8. No valid name contains one, so they are kept and rejected later. */
-const HALF_PAIR = /\p{Cs}/u;
+const LONE_SURROGATE = /\p{Cs}/u;
 const ASCII = /^[\0-\x7f]*$/;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export function escapeSegment(name: string): string {
-  if (HALF_PAIR.test(name)) return name;
+  if (LONE_SURROGATE.test(name)) return name;
   const segment = ESCAPED.test(name) ? name.replace(EACH_ESCAPED, escapeCharacter) : name;
-  return ASCII.test(segment) || segment.normalize('NFC') === segment ? segment : segment.replace(EACH_WIDE, escapeCharacter);
+  return ASCII.test(segment) || segment.normalize('NFC') === segment ? segment : segment.replace(EACH_NON_ASCII, escapeCharacter);
 }
 
 /** Decodes a segment; undefined if it is not in the canonical form. */

@@ -4,11 +4,11 @@ import type { Duplex } from 'node:stream';
  * Pipes two sockets into each other, with backpressure and half-close. If one side closes before both of its directions have finished, `cut` is
  * called to abort the other side. Socket errors are ignored.
  */
-export function joinSockets<Side extends Duplex>(near: Side, far: Side, cut: (side: Side) => void): void {
-  near.pipe(far).pipe(near);
+export function joinSockets<Side extends Duplex>(first: Side, second: Side, cut: (side: Side) => void): void {
+  first.pipe(second).pipe(first);
   for (const [side, other] of [
-    [near, far],
-    [far, near],
+    [first, second],
+    [second, first],
   ] as const) {
     side.on('error', () => {});
     side.once('close', () => {

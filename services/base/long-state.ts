@@ -1,5 +1,5 @@
 /** Base class for the workflow state of long-running work, such as a backup: its phase, pause state, message, and start and end times. */
-export class LongState<Phase extends string> {
+export class LongWorkState<Phase extends string> {
   paused = false;
   /** Rate limit in bytes or objects per second. Undefined means no limit, or the cluster's default. */
   rate: number | undefined;

@@ -11,7 +11,7 @@ export interface RequestMetrics {
 }
 
 /** Labels of a request in flight. The handler sets `action`, such as `s3:GetObject`, once it has parsed the request. */
-export interface Measured {
+export interface RequestLabels {
   action?: string | undefined;
 }
 
@@ -19,17 +19,17 @@ export interface Measured {
 const OTHER = 'other';
 
 /** Counts and times HTTP requests. Call the returned function at the start of each request. */
-export function measureRequests(metrics: RequestMetrics): (message: IncomingMessage, response: ServerResponse) => Measured {
+export function measureRequests(metrics: RequestMetrics): (message: IncomingMessage, response: ServerResponse) => RequestLabels {
   // Initialize the series to 0, so that Prometheus sees the first failure as an increase.
   metrics.requests.inc({ action: OTHER, status: '5xx' }, 0);
   /** Bytes of each connection that were counted already. */
   const counted = new WeakMap<Socket, { read: number; written: number }>();
   return ({ socket }, response) => {
     const startedMs = performance.now();
-    const measured: Measured = {};
+    const labels: RequestLabels = {};
     response.once('close', () => {
       // Strip the service prefix, which is already in the metric's name.
-      const action = measured.action?.replace(/^\w+:/, '') ?? OTHER;
+      const action = labels.action?.replace(/^\w+:/, '') ?? OTHER;
       metrics.requests.inc({ action, status: statusClass(response.writableFinished ? response.statusCode : undefined) });
       metrics.requestSeconds.observe({ action }, (performance.now() - startedMs) / 1_000);
       const { read, written } = counted.get(socket) ?? { read: 0, written: 0 };
@@ -37,7 +37,7 @@ export function measureRequests(metrics: RequestMetrics): (message: IncomingMess
       metrics.sentBytes.inc(socket.bytesWritten - written);
       counted.set(socket, { read: socket.bytesRead, written: socket.bytesWritten });
     });
-    return measured;
+    return labels;
   };
 }
 

@@ -7,7 +7,7 @@
  * `node` only if one process reports values for many nodes.
  */
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { SECONDS } from './seconds.ts';
+import { DURATION_BUCKETS } from './seconds.ts';
 
 export interface MetricSpec {
   readonly kind: 'counter' | 'gauge' | 'histogram';
@@ -19,7 +19,7 @@ export interface MetricSpec {
 }
 export type MetricSpecs = Readonly<Record<string, MetricSpec>>;
 
-export { SECONDS };
+export { DURATION_BUCKETS };
 
 type LabelOf<S extends MetricSpec> = S['labels'] extends readonly (infer Label extends string)[] ? Label : never;
 type MetricOf<S extends MetricSpec> = S['kind'] extends 'counter'
@@ -43,7 +43,7 @@ export function createMetrics<const S extends MetricSpecs>(specs: S, registry: R
   return Object.fromEntries(metrics) as Metrics<S>;
 }
 
-function create({ kind, name, help, labels = [], buckets = SECONDS }: MetricSpec, registry: Registry): object {
+function create({ kind, name, help, labels = [], buckets = DURATION_BUCKETS }: MetricSpec, registry: Registry): object {
   const options = { name, help, labelNames: [...labels], registers: [registry] };
   if (kind === 'counter') return new Counter(options);
   return kind === 'gauge' ? new Gauge(options) : new Histogram({ ...options, buckets: [...buckets] });

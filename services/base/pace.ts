@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Used by a service during one step (a time slice) of long work, such as emptying a bucket: counts objects and bytes, and limits their rate. */
-export class Pace {
+export class StepPacer {
   readonly #beganAtMs = performance.now();
   readonly #stepMs: number;
   readonly #perSecond: number;

@@ -5,7 +5,7 @@ import { assertUniqueKeys } from './unique-keys.ts';
  * Matches JSON strings, comments, and the non-ASCII lookalikes that word processors, web pages and input methods insert. Strings are matched first,
  * because they may contain all the others.
  */
-const PARTS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2000-\u200b\u3000]|[“”„‟‘’：，｛｝［］]/g;
+const TOKENS = /"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\/\/.*|\/\*[\s\S]*?\*\/|[\u00a0\u2000-\u200b\u3000]|[“”„‟‘’：，｛｝［］]/g;
 const ASCII: Readonly<Record<string, string>> = { '：': ':', '，': ',', '｛': '{', '｝': '}', '［': '[', '］': ']' };
 const LOOKALIKE = /[“”„‟‘’：，｛｝［］]/;
 
@@ -13,13 +13,13 @@ const LOOKALIKE = /[“”„‟‘’：，｛｝［］]/;
  * Parses a user's document, as JSON or YAML. JSON may have comments and trailing commas. If `JSON.parse` fails, the YAML parser is used: it accepts
  * JSON, and reports the line of a syntax error.
  */
-export async function parseDocument(written: string): Promise<unknown> {
+export async function parseDocument(input: string): Promise<unknown> {
   let value: unknown;
   try {
-    value = JSON.parse(written);
+    value = JSON.parse(input);
   } catch {
     // YAML does not accept a lone \r as a line break. Markdown code fences are blanked, which preserves line numbers.
-    const lines = written.replaceAll(/\r\n?/g, '\n');
+    const lines = input.replaceAll(/\r\n?/g, '\n');
     const text = /^\s*```/.test(lines) ? lines.replaceAll(/^\s*```.*$/gm, '') : lines;
     const isJson = /^\s*[{[/]/.test(text);
     try {
@@ -28,15 +28,15 @@ export async function parseDocument(written: string): Promise<unknown> {
       throw new Error(`this is not JSON${isJson ? '' : ' or YAML'}: ${(error as Error).message}`);
     }
   }
-  await assertUniqueKeys(written);
+  await assertUniqueKeys(input);
   return value;
 }
 
 function plainJson(text: string): string {
-  return text.replaceAll(PARTS, (part, offset: number) => {
-    if (part[0] === '"' || part[0] === "'") return part;
-    if (LOOKALIKE.test(part[0]!)) throw lookalikeError(part, text.slice(0, offset).split('\n').length);
-    return part.replaceAll(/./g, ' ');
+  return text.replaceAll(TOKENS, (token, offset: number) => {
+    if (token[0] === '"' || token[0] === "'") return token;
+    if (LOOKALIKE.test(token[0]!)) throw lookalikeError(token, text.slice(0, offset).split('\n').length);
+    return token.replaceAll(/./g, ' ');
   });
 }
 
@@ -65,8 +65,8 @@ async function parseYaml(text: string): Promise<object> {
 /** Throws if the text has a lookalike of ASCII punctuation, such as a curly quote: the likely cause of the parse failure. */
 function refuseLookalike(text: string, onlyLine?: number): void {
   for (const [i, line] of text.split('\n').entries()) {
-    const odd = onlyLine === undefined || onlyLine === i + 1 ? LOOKALIKE.exec(line) : null;
-    if (odd) throw lookalikeError(odd[0], i + 1);
+    const lookalike = onlyLine === undefined || onlyLine === i + 1 ? LOOKALIKE.exec(line) : null;
+    if (lookalike) throw lookalikeError(lookalike[0], i + 1);
   }
 }
 
@@ -81,4 +81,4 @@ function refuseUnknownAlias(alias: Alias, document: Document, lines: LineCounter
   throw new Error(`*${alias.source} must be in quotes, as it begins with *, at line ${lines.linePos(alias.range![0]).line}`);
 }
 
-const lookalikeError = (odd: string, line: number): Error => new Error(`${odd} must be written ${ASCII[odd] ?? '"'} at line ${line}`);
+const lookalikeError = (lookalike: string, line: number): Error => new Error(`${lookalike} must be written ${ASCII[lookalike] ?? '"'} at line ${line}`);

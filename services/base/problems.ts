@@ -8,7 +8,7 @@ export interface Problem {
 }
 
 /** Records a problem and returns, so that one pass over a document finds all of them. */
-export type Refuse = (path: string, message: string) => void;
+export type ReportProblem = (path: string, message: string) => void;
 
 export const describeProblem = ({ path, message }: Problem): string => `${path || 'document'}: ${message}`;
 

@@ -76,14 +76,14 @@ export async function killProcessGroup(pid: number, startTime: string, signal: N
  * Finds processes with `envEntry` in their environment, such as `NAME=value`, even if they have left their process group or session. It only works on Linux, and
  * for processes of the same user.
  */
-async function processesMarked(mark: string): Promise<ProcessIdentity[]> {
+async function processesWithEnv(envEntry: string): Promise<ProcessIdentity[]> {
   if (process.platform !== 'linux') return [];
   const found: ProcessIdentity[] = [];
   for (const name of await readdir('/proc')) {
     const pid = Number(name);
     if (!Number.isInteger(pid) || pid === process.pid) continue;
     const environment = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => ''); // it belongs to another user or has ended
-    if (!environment.includes(mark)) continue;
+    if (!environment.includes(envEntry)) continue;
     const startTime = await processStartTime(pid);
     if (startTime) found.push({ pid, startTime });
   }
@@ -110,9 +110,9 @@ export async function waitForExit(processes: readonly ProcessIdentity[], maxMs: 
 const KILL_ROUNDS_MAX = 5;
 
 /** Kills all processes with `envEntry` in their environment. @returns those that are still running. */
-export async function killMarked(mark: string): Promise<ProcessIdentity[]> {
+export async function killProcessesWithEnv(envEntry: string): Promise<ProcessIdentity[]> {
   for (let round = 0; round < KILL_ROUNDS_MAX; round++) {
-    const marked = await processesMarked(mark);
+    const marked = await processesWithEnv(envEntry);
     if (marked.length === 0) return [];
     for (const { pid, startTime } of marked) if (await isSameProcess(pid, startTime)) sendSignal(pid, 'SIGKILL');
     const left = await waitForExit(marked, EXIT_MS_MAX);

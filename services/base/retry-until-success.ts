@@ -2,7 +2,7 @@ import { type BackoffOptions, backoffMs } from './backoff.ts';
 import { type PauseOptions, pause } from './pause.ts';
 import { type Random, systemRandom } from './random.ts';
 
-export interface PersistOptions extends PauseOptions {
+export interface RetryOptions extends PauseOptions {
   signal: AbortSignal;
   /** Called after each failure, before the pause. `tries` starts at 1. */
   onFailure(error: unknown, tries: number): void;
@@ -11,14 +11,14 @@ export interface PersistOptions extends PauseOptions {
 }
 
 /** Retries `work` with exponential backoff until it succeeds. @returns undefined if the signal aborted first. */
-export async function retryUntilSuccess<T>(work: () => Promise<T>, options: PersistOptions): Promise<T | undefined> {
-  const { signal, onFailure, backoff, random = systemRandom, ...waiting } = options;
+export async function retryUntilSuccess<T>(work: () => Promise<T>, options: RetryOptions): Promise<T | undefined> {
+  const { signal, onFailure, backoff, random = systemRandom, ...pauseOptions } = options;
   for (let tries = 1; !signal.aborted; tries++) {
     try {
       return await work();
     } catch (error) {
       onFailure(error, tries);
-      await pause(backoffMs(tries, random, backoff), signal, waiting);
+      await pause(backoffMs(tries, random, backoff), signal, pauseOptions);
     }
   }
   return undefined;

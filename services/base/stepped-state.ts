@@ -1,4 +1,4 @@
-import { LongState } from './long-state.ts';
+import { LongWorkState } from './long-state.ts';
 
 /** The result of one step (a time slice) of long-running work that a service does incrementally, such as emptying a bucket. */
 export interface WorkStep {
@@ -14,7 +14,7 @@ export interface WorkStep {
 }
 
 /** State that one run of a workflow passes to the next (continue-as-new). */
-export interface CarriedState {
+export interface ContinuedState {
   startedAtMs: number;
   objects: number;
   bytes: number;
@@ -23,12 +23,12 @@ export interface CarriedState {
 }
 
 /** The progress of a workflow that drives such work step by step (workflows/run-steps.ts). */
-export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'failed' | 'cancelled'> {
+export class SteppedState extends LongWorkState<'running' | 'paused' | 'done' | 'failed' | 'cancelled'> {
   cursor: string | undefined;
   objects: number;
   bytes: number;
 
-  constructor(rate: number | undefined, carried: CarriedState | undefined, nowMs: number) {
+  constructor(rate: number | undefined, carried: ContinuedState | undefined, nowMs: number) {
     super('running', carried?.startedAtMs ?? nowMs);
     this.rate = rate;
     this.paused = carried?.paused ?? false;
@@ -44,7 +44,7 @@ export class SteppedState extends LongState<'running' | 'paused' | 'done' | 'fai
     this.message = obstacle;
   }
 
-  get carried(): CarriedState {
+  get carried(): ContinuedState {
     const { cursor, paused, times, objects, bytes } = this;
     const carried = { startedAtMs: times.startedAtMs, objects, bytes, paused };
     return cursor === undefined ? carried : { ...carried, cursor };

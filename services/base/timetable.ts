@@ -3,7 +3,7 @@
  * run processes. An hour repeated by a clock change (daylight saving time) is one period, and a skipped hour is none.
  */
 
-import { type ClockChange, clockChanges, offsetOf } from './clock-changes.ts';
+import { type ClockChange, clockChanges, utcOffsetOf } from './clock-changes.ts';
 import { type Cron, CronError, isTimeZone, parseCron, runsOn } from './cron.ts';
 import { delayedTime, isHourlyAround, isWholeHours, runsAt, runsOfChange } from './cron-changes.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';
@@ -39,7 +39,7 @@ export class Timetable {
   constructor(timezone: string, cron?: Cron) {
     this.timezone = timezone;
     this.cron = cron;
-    this.#offsetAt = offsetOf(timezone);
+    this.#offsetAt = utcOffsetOf(timezone);
   }
 
   /** The date of a run that is scheduled to start at `atMs`. A run delayed by a clock change keeps its nominal time. */

@@ -1,13 +1,13 @@
 /** Throws if an object in the JSON text has a duplicate key. `JSON.parse` would silently keep only the last value. */
 export async function assertUniqueKeys(json: string): Promise<void> {
-  const written = [...json.matchAll(KEY_OR_TEXT)].filter(([, colon]) => colon !== undefined).length;
-  if (written === keysIn(JSON.parse(json))) return;
+  const keyCount = [...json.matchAll(KEY_OR_TEXT)].filter(([, colon]) => colon !== undefined).length;
+  if (keyCount === keysIn(JSON.parse(json))) return;
   const yaml = await import('yaml');
   const text = json.replaceAll(/\r\n?/g, '\n');
-  const double = yaml.parseDocument(text).errors.find(({ code }) => code === 'DUPLICATE_KEY');
-  if (!double) return;
-  const [key] = /"(?:\\.|[^"\\])*"/.exec(text.slice(double.pos[0])) ?? [];
-  throw new Error(`there are two ${key} in one object, the second at line ${double.linePos?.[0].line}`);
+  const duplicate = yaml.parseDocument(text).errors.find(({ code }) => code === 'DUPLICATE_KEY');
+  if (!duplicate) return;
+  const [key] = /"(?:\\.|[^"\\])*"/.exec(text.slice(duplicate.pos[0])) ?? [];
+  throw new Error(`there are two ${key} in one object, the second at line ${duplicate.linePos?.[0].line}`);
 }
 
 const KEY_OR_TEXT = /"(?:\\.|[^"\\])*"(\s*:)?/g;

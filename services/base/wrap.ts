@@ -2,7 +2,7 @@
 const WIDTH = 72;
 
 /** Breaks text into lines of at most 72 characters, at spaces if possible. Existing line breaks are kept. */
-export function wrap(text: string): string {
+export function wrapText(text: string): string {
   return text
     .split('\n')
     .flatMap((line) => {

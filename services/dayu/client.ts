@@ -1,6 +1,6 @@
 /** Functions for other services and the command line: packages, volume records, and routing settings. */
 export { ServiceEntry } from './agent/service-entry.ts';
-export { childrenOf, parseSet } from './agent/volume-sets.ts';
+export { childrenOf, parseVolumeSet } from './agent/volume-sets.ts';
 export { Routes } from './master/routes.ts';
 export { packDescriptor, packDirectory } from './package/pack.ts';
 export { uploadPackage } from './package/upload.ts';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { FeitianError } from '../base/errors.ts';
 import { defineService, idempotentMethod, method, streamMethod } from '../kuafu/contract.ts';
 import { resourceOf, wholeOf } from '../kuafu/resource-contract.ts';
-import { sealedSchema, variable, volumesSchema } from './data-contract.ts';
+import { sealedSecretsSchema, variable, volumesSchema } from './data-contract.ts';
 import { INSTANCES_MAX, scalingRuleSchema, scalingSchema } from './scaling-contract.ts';
 
 // The interface of the agent has its own file, because this one is long. Import it from here.
@@ -169,7 +169,7 @@ export type Release = z.output<typeof releaseSchema>;
 export const configurationSchema = z.object({
   version: z.int().min(0),
   values: z.record(variable, z.string()),
-  secrets: sealedSchema.optional(),
+  secrets: sealedSecretsSchema.optional(),
 });
 export type Configuration = z.output<typeof configurationSchema>;
 

@@ -20,5 +20,5 @@ export const volumesSchema = z.record(
 export type Volumes = z.output<typeof volumesSchema>;
 
 /** Secret values by the name of their environment variable, encrypted with the cluster's key for secrets. */
-export const sealedSchema = z.record(variable, z.string());
-export type Sealed = z.output<typeof sealedSchema>;
+export const sealedSecretsSchema = z.record(variable, z.string());
+export type SealedSecrets = z.output<typeof sealedSecretsSchema>;

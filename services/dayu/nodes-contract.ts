@@ -107,7 +107,7 @@ export interface NodesResult {
 // ---- types of their activities ----
 
 /** Who starts and stops the roles of nodes: the cluster's launcher, or an operator. */
-export type NodeKeeper = 'launcher' | 'manual';
+export type NodeManagedBy = 'launcher' | 'manual';
 
 export interface ShrinkFacts {
   nodes: { id: string; rack: string; replicas: number; bytes: number }[];

@@ -15,7 +15,7 @@ import {
 } from 'drizzle-orm/pg-core';
 import { count, time } from '../base/sql-columns.ts';
 import { type Descriptor, type Instances, type PlanFacts, ROLLOUT_STATES, type Rollout } from './contract.ts';
-import type { Sealed } from './data-contract.ts';
+import type { SealedSecrets } from './data-contract.ts';
 
 /**
  * The database tables of Dayu's master. A placement says which version of an application a node should run. Invariants:
@@ -63,7 +63,7 @@ export const configurations = dayu.table(
     version: integer('version').notNull(),
     values: jsonb('values').$type<Record<string, string>>().notNull(),
     /** Encrypted. */
-    secrets: jsonb('secrets').$type<Sealed>(),
+    secrets: jsonb('secrets').$type<SealedSecrets>(),
     by: text('by').notNull(),
     createdAt: time('created_at').notNull().defaultNow(),
   },

@@ -1,6 +1,6 @@
 /** Nuwa marker that exists during a cluster upgrade. The upgrade restarts every node, so nothing is moved off a missing node meanwhile. */
 import { systemClock } from '../base/clock.ts';
-import { unless } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { silentLogger } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -10,12 +10,12 @@ const UPGRADE_PATH = '/dayu/upgrade';
 const TTL_MS = 120_000;
 
 export async function isUpgrading(nuwa: Pick<NuwaClient, 'get'>): Promise<boolean> {
-  return (await nuwa.get(UPGRADE_PATH).catch(unless('NoNode'))) !== undefined;
+  return (await nuwa.get(UPGRADE_PATH).catch(ignoreCodes('NoNode'))) !== undefined;
 }
 
 export async function whileUpgrading<T>(nuwa: Pick<NuwaClient, 'create' | 'set' | 'delete'>, work: () => Promise<T>): Promise<T> {
   const mark = async (): Promise<void> => {
-    await nuwa.create(UPGRADE_PATH, new Uint8Array(), { parents: true, ttlMs: TTL_MS }).catch(unless('NodeExists'));
+    await nuwa.create(UPGRADE_PATH, new Uint8Array(), { parents: true, ttlMs: TTL_MS }).catch(ignoreCodes('NodeExists'));
     await nuwa.set(UPGRADE_PATH, new Uint8Array());
   };
   await mark();

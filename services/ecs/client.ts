@@ -2,7 +2,7 @@
 export { BRIDGE_SERVICE } from './bridge/registry.ts';
 export { cloneDisk, type DiskServices } from './clone-disk.ts';
 export { layoutOf, listImages } from './images.ts';
-export { callStream } from './join-stream.ts';
+export { openTunnel } from './join-stream.ts';
 export { type KeeperClient, Keepers } from './keepers.ts';
 export { readMaintenanceFacts } from './maintenance-facts.ts';
 export { Guests } from './records.ts';

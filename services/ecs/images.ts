@@ -1,6 +1,6 @@
 /** ECS images, from which guests are cloned. An image is one random-access file in Pangu with the raw bytes of a disk, and nothing else. */
 import { posix } from 'node:path';
-import { hasCode, unless } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import type { FileStat, PanguClient } from '../pangu/contract.ts';
 import { EcsError, IMAGES_DIRECTORY, imagePath } from './contract.ts';
 import { type DiskLayout, inspectDisk } from './core/disk-layout.ts';
@@ -35,9 +35,9 @@ export async function layoutOf(pangu: PanguClient, path: string): Promise<DiskLa
 /** Sorted by name. An invalid or unreadable image is listed with its problem. */
 export async function listImages(pangu: PanguClient): Promise<Image[]> {
   const images: Image[] = [];
-  if (!(await pangu.stat(IMAGES_DIRECTORY).catch(unless('ENOENT')))) return images;
+  if (!(await pangu.stat(IMAGES_DIRECTORY).catch(ignoreCodes('ENOENT')))) return images;
   for await (const file of pangu.readdir(IMAGES_DIRECTORY)) {
-    const image = file.type === 'file' ? await describeImage(pangu, file).catch(unless('ENOENT')) : undefined;
+    const image = file.type === 'file' ? await describeImage(pangu, file).catch(ignoreCodes('ENOENT')) : undefined;
     if (image) images.push(image);
   }
   return images;

@@ -6,22 +6,22 @@ import type { TunnelMessage } from './keeper-contract.ts';
 type Send = (body: TunnelMessage, attachment?: Buffer) => Promise<void>;
 
 /** Server side of the tunnel. Resolves when both directions have ended. */
-export function answerStream(socket: Duplex, { incoming, send, signal }: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
+export function serveTunnel(socket: Duplex, { incoming, send, signal }: StreamContext<TunnelMessage, TunnelMessage>): Promise<void> {
   signal.addEventListener('abort', () => socket.destroy(), { once: true });
-  return join(socket, incoming, send, () => {});
+  return pipeBothWays(socket, incoming, send, () => {});
 }
 
 /** Client side of the tunnel. @returns the call's reply */
-export async function callStream<Reply>(socket: Duplex, call: StreamCall<TunnelMessage, TunnelMessage, Reply>): Promise<Reply> {
+export async function openTunnel<Reply>(socket: Duplex, call: StreamCall<TunnelMessage, TunnelMessage, Reply>): Promise<Reply> {
   try {
-    await join(socket, call, call.send.bind(call), () => call.end());
+    await pipeBothWays(socket, call, call.send.bind(call), () => call.end());
     return await call.reply;
   } finally {
     call.cancel();
   }
 }
 
-async function join(socket: Duplex, incoming: AsyncIterable<StreamMessage<TunnelMessage>>, send: Send, onSent: () => void): Promise<void> {
+async function pipeBothWays(socket: Duplex, incoming: AsyncIterable<StreamMessage<TunnelMessage>>, send: Send, onSent: () => void): Promise<void> {
   socket.on('error', () => {}); // reads and writes report the error
   const sendAll = async (): Promise<void> => {
     for await (const chunk of socket.iterator({ destroyOnReturn: false })) await send({}, chunk as Buffer);

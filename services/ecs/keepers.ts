@@ -1,4 +1,4 @@
-import { unless } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { askStatus, listKeepers } from '../keepers/client.ts';
 import { keeperName } from '../keepers/contract.ts';
 import type { KuafuClient, ServiceClient } from '../kuafu/contract.ts';
@@ -30,7 +30,7 @@ export class Keepers {
 
   /** A client for the guest's keeper on `node`; undefined if none is registered. */
   async of({ id, node }: OnNode): Promise<KeeperClient | undefined> {
-    const entry = node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(unless('NoNode'));
+    const entry = node === undefined ? undefined : await this.#nuwa.get(`${DIRECTORY}/${keeperName(id, node)}`).catch(ignoreCodes('NoNode'));
     return entry && this.#kuafu.service(keeperService, parseServiceInfo(entry.value).address);
   }
 

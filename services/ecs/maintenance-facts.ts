@@ -8,14 +8,14 @@ import type { MaintenanceFacts } from './core/maintenance.ts';
 import { Keepers } from './keepers.ts';
 
 /** Reads which nodes are up or drained, and where keepers run. @returns a lookup by guest, for deciding on its failover or evacuation */
-export async function readMaintenanceFacts(member: {
+export async function readMaintenanceFacts(clients: {
   nuwa: NuwaClient;
   kuafu: KuafuClient;
 }): Promise<(guest: GuestRef) => MaintenanceFacts> {
   const [up, drains, keepersOf] = await Promise.all([
-    listLiveNodes(member.nuwa),
-    childrenOf(member.nuwa, storedDrains.path),
-    new Keepers(member).registered(),
+    listLiveNodes(clients.nuwa),
+    childrenOf(clients.nuwa, storedDrains.path),
+    new Keepers(clients).registered(),
   ]);
   const drained = drains.flatMap((node) => storedDrains.read(node)?.[0] ?? []);
   return (guest) => ({ up, drained, keepers: keepersOf(guest) });

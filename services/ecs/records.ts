@@ -1,5 +1,5 @@
 /** Stores the guests' records (their desired state) and the quotas in Nuwa. Workflows and keepers both write, so all use compare-and-set. */
-import { hasCode, unless } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
 import type { Operation } from '../nuwa/contract.ts';
@@ -53,8 +53,8 @@ export class Guests extends RecordStore<Guest> {
   }
 
   async remove({ name, id }: GuestRef): Promise<void> {
-    await this.nuwa.delete(keysPath(id)).catch(unless('NoNode'));
-    if ((await this.find(name))?.id === id) await this.nuwa.delete(recordPath(name)).catch(unless('NoNode'));
+    await this.nuwa.delete(keysPath(id)).catch(ignoreCodes('NoNode'));
+    if ((await this.find(name))?.id === id) await this.nuwa.delete(recordPath(name)).catch(ignoreCodes('NoNode'));
   }
 
   async quotas(): Promise<Quotas> {
@@ -73,7 +73,7 @@ export class Guests extends RecordStore<Guest> {
   /** Reads the quotas. The operation from `write` fails if they have been written since. */
   async #quotas(): Promise<{ quotas: Quotas; write(quotas: Quotas): Operation }> {
     const path = QUOTAS_PATH;
-    const node = await this.nuwa.get(path).catch(unless('NoNode'));
+    const node = await this.nuwa.get(path).catch(ignoreCodes('NoNode'));
     if (!node) return { quotas: {}, write: (quotas) => ({ kind: 'create', path, value: encodeRecord(quotas), parents: true }) };
     return {
       quotas: decodeRecord(node.value) as Quotas,

@@ -1,7 +1,7 @@
 /** The ssh keys of a guest, stored in Nuwa, and the ssh options to log in with them. */
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unless } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { runProgram } from '../base/run-program.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { keysPath } from './contract.ts';
@@ -9,7 +9,7 @@ import { type GuestKeys, type KeyPair, LOGIN_KEY_COMMENT } from './core/first-bo
 
 /** Undefined until the guest's first keeper has generated the keys. */
 export async function readKeys(nuwa: NuwaClient, id: string): Promise<GuestKeys | undefined> {
-  const node = await nuwa.get(keysPath(id)).catch(unless('NoNode'));
+  const node = await nuwa.get(keysPath(id)).catch(ignoreCodes('NoNode'));
   return node && (JSON.parse(Buffer.from(node.value).toString()) as GuestKeys);
 }
 
@@ -18,7 +18,7 @@ export async function ensureKeys(nuwa: NuwaClient, id: string, directory: string
   const found = await readKeys(nuwa, id);
   if (found) return found;
   const [host, login] = await Promise.all([makePair(directory, 'host'), makePair(directory, LOGIN_KEY_COMMENT)]);
-  await nuwa.create(keysPath(id), Buffer.from(JSON.stringify({ host, login })), { parents: true }).catch(unless('NodeExists'));
+  await nuwa.create(keysPath(id), Buffer.from(JSON.stringify({ host, login })), { parents: true }).catch(ignoreCodes('NodeExists'));
   return await ensureKeys(nuwa, id, directory);
 }
 

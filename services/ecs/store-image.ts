@@ -1,6 +1,6 @@
 /** Creates ECS images, the disks that guests are cloned from. An image is published by a Pangu clone, which is atomic and replaces no file. */
 import { open } from 'node:fs/promises';
-import { hasCode, unless } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { formatBytes } from '../base/units.ts';
 import type { PanguClient, PanguFile } from '../pangu/contract.ts';
@@ -52,7 +52,7 @@ export async function cloneImage(pangu: PanguClient, name: string, disk: string 
 
 /** Throws ImageExists early, before a long build or upload. */
 export async function checkNameIsFree(pangu: PanguClient, name: string): Promise<void> {
-  if (await pangu.stat(imagePath(name)).catch(unless('ENOENT'))) throw imageExists(name);
+  if (await pangu.stat(imagePath(name)).catch(ignoreCodes('ENOENT'))) throw imageExists(name);
 }
 
 export function checkDiskBytes(bytes: number): void {

@@ -44,7 +44,7 @@ export type Create = z.output<typeof createSchema>;
 export const namesOf = ({ machine, count }: Pick<Create, 'machine' | 'count'>): string[] =>
   count === undefined ? [machine] : Array.from({ length: count }, (_, i) => `${machine}-${i + 1}`);
 
-export const plainSchema = z.strictObject(common);
+export const guestOnlySchema = z.strictObject(common);
 /** `force`: cuts the power, so the guest loses what it has not synced. */
 export const stopSchema = z.strictObject({ ...common, force: z.boolean().default(false) });
 /** `restart`: shut the guest down and boot it on the other node, instead of a live migration. */

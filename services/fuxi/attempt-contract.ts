@@ -16,4 +16,4 @@ export const attemptTokenParts = ({ runId, task, instance, attempt }: AttemptId)
 ];
 
 /** An environment variable that all processes of a container have, since each container has its own TMPDIR. It is used to find and kill them. */
-export const containerMark = (directory: string): string => `TMPDIR=${directory}/`;
+export const containerEnvEntry = (directory: string): string => `TMPDIR=${directory}/`;

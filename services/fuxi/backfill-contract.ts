@@ -6,7 +6,7 @@ export const FUXI_BACKFILL = 'fuxiBackfill';
 /** Limited because the backfill's history contains the job document once per date. */
 export const BACKFILL_DATES_MAX = 1_000;
 
-export const AT_ONCE_MAX = 100;
+export const BACKFILL_CONCURRENCY_MAX = 100;
 
 export const backfilledJobId = (name: string, date: string): string => `${name}-${date}`;
 
@@ -15,7 +15,7 @@ export const backfillSchema = z.strictObject({
   /** The jobs start in this order. */
   dates: z.array(dateSchema).min(1).max(BACKFILL_DATES_MAX),
   /** Maximum number of jobs that run concurrently. */
-  atOnce: z.int().min(1).max(AT_ONCE_MAX).default(1),
+  atOnce: z.int().min(1).max(BACKFILL_CONCURRENCY_MAX).default(1),
 });
 
 /** Answer of the query `progress`. */

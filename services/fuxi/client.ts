@@ -5,4 +5,4 @@ export { queryTasks } from './core/query-tasks.ts';
 export { declareFunctions } from './functions/declare-functions.ts';
 export { type QueryLimit, queryLimit } from './query-limit.ts';
 export { toJavaScript } from './runner/without-types.ts';
-export { jobChallenge, STATEMENT_MS, signedJob } from './sign-job.ts';
+export { jobChallenge, SIGNATURE_VALID_MS, signedJob } from './sign-job.ts';

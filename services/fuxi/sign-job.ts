@@ -19,7 +19,7 @@ export function jobChallenge(cluster: string, job: Job, workflowId: string, expi
 }
 
 /** How long the signature is valid. A job is normally planned at once; this allows for a worker that is down for up to a day. */
-export const STATEMENT_MS = 86_400_000;
+export const SIGNATURE_VALID_MS = 86_400_000;
 
 /** Returns the document with a signed statement of who submits it, valid only for this workflow id. */
 export function signedJob(
@@ -30,7 +30,7 @@ export function signedJob(
   const { submitter: _, ...plain } = document as Record<string, unknown>;
   const parsed = parseJob(plain);
   if (!parsed.ok) throw new Error('InvalidJob: an invalid job cannot be signed');
-  const expires = Math.floor((Date.now() + STATEMENT_MS) / 1000);
+  const expires = Math.floor((Date.now() + SIGNATURE_VALID_MS) / 1000);
   const { token, proof } = identity.present(jobChallenge(cluster, parsed.job, workflowId, expires));
   return { ...plain, submitter: { token, proof: Buffer.from(proof).toString('base64url'), expires } };
 }

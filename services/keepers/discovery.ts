@@ -11,8 +11,8 @@ export async function listKeepers(nuwa: NuwaClient, service: string): Promise<(i
   const entries = await childrenOf(nuwa, `${SERVICES_PATH}/${service}`);
   return (id) => {
     const prefix = `${SERVICES_PATH}/${service}/${keeperName(id, '')}`;
-    const own = entries.filter(({ path }) => path.startsWith(prefix));
-    return own.map(({ path, value }) => ({ node: path.slice(prefix.length), address: parseServiceInfo(value).address }));
+    const matching = entries.filter(({ path }) => path.startsWith(prefix));
+    return matching.map(({ path, value }) => ({ node: path.slice(prefix.length), address: parseServiceInfo(value).address }));
   };
 }
 

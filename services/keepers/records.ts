@@ -1,4 +1,4 @@
-import { unless } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { childrenOf } from '../dayu/client.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 
@@ -30,7 +30,7 @@ export abstract class RecordStore<Fields> {
   }
 
   protected async read(name: string): Promise<{ record: Fields; version: number } | undefined> {
-    const node = await this.nuwa.get(`${this.directory}/${name}`).catch(unless('NoNode')).catch(unless('BadPath'));
+    const node = await this.nuwa.get(`${this.directory}/${name}`).catch(ignoreCodes('NoNode')).catch(ignoreCodes('BadPath'));
     return node && { record: this.parse(node.value), version: node.version };
   }
 }

@@ -1,14 +1,14 @@
 import type { Clock } from '../base/clock.ts';
-import { DeadlineWheel, type Due } from './core/deadline-wheel.ts';
+import { DeadlineWheel, type HasDeadline } from './core/deadline-wheel.ts';
 
-export interface Alarmed extends Due {
+export interface AlarmItem extends HasDeadline {
   due(): void;
 }
 
 /** Calls each item's `due` when its deadline (`atMs`) passes. One timer serves all items, and no timer runs while there are none. */
 export class Alarm {
   readonly #clock: Clock;
-  readonly #wheel = new DeadlineWheel<Alarmed>();
+  readonly #wheel = new DeadlineWheel<AlarmItem>();
   #closed = false;
   #sleep: { untilMs: number; controller: AbortController } | undefined;
 
@@ -16,13 +16,13 @@ export class Alarm {
     this.#clock = clock;
   }
 
-  add(item: Alarmed): void {
+  add(item: AlarmItem): void {
     this.#wheel.add(item);
     if (this.#closed) return;
     if (this.#sleep === undefined || this.#wheel.nextAtMs < this.#sleep.untilMs) this.#sleepUntilNext();
   }
 
-  remove(item: Alarmed): void {
+  remove(item: AlarmItem): void {
     this.#wheel.remove(item);
   }
 

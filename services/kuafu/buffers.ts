@@ -3,7 +3,7 @@
  * whole heap every few tens of MiB: ten times a second at 500 MB/s, and for longer the more memory the process uses. Callers that move bulk data
  * return a buffer to the pool when they are done with it. Not returning it only costs speed.
  */
-const STEP_BYTES = 64 * 1024;
+const CAPACITY_STEP_BYTES = 64 * 1024;
 /** Maximum size of unused buffers that are kept. */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -20,8 +20,8 @@ export class BufferPool {
   }
 
   take(bytes: number): Buffer {
-    if (bytes < STEP_BYTES) return Buffer.allocUnsafe(bytes);
-    const capacity = Math.ceil(bytes / STEP_BYTES) * STEP_BYTES;
+    if (bytes < CAPACITY_STEP_BYTES) return Buffer.allocUnsafe(bytes);
+    const capacity = Math.ceil(bytes / CAPACITY_STEP_BYTES) * CAPACITY_STEP_BYTES;
     const free = this.#free.get(capacity);
     const kept = free?.pop();
     if (free) {
@@ -52,32 +52,32 @@ export class BufferPool {
   }
 }
 
-const attachments = new BufferPool();
+const attachmentPool = new BufferPool();
 
 export function takeAttachmentBuffer(bytes: number): Buffer {
-  return attachments.take(bytes);
+  return attachmentPool.take(bytes);
 }
 
 /** For each outgoing attachment, the pooled buffer to release once a socket has sent it. */
-const lent = new WeakMap<Uint8Array, Uint8Array>();
+const buffersToRecycle = new WeakMap<Uint8Array, Uint8Array>();
 
 /**
  * Returns `buffer` (from `takeAttachmentBuffer`) to the pool after `attachment`, which is in it, was
  * sent. It may only be sent once and not be used afterwards. If it is not sent through a socket, it is left to the garbage collector.
  */
 export function recycleWhenSent(attachment: Uint8Array, buffer: Uint8Array = attachment): void {
-  lent.set(attachment, buffer);
+  buffersToRecycle.set(attachment, buffer);
 }
 
 /** Returns a callback that recycles the pooled buffer of `attachment`, if any. The socket writer calls it once the bytes are in the kernel. */
-export function recycleCallbackOf(piece: Uint8Array): (() => void) | undefined {
-  const buffer = lent.get(piece);
+export function recycleCallbackOf(attachment: Uint8Array): (() => void) | undefined {
+  const buffer = buffersToRecycle.get(attachment);
   if (!buffer) return undefined;
-  lent.delete(piece);
-  return () => attachments.give(buffer);
+  buffersToRecycle.delete(attachment);
+  return () => attachmentPool.give(buffer);
 }
 
 /** Returns the memory of an attachment that Kuafu delivered, for reuse. Optional; only if there is no other reference to it. */
 export function recycleAttachment(attachment: Uint8Array): void {
-  attachments.give(attachment);
+  attachmentPool.give(attachment);
 }

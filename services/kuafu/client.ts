@@ -10,7 +10,7 @@ import { Alarm } from './alarm.ts';
 import { CallAttempt, ConnectionBroken, PeerSilent } from './client/call.ts';
 import { Connections } from './client/connections.ts';
 import { encodeRequest } from './client/encode-request.ts';
-import { Instances } from './client/instances.ts';
+import { InstanceHealth } from './client/instances.ts';
 import type { KuafuClientOptions } from './client/options.ts';
 import { outcomeOf, retryAfterMs } from './client/outcome.ts';
 import { resolveAll } from './client/resolve.ts';
@@ -28,10 +28,10 @@ import {
   type StreamMethod,
 } from './contract.ts';
 import { parseAddress } from './core/address.ts';
-import type { Unread } from './core/credit.ts';
+import type { UnreadBudget } from './core/credit.ts';
 import { NO_DEADLINE_MS } from './core/deadline-wheel.ts';
 import { neverRan } from './core/messages.ts';
-import { type Choice, type InstanceFacts, type PickState, pickInstance } from './core/pick.ts';
+import { type InstanceChoice, type InstanceStatus, type PickState, pickInstance } from './core/pick.ts';
 import { flagsOf } from './core/priority.ts';
 import { mayRetry } from './core/retry.ts';
 import type { Identity } from './guard-contract.ts';
@@ -96,8 +96,8 @@ interface Call extends Callee {
 }
 
 /** Progress of one attempt of a call. */
-interface Progress {
-  choice: Choice;
+interface AttemptProgress {
+  choice: InstanceChoice;
   readonly untilMs: number;
   /** The attempt is counted as pending at its instance. */
   begun: boolean;
@@ -112,8 +112,8 @@ class Client implements KuafuClient {
   readonly #random: Random;
   readonly #alarm: Alarm;
   readonly #connections: Connections;
-  readonly #instances: Instances;
-  readonly #unread: Unread;
+  readonly #instances: InstanceHealth;
+  readonly #unread: UnreadBudget;
   readonly #closing = new AbortController();
   /** Callbacks that end the waits of `#awaitUntil` when the client closes. */
   readonly #waits = new Set<(why: KuafuError) => void>();
@@ -140,7 +140,7 @@ class Client implements KuafuClient {
     setMaxListeners(0, this.#closing.signal); // one listener for each call in backoff
     const clientTransports = transportsThrough(proxy, { tls, transports, log, clock });
     this.#connections = new Connections({ clock, random, log, alarm: this.#alarm, transports: clientTransports, silenceMs });
-    this.#instances = new Instances(() => clock.monotonicMs());
+    this.#instances = new InstanceHealth(() => clock.monotonicMs());
   }
 
   service<S extends ServiceContract>(contract: S, address: string, options: ServiceOptions = {}): ServiceClient<S> {
@@ -224,7 +224,7 @@ class Client implements KuafuClient {
       for (; ; call.tries++) {
         this.#assertMayTry(call);
         const untilMs = Math.min(call.openUntilMs, call.nowMs + tryTimeoutMs);
-        const progress: Progress = { choice: { address: target.address, othersLeft: false }, untilMs, begun: false, sent: false };
+        const progress: AttemptProgress = { choice: { address: target.address, othersLeft: false }, untilMs, begun: false, sent: false };
         try {
           const reply = await this.#try(call, progress);
           meter.succeeded(this.#clock.monotonicMs() - startedMs);
@@ -251,7 +251,7 @@ class Client implements KuafuClient {
   }
 
   /** Chooses an instance, connects to it, sends the request and waits for the reply. */
-  async #try(call: Call, progress: Progress): Promise<unknown> {
+  async #try(call: Call, progress: AttemptProgress): Promise<unknown> {
     const { contract, name, method, meter, target, request, stream, what, idempotent } = call;
     const { signal, attachment, priority } = call.options;
     if (target.named) {
@@ -298,7 +298,7 @@ class Client implements KuafuClient {
    * Records a failed attempt for its instance and decides whether to retry. Returns the delay before the next attempt, or throws the caller's error
    * if there is to be none.
    */
-  #pauseAfter(call: Call, { choice, untilMs, begun, sent }: Progress, error: unknown): number {
+  #pauseAfter(call: Call, { choice, untilMs, begun, sent }: AttemptProgress, error: unknown): number {
     const { target, what, idempotent, stream, deadlineMs, tries } = call;
     const nowMs = this.#clock.monotonicMs();
     call.nowMs = nowMs;
@@ -337,9 +337,9 @@ class Client implements KuafuClient {
     return pauseMs;
   }
 
-  async #choose(target: Target, tried: ReadonlySet<string> | undefined, signal: AbortSignal | undefined): Promise<Choice> {
+  async #choose(target: Target, tried: ReadonlySet<string> | undefined, signal: AbortSignal | undefined): Promise<InstanceChoice> {
     const addresses = await resolveAll(this.#resolver!, target.address, signal);
-    const facts: InstanceFacts = {
+    const facts: InstanceStatus = {
       tried: (address) => tried?.has(address) ?? false,
       isHealthy: (address) => this.#instances.isHealthy(address) && this.#connections.isUsable(address),
     };
@@ -347,25 +347,25 @@ class Client implements KuafuClient {
   }
 
   /** Waits for `work`, which other calls share, until this call's deadline at most. The work continues for the other calls. */
-  #awaitUntil<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, late = 'no connection'): Promise<T> {
+  #awaitUntil<T>(work: Promise<T>, what: string, deadlineMs: number, signal: AbortSignal | undefined, timeoutMessage = 'no connection'): Promise<T> {
     return new Promise((resolve, reject) => {
-      const settled = (): void => {
+      const cleanUp = (): void => {
         this.#alarm.remove(deadline);
         this.#waits.delete(giveUp);
         signal?.removeEventListener('abort', onAbort);
       };
       const giveUp = (why: KuafuError): void => {
-        settled();
+        cleanUp();
         reject(why);
       };
-      const deadline = { atMs: deadlineMs, due: () => giveUp(new KuafuError('DeadlineExceeded', `${what}: ${late} in time`)) };
+      const deadline = { atMs: deadlineMs, due: () => giveUp(new KuafuError('DeadlineExceeded', `${what}: ${timeoutMessage} in time`)) };
       const onAbort = (): void => giveUp(new KuafuError('Cancelled', `${what} was cancelled`, { cause: signal?.reason }));
       this.#alarm.add(deadline);
       this.#waits.add(giveUp);
       signal?.addEventListener('abort', onAbort);
       work.then(
         (value) => {
-          settled();
+          cleanUp();
           resolve(value);
         },
         (error) => giveUp(error),

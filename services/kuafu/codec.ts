@@ -27,7 +27,7 @@ export function decodeBody(body: Buffer): unknown {
   if (body.length === 0) return undefined;
   const problem = messageProblem(body);
   if (problem !== undefined) throw new Error(problem);
-  return packr.unpack(wholeOf(body), { start: body.byteOffset, end: body.byteOffset + body.length });
+  return packr.unpack(backingBufferOf(body), { start: body.byteOffset, end: body.byteOffset + body.length });
 }
 
 /** Like `decodeBody`, but returns the problem instead of throwing. */
@@ -49,13 +49,13 @@ export function goAwayReason(frame: { body: Buffer }): string {
   return String((body as { reason?: unknown } | undefined)?.reason ?? 'no reason given');
 }
 
-let whole: Buffer = Buffer.alloc(0);
+let backingBuffer: Buffer = Buffer.alloc(0);
 
 /**
  * Returns the whole ArrayBuffer behind `body` as one cached Buffer. The decoder creates a DataView for each new buffer, which costs as much as
  * decoding a small body.
  */
-function wholeOf(body: Buffer): Buffer {
-  if (body.buffer !== whole.buffer) whole = Buffer.from(body.buffer);
-  return whole;
+function backingBufferOf(body: Buffer): Buffer {
+  if (body.buffer !== backingBuffer.buffer) backingBuffer = Buffer.from(body.buffer);
+  return backingBuffer;
 }

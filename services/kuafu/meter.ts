@@ -1,4 +1,4 @@
-import { Durations } from '../base/durations.ts';
+import { DurationHistogram } from '../base/durations.ts';
 import { FeitianError } from '../base/errors.ts';
 
 /**
@@ -18,7 +18,7 @@ export class CallMeter {
   readonly failures = new Map<string, number>();
   /** Failures that never reached a handler, by code. Only servers count them. */
   readonly refusals = new Map<string, number>();
-  readonly durations = new Durations();
+  readonly durations = new DurationHistogram();
   /** Sizes of bodies and attachments, from this side. */
   bytesIn = 0;
   bytesOut = 0;

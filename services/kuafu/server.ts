@@ -1,7 +1,7 @@
 import { type Clock, systemClock } from '../base/clock.ts';
 import { messageOf } from '../base/errors.ts';
 import { type Logger, silentLogger } from '../base/log.ts';
-import { Repeats } from '../base/repeats.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import { Alarm } from './alarm.ts';
 import { type Implementation, KuafuError, type KuafuServer, type ServiceContract, type ServiceHandlers } from './contract.ts';
 import { PartialFrameBudget } from './core/partial-frame-budget.ts';
@@ -29,14 +29,14 @@ export function implement<S extends ServiceContract>(contract: S, handlers: Serv
  * Wraps the handlers of a service whose calls are all idempotent, and reports an outage of its `dependency` as `Unavailable`. It does not matter
  * whether such a call ran, so `notRun` is set to let callers retry until their deadline.
  */
-export function unavailableWhile(isOutage: (error: unknown) => boolean, what: string) {
+export function unavailableWhile(isOutage: (error: unknown) => boolean, dependency: string) {
   return <Request, Reply>(handle: (request: Request) => Promise<Reply>) =>
     async (request: Request): Promise<Reply> => {
       try {
         return await handle(request);
       } catch (error) {
         if (!isOutage(error)) throw error;
-        throw new KuafuError('Unavailable', `${what} is not available: ${messageOf(error)}`, { cause: error, details: { notRun: true } });
+        throw new KuafuError('Unavailable', `${dependency} is not available: ${messageOf(error)}`, { cause: error, details: { notRun: true } });
       }
     };
 }
@@ -111,8 +111,8 @@ export async function serve(options: ServeOptions): Promise<KuafuServer> {
   let closing: Promise<void> | undefined;
   const contracts = implementations.map(({ contract }) => contract);
   const reflection = reflectionOf(contracts, () => (closing ? 'draining' : 'serving'));
-  const violations = new Repeats('kuafu.connection.violated', log);
-  const refusals = new Repeats('kuafu.connection.refused', log);
+  const violations = new RateLimitedLog('kuafu.connection.violated', log);
+  const refusals = new RateLimitedLog('kuafu.connection.refused', log);
   const shared: ServerShared = {
     services: new Map([...implementations, reflection].map((implementation) => [implementation.contract.name, methodsOf(implementation)])),
     callsPerConnectionMax: limits.callsPerConnectionMax ?? 2_048,

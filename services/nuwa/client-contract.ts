@@ -33,7 +33,7 @@ export type Operation =
   | { kind: 'check'; path: string; version?: number; createRevision?: number; absent?: boolean };
 
 /** What `follow` yields: first a snapshot of all nodes, then each change; and a new snapshot if changes were missed. */
-export type Followed = { kind: 'snapshot'; nodes: NuwaNode[]; revision: number } | { kind: 'event'; event: NuwaEvent };
+export type FollowUpdate = { kind: 'snapshot'; nodes: NuwaNode[]; revision: number } | { kind: 'event'; event: NuwaEvent };
 
 export interface ReadOptions {
   /** Read the connected server's local state, without consulting the quorum. Cheaper, but may be stale. @default false */
@@ -75,7 +75,7 @@ export interface NuwaClient {
    * Yields the node with its children (with `recursive`, everything below it), then all changes. If the node does not exist, the snapshot is
    * empty.
    */
-  follow(path: string, options?: { recursive?: boolean; signal?: AbortSignal }): AsyncIterable<Followed>;
+  follow(path: string, options?: { recursive?: boolean; signal?: AbortSignal }): AsyncIterable<FollowUpdate>;
   /** Registers `nuwa://<cluster>/<service>/<instance>` until this client is closed. Registers again if the session expires. Errors: BadArguments. */
   register(service: string, instance: string, info: ServiceInfo): Promise<Registration>;
   /** Keeps an ephemeral node at any path, and recreates it if the session expires. Creates missing parents. */

@@ -9,29 +9,29 @@ import {
   assertOptions,
   assertPath,
   assertValue,
-  CREATE,
-  DELETE,
-  FOLLOW,
-  LOCK,
-  PAGE,
-  READ,
-  SET,
-  WAIT,
-  WATCH,
+  CREATE_OPTIONS,
+  DELETE_OPTIONS,
+  FOLLOW_OPTIONS,
+  LOCK_OPTIONS,
+  PAGE_OPTIONS,
+  READ_OPTIONS,
+  SET_OPTIONS,
+  WAIT_OPTIONS,
+  WATCH_OPTIONS,
 } from './client/arguments.ts';
 import { followNodes } from './client/follow.ts';
-import { listAll } from './client/list.ts';
+import { listAllChildren } from './client/list.ts';
 import { RegistrationKeeper, type RegistrationPort } from './client/registration.ts';
 import { nuwaResolver } from './client/resolver.ts';
 import { connectServers, type NuwaRpc } from './client/rpc.ts';
 import { encodeServiceInfo } from './client/service-info.ts';
-import { SessionKeeper } from './client/session-keeper.ts';
+import { ClientSession } from './client/session-keeper.ts';
 import { type OpenSession, Sessions } from './client/sessions.ts';
 import { Watches } from './client/watches.ts';
 import {
   type Barrier,
   type CreateOptions,
-  type Followed,
+  type FollowUpdate,
   type HeldLock,
   type Leadership,
   type LockOptions,
@@ -48,7 +48,7 @@ import {
   type ServiceInfo,
 } from './contract.ts';
 import type { RequestId } from './core/tree/command.ts';
-import { childProblem } from './core/tree/path.ts';
+import { childNameProblem } from './core/tree/path.ts';
 import { DoubleBarrier } from './recipes/barrier.ts';
 import type { RecipeContext } from './recipes/context.ts';
 import { elect, observe } from './recipes/election.ts';
@@ -57,7 +57,7 @@ import { nextNumber } from './recipes/sequence.ts';
 
 export { ensureNode } from './client/ensure-node.ts';
 export { followService, type ServiceInstance } from './client/follow-service.ts';
-export { admitGuest } from './client/guests.ts';
+export { createGuestSubtree } from './client/guests.ts';
 export { keepFollowing } from './client/keep-following.ts';
 export { nuwaResolver } from './client/resolver.ts';
 export { ensureSharedKey, readSharedKey } from './client/shared-key.ts';
@@ -101,8 +101,8 @@ export async function connectNuwa(options: ConnectOptions): Promise<NuwaClient> 
   } = options;
   let client: Client | undefined;
   const { rpc, kuafu } = connectServers({ addresses, cluster, identity, log, onSuspect: () => client?.serverSuspected() });
-  const openSession = async (signal?: AbortSignal): Promise<SessionKeeper> => {
-    const session = new SessionKeeper({ rpc, ttlMs, creator, log });
+  const openSession = async (signal?: AbortSignal): Promise<ClientSession> => {
+    const session = new ClientSession({ rpc, ttlMs, creator, log });
     await session.open(timeoutMs, signal);
     return session;
   };
@@ -156,7 +156,7 @@ class Client implements NuwaClient {
     rpc: NuwaRpc;
     kuafu: KuafuClient;
     log: Logger;
-    session: SessionKeeper;
+    session: ClientSession;
     openSession: OpenSession;
     renewsSession: boolean;
   }) {
@@ -174,14 +174,14 @@ class Client implements NuwaClient {
     this.#watches.move();
   }
 
-  get session(): SessionKeeper {
+  get session(): ClientSession {
     return this.#renewsSession ? this.#sessions.latest : this.#sessions.main;
   }
 
   async create(path: string, value: Uint8Array, options: CreateOptions = {}): Promise<{ path: string; revision: number }> {
     assertPath(path);
     assertValue(value);
-    assertOptions(options, CREATE);
+    assertOptions(options, CREATE_OPTIONS);
     const { ephemeral, sequential, parents, container, ttlMs, acl } = options;
     const session = await this.#sessionFor(ephemeral);
     return this.#seen(
@@ -191,21 +191,21 @@ class Client implements NuwaClient {
 
   async get(path: string, options: ReadOptions = {}): Promise<NuwaNode> {
     assertPath(path);
-    assertOptions(options, READ);
+    assertOptions(options, READ_OPTIONS);
     return (await this.#seen(this.#rpc.get({ path, stale: options.stale }))).node;
   }
 
   async set(path: string, value: Uint8Array, options: { version?: number } = {}): Promise<{ version: number; revision: number }> {
     assertPath(path);
     assertValue(value);
-    assertOptions(options, SET);
+    assertOptions(options, SET_OPTIONS);
     const session = await this.#sessions.live();
     return this.#seen(session.write((id) => this.#rpc.set({ ...id, path, value, version: options.version })));
   }
 
   async delete(path: string, options: { version?: number; recursive?: boolean } = {}): Promise<{ revision: number }> {
     assertPath(path);
-    assertOptions(options, DELETE);
+    assertOptions(options, DELETE_OPTIONS);
     const session = await this.#sessions.live();
     const { version, recursive } = options;
     return this.#seen(session.write((id) => this.#rpc.delete({ ...id, path, version, recursive })));
@@ -219,8 +219,8 @@ class Client implements NuwaClient {
 
   async list(path: string, options: ReadOptions = {}): Promise<{ children: NuwaNode[]; revision: number }> {
     assertPath(path);
-    assertOptions(options, READ);
-    const { children, revision } = await this.#seen(listAll(this.#rpc, path, undefined, options.stale));
+    assertOptions(options, READ_OPTIONS);
+    const { children, revision } = await this.#seen(listAllChildren(this.#rpc, path, undefined, options.stale));
     return { children, revision };
   }
 
@@ -229,30 +229,30 @@ class Client implements NuwaClient {
     options: ReadOptions & { after?: string; limit?: number } = {},
   ): Promise<{ children: NuwaNode[]; next?: string; revision: number }> {
     assertPath(path);
-    assertOptions(options, PAGE);
+    assertOptions(options, PAGE_OPTIONS);
     const { after, limit, stale } = options;
     return await this.#seen(this.#rpc.list({ path, after, limit, stale }));
   }
 
   watch(path: string, options: WatchArguments = {}): AsyncIterable<NuwaEvent> {
     assertPath(path);
-    assertOptions(options, WATCH);
+    assertOptions(options, WATCH_OPTIONS);
     const { recursive, afterRevision, signal } = options;
     return this.#watches.watch(path, { recursive, afterRevision, signal });
   }
 
   async watchOnce(path: string, options: WatchArguments = {}): Promise<NuwaEvent> {
     assertPath(path);
-    assertOptions(options, WATCH);
+    assertOptions(options, WATCH_OPTIONS);
     options.signal?.throwIfAborted();
     for await (const event of this.watch(path, options)) return event;
     options.signal?.throwIfAborted();
     throw new KuafuError('Unavailable', 'the client is closed');
   }
 
-  follow(path: string, options: { recursive?: boolean; signal?: AbortSignal } = {}): AsyncIterable<Followed> {
+  follow(path: string, options: { recursive?: boolean; signal?: AbortSignal } = {}): AsyncIterable<FollowUpdate> {
     assertPath(path);
-    assertOptions(options, FOLLOW);
+    assertOptions(options, FOLLOW_OPTIONS);
     const { recursive = false, signal } = options;
     return followNodes({ watches: this.#watches, path, recursive, signal, log: this.#log });
   }
@@ -276,20 +276,20 @@ class Client implements NuwaClient {
 
   async lock(path: string, options?: LockOptions): Promise<HeldLock> {
     assertPath(path);
-    assertOptions(options, LOCK);
+    assertOptions(options, LOCK_OPTIONS);
     return await lock(this.#recipes(await this.#sessionFor(true)), path, options);
   }
 
   async elect(path: string, value: Uint8Array, options?: { signal?: AbortSignal }): Promise<Leadership> {
     assertPath(path);
     assertValue(value);
-    assertOptions(options, WAIT);
+    assertOptions(options, WAIT_OPTIONS);
     return await elect(this.#recipes(await this.#sessionFor(true)), path, value, options);
   }
 
   observe(path: string, options: { signal?: AbortSignal } = {}): AsyncIterable<{ value: Uint8Array; token: number } | undefined> {
     assertPath(path);
-    assertOptions(options, WAIT);
+    assertOptions(options, WAIT_OPTIONS);
     return observe(this.#recipes(), path, options.signal);
   }
 
@@ -319,9 +319,9 @@ class Client implements NuwaClient {
   }
 
   /** Ephemeral nodes must belong to the session that callers can observe. Other changes can use any live session. */
-  async #sessionFor(owned: boolean | undefined): Promise<SessionKeeper> {
+  async #sessionFor(isEphemeral: boolean | undefined): Promise<ClientSession> {
     const { main } = this.#sessions;
-    if (!owned || this.#renewsSession) return this.#sessions.live();
+    if (!isEphemeral || this.#renewsSession) return this.#sessions.live();
     if (main.state === 'expired') throw new NuwaError('NoSession', `session ${main.id} expired`);
     return main;
   }
@@ -348,7 +348,7 @@ class Client implements NuwaClient {
 /** Checks a part of a `nuwa://` address. Errors: BadArguments. */
 function validName(what: string, name: string): string {
   assertName(what === 'service' ? 'a service' : 'an instance', name);
-  const problem = name.includes('/') ? 'it must be a single name without /' : childProblem(`/${name}`, name);
+  const problem = name.includes('/') ? 'it must be a single name without /' : childNameProblem(`/${name}`, name);
   if (problem !== undefined)
     throw new NuwaError(
       'BadArguments',

@@ -139,7 +139,7 @@ const revision = z.number().int().nonnegative();
 /** Identifies a change, so that a retry is applied only once. `settled`: the client has the replies to all requests below this number. */
 const requestId = { session: sessionId, request: z.number().int().positive(), settled: z.number().int().nonnegative() };
 /** Compare-and-set condition: change the node only if it has this version, or was created by this revision. Errors: BadVersion. */
-const guard = { version: z.number().int().optional(), createRevision: z.number().int().optional() };
+const compareAndSet = { version: z.number().int().optional(), createRevision: z.number().int().optional() };
 
 const createOptions = {
   ephemeral: z.boolean().optional(),
@@ -158,9 +158,9 @@ const stale = z.boolean().optional();
 
 export const operationSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('create'), path: z.string(), value: bytes, ...createOptions }),
-  z.object({ kind: z.literal('set'), ...guard, path: z.string(), value: bytes }),
-  z.object({ kind: z.literal('delete'), ...guard, path: z.string(), recursive: z.boolean().optional() }),
-  z.object({ kind: z.literal('check'), ...guard, path: z.string(), absent: z.boolean().optional() }),
+  z.object({ kind: z.literal('set'), ...compareAndSet, path: z.string(), value: bytes }),
+  z.object({ kind: z.literal('delete'), ...compareAndSet, path: z.string(), recursive: z.boolean().optional() }),
+  z.object({ kind: z.literal('check'), ...compareAndSet, path: z.string(), absent: z.boolean().optional() }),
 ]);
 
 const memberSchema = z.object({ id: z.string(), address: z.string(), role: z.enum(['voter', 'learner']) });
@@ -240,12 +240,12 @@ export const nuwaService = defineService('nuwa', {
       access: { operation: 'write', on: newNodeResource },
     }),
     set: idempotentMethod({
-      request: z.object({ ...requestId, ...guard, path: z.string(), value: bytes }),
+      request: z.object({ ...requestId, ...compareAndSet, path: z.string(), value: bytes }),
       response: z.object({ version: z.number().int(), revision }),
       access: WRITE_PATH,
     }),
     delete: idempotentMethod({
-      request: z.object({ ...requestId, ...guard, path: z.string(), recursive: z.boolean().optional() }),
+      request: z.object({ ...requestId, ...compareAndSet, path: z.string(), recursive: z.boolean().optional() }),
       response: z.object({ revision }),
       access: WRITE_PATH,
     }),

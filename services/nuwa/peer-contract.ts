@@ -6,7 +6,7 @@ import { NuwaError } from './contract.ts';
 const bytes: z.ZodType<Uint8Array> = z.instanceof(Uint8Array);
 
 /** Sender and receiver. A server that has taken over the port of another one refuses messages for the old one. */
-const between = { cluster: z.string(), from: z.string(), to: z.string() };
+const endpoints = { cluster: z.string(), from: z.string(), to: z.string() };
 
 const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
 
@@ -14,7 +14,7 @@ const PEER = { operation: 'peer', on: wholeOf('nuwa') } as const;
 export const PIECE_BYTES_MAX = 1024 * 1024;
 /** `more`: the next piece belongs to the same delivery. */
 const pieceSchema = z.object({ bytes, more: z.boolean(), voter: z.boolean() });
-export type Piece = z.infer<typeof pieceSchema>;
+export type DeliveryPiece = z.infer<typeof pieceSchema>;
 
 /** Calls between the servers of Nuwa's Raft group. `messages` are encoded PeerMessages (core/member/types.ts, peer/codec.ts). */
 export const nuwaPeerService = defineService('nuwaPeer', {
@@ -25,12 +25,12 @@ export const nuwaPeerService = defineService('nuwaPeer', {
      * reached. `voter`: the sender's log has `to` as a voter.
      */
     deliver: method({
-      request: z.object({ ...between, address: z.string(), voter: z.boolean().optional(), messages: bytes }),
+      request: z.object({ ...endpoints, address: z.string(), voter: z.boolean().optional(), messages: bytes }),
       access: PEER,
     }),
     /** Streaming form of `deliver`, without replies. The receiver sends one message when it begins to read. Older servers lack this method. */
     pipe: streamMethod({
-      request: z.object({ ...between, address: z.string() }),
+      request: z.object({ ...endpoints, address: z.string() }),
       up: pieceSchema,
       down: z.object({}),
       response: z.object({}),
@@ -38,7 +38,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
     }),
     /** At a new group's start: asks whether `from`, with this birth (the random id of its files), may vote under its name (core/founding.ts). */
     claim: method({
-      request: z.object({ ...between, birth: z.string().min(1).max(64), members: z.array(z.string()).max(64) }),
+      request: z.object({ ...endpoints, birth: z.string().min(1).max(64), members: z.array(z.string()).max(64) }),
       response: z.discriminatedUnion('kind', [
         z.object({ kind: z.literal('known'), birth: z.string() }),
         z.object({ kind: z.literal('taken') }),
@@ -50,8 +50,8 @@ export const nuwaPeerService = defineService('nuwaPeer', {
      * The leader sends this to a learner before promoting it. The learner records on disk that it may vote, so that it still knows after a
      * restart.
      */
-    consent: idempotentMethod({ request: z.object(between), access: PEER }),
+    consent: idempotentMethod({ request: z.object(endpoints), access: PEER }),
     /** Liveness watch: answers only when this server stops, so the caller notices a stop or a crash at once. */
-    attend: method({ request: z.object(between), access: PEER }),
+    attend: method({ request: z.object(endpoints), access: PEER }),
   },
 });

@@ -9,15 +9,15 @@ import { MEMBER_TIMING, Member } from './core/member/member.ts';
 import { LEASE_MS } from './core/member/settings.ts';
 import type { GroupConfig } from './core/raft/types.ts';
 import type { RingBounds } from './core/tree/event-ring.ts';
-import { Founder } from './group/founding.ts';
+import { GroupBootstrapper } from './group/founding.ts';
 import { Group } from './group/group.ts';
-import { handOver } from './group/hand-over.ts';
-import { refusalOf } from './group/participation.ts';
-import { beginGroup, campaignWhileLeaderless, untilReady } from './group/start.ts';
+import { handOverLeadership } from './group/hand-over.ts';
+import { untilRefused } from './group/participation.ts';
+import { bootstrapGroup, campaignWhileLeaderless, untilSingleServerReady } from './group/start.ts';
 import { openStorage } from './log/storage.ts';
 import { AnswerThrottle } from './ops/answer-throttle.ts';
 import type { NuwaContext } from './ops/context.ts';
-import { handlersOf } from './ops/handlers.ts';
+import { createNuwaHandlers } from './ops/handlers.ts';
 import { type PeerReceiver, peerHandlers } from './peer/handlers.ts';
 import { nuwaPeerService } from './peer-contract.ts';
 import { reportNuwa } from './report-metrics.ts';
@@ -30,7 +30,7 @@ export const start: StartRole = (config) => startNuwa(config);
 const CLOSE_GRACE_MS = 2_000;
 /** Every watcher has a pending long poll, and there are many. The limits are high so that they never cause calls from peers to be refused. */
 const LIMITS = { callsPerConnectionMax: 16_384, callsMax: 131_072 };
-const ALONE_ID = 'nuwa-1';
+const SINGLE_SERVER_ID = 'nuwa-1';
 
 export interface NuwaOptions {
   log?: Logger;
@@ -51,7 +51,7 @@ export async function startNuwa(
   options: NuwaOptions = {},
 ): Promise<RunningRole & { address: string; group: Group }> {
   const { cluster, dataDir, listen, nuwaServer, guard = 'none', identity } = config;
-  const id = nuwaServer?.id ?? ALONE_ID;
+  const id = nuwaServer?.id ?? SINGLE_SERVER_ID;
   const log = options.log ?? createLogger({ role: 'nuwa', cluster, server: id });
   const clock = systemClock;
   const { open = openStorage } = options;
@@ -78,7 +78,7 @@ export async function startNuwa(
   const stopping = new AbortController();
   const { snapshot } = storage.stored;
   const initialConfig = snapshot.index === 0 ? snapshot.config : { members: [] };
-  const founder = new Founder({ cluster, id, initialConfig, birth: storage.birth, clock, identity, log });
+  const founder = new GroupBootstrapper({ cluster, id, initialConfig, birth: storage.birth, clock, identity, log });
   let zookeeperListener: RetryingListener | undefined;
   const nuwa: NuwaContext = { group, watchers, clock, founder, answers: new AnswerThrottle(), zookeeper: () => zookeeperListener };
   const receiver: PeerReceiver = {
@@ -89,7 +89,7 @@ export async function startNuwa(
     claim: founder.answer.bind(founder),
     consent: () => storage.birth.becomeVoter(),
   };
-  const implementations = [implement(nuwaService, handlersOf(nuwa)), implement(nuwaPeerService, peerHandlers(receiver))];
+  const implementations = [implement(nuwaService, createNuwaHandlers(nuwa)), implement(nuwaPeerService, peerHandlers(receiver))];
   const server = await serve({ address: listen, implementations, guard, cluster, limits: LIMITS, log }).catch(async (error: unknown) => {
     await storage.close();
     throw error;
@@ -109,20 +109,20 @@ export async function startNuwa(
     campaignWhileLeaderless(group);
   };
   if (storage.birth.mayVote || initialConfig.members.length === 0) joinGroup();
-  else await beginGroup(founder, group, joinGroup, stopping.signal).catch(abortStart);
-  await untilReady(group);
+  else await bootstrapGroup(founder, group, joinGroup, stopping.signal).catch(abortStart);
+  await untilSingleServerReady(group);
   if (nuwaServer?.zookeeper !== undefined)
     zookeeperListener = await listenWithRetry({ group, listen: nuwaServer.zookeeper, clock, log }).catch(abortStart);
-  const moving = correctAddress({ group, address: server.address, clock, identity, log, signal: stopping.signal });
+  const addressCorrection = correctAddress({ group, address: server.address, clock, identity, log, signal: stopping.signal });
   log.info({ address: server.address, index: group.state.index, members: group.config.members.length }, 'nuwa.started');
 
   const stop = async (): Promise<void> => {
-    await handOver(group, clock, log);
+    await handOverLeadership(group, clock, log);
     stopping.abort();
     reporter.stop();
     watchers.close();
     await zookeeperListener?.close();
-    await moving;
+    await addressCorrection;
     // In a larger group, clients repeat pending requests on other servers. A single server finishes them first, because nobody else can.
     if (!group.alone) await group.stop();
     await server.close({ graceMs: CLOSE_GRACE_MS });
@@ -131,7 +131,7 @@ export async function startNuwa(
     log.info({ revision: group.state.revision }, 'nuwa.stopped');
   };
   let stopped: Promise<void> | undefined;
-  return { address: server.address, group, over: refusalOf(group.leaving), stop: () => (stopped ??= stop()) };
+  return { address: server.address, group, over: untilRefused(group.leaving), stop: () => (stopped ??= stop()) };
 }
 
 /** The initial group of a server without files. */

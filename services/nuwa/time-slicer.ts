@@ -10,7 +10,7 @@
  * Invariants: 1. a worker is in the queue at most once, and a turn is scheduled as long as the queue is not empty; 2. no worker runs beyond the share
  * of a turn, except for the single step that each always gets.
  */
-export interface Worker {
+export interface SlicedWorker {
   /** Works until `untilMs`, but at least one step. @returns whether there is more to do */
   work(untilMs: number): boolean;
 }
@@ -36,10 +36,10 @@ export class TimeSlicer {
   readonly #nextTurn: (run: () => void) => void;
   readonly #shareMs: number;
   readonly #sliceMs: number;
-  readonly #queue = new Set<Worker>();
+  readonly #queue = new Set<SlicedWorker>();
   #usedMs = 0;
   #turnDue = false;
-  #working: Worker | undefined;
+  #working: SlicedWorker | undefined;
 
   constructor(options: TimeSlicerOptions = {}) {
     this.#nowMs = options.nowMs ?? (() => performance.now());
@@ -52,12 +52,12 @@ export class TimeSlicer {
     return this.#queue.size;
   }
 
-  has(worker: Worker): boolean {
+  has(worker: SlicedWorker): boolean {
     return this.#queue.has(worker);
   }
 
   /** Runs the worker now, or queues it. */
-  schedule(worker: Worker): void {
+  schedule(worker: SlicedWorker): void {
     if (this.#queue.has(worker)) return;
     this.#planTurn();
     // Work can create more work, for itself or for others. Queue it instead of nesting it.
@@ -65,11 +65,11 @@ export class TimeSlicer {
     else this.#runSlice(worker);
   }
 
-  forget(worker: Worker): void {
+  forget(worker: SlicedWorker): void {
     this.#queue.delete(worker);
   }
 
-  #runSlice(worker: Worker): void {
+  #runSlice(worker: SlicedWorker): void {
     const startMs = this.#nowMs();
     this.#working = worker;
     let more = false;

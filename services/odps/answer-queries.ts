@@ -1,4 +1,4 @@
-import { may } from '../access-keys/client.ts';
+import { isAllowed } from '../access-keys/client.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import { type odpsService, SqlError } from './contract.ts';
 import type { MeasureQuery } from './measure-queries.ts';
@@ -39,5 +39,5 @@ export const queryHandlers = (
 const userOf = (caller: CallContext['caller']): SqlUser => ({
   name: caller.name,
   capabilities: [],
-  may: (operation, resource) => may(caller, operation, resource),
+  may: (operation, resource) => isAllowed(caller, operation, resource),
 });

@@ -8,14 +8,14 @@ import type { BucketUsage } from './contract.ts';
 import { OSS_METRICS } from './metrics.ts';
 
 /** Cache time, so that all bucket metrics of one scrape share a single query. */
-const FRESH_MS = 1_000;
+const CACHE_MS = 1_000;
 
 /** Exports the metrics of buckets, read from the database at each scrape; missing while Postgres is down. @returns a function that stops it */
 export function reportBuckets({ db, log, registry = processRegistry }: { db: Database; log: Logger; registry?: Registry }): () => void {
   const metrics = createMetrics(OSS_METRICS, registry);
   let read: { atMs: number; buckets: Promise<BucketUsage[]> } | undefined;
   const buckets = (): Promise<BucketUsage[]> => {
-    if (!read || performance.now() - read.atMs > FRESH_MS)
+    if (!read || performance.now() - read.atMs > CACHE_MS)
       read = {
         atMs: performance.now(),
         buckets: bucketsWithUsage(db).catch((error) => {

@@ -1,4 +1,4 @@
-import { may } from '../access-keys/client.ts';
+import { isAllowed } from '../access-keys/client.ts';
 import type { CallContext, ServiceHandlers } from '../kuafu/contract.ts';
 import type { otsService } from './contract.ts';
 import type { Frontend } from './frontend.ts';
@@ -11,7 +11,7 @@ export function otsHandlers(frontend: Frontend): ServiceHandlers<typeof otsServi
   const callOf = (action: string, { caller }: CallContext): Call => ({
     ...frontend,
     action,
-    caller: { name: caller.name, may: (operation, resource) => may(caller, operation, resource) },
+    caller: { name: caller.name, may: (operation, resource) => isAllowed(caller, operation, resource) },
   });
   return {
     call: async ({ action, request }, context) => ({ answer: await answerCall(callOf(action, context), request) }),

@@ -6,18 +6,18 @@ import type { SourceFile } from './core/copies/import.ts';
 import type { ObjectLocation } from './core/copies/requests.ts';
 import type { Frontend } from './frontend.ts';
 
-export type Objects = ServiceClient<typeof ossFilesService>;
+export type OssClient = ServiceClient<typeof ossFilesService>;
 
 const BLOCK_BYTES = 2 ** 20;
-const clients = new WeakMap<KuafuClient, Objects>();
+const clients = new WeakMap<KuafuClient, OssClient>();
 
-export function objectsOf({ kuafu, cluster }: Pick<Frontend, 'kuafu' | 'cluster'>): Objects {
+export function ossClientOf({ kuafu, cluster }: Pick<Frontend, 'kuafu' | 'cluster'>): OssClient {
   if (!clients.has(kuafu)) clients.set(kuafu, kuafu.service(ossFilesService, `nuwa://${cluster}/${OSS_SERVICE}/`));
   return clients.get(kuafu)!;
 }
 
 /** Lists objects in key order. Errors: NoSuchBucket. */
-export async function* listObjects(objects: Objects, { bucket, prefix }: ObjectLocation, after?: string): AsyncGenerator<SourceFile> {
+export async function* listObjects(objects: OssClient, { bucket, prefix }: ObjectLocation, after?: string): AsyncGenerator<SourceFile> {
   let from = after;
   do {
     const page = await objects.list({ bucket, prefix, after: from });
@@ -27,7 +27,7 @@ export async function* listObjects(objects: Objects, { bucket, prefix }: ObjectL
 }
 
 /** Errors: NoSuchObject, if the object was replaced or removed. */
-export async function* readObject(objects: Objects, bucket: string, { key, version, size }: SourceFile): AsyncGenerator<Buffer> {
+export async function* readObject(objects: OssClient, bucket: string, { key, version, size }: SourceFile): AsyncGenerator<Buffer> {
   for (let offset = 0; offset < size; offset += BLOCK_BYTES)
     yield (await objects.read({ bucket, key, version, offset, length: BLOCK_BYTES }, { timeoutMs: 60_000 })).attachment;
 }

@@ -6,7 +6,7 @@ import { expiryIndex } from './core/table.ts';
 import { attribute } from './core/value.ts';
 import { listTables, sumUsage } from './store/catalogue.ts';
 import { findExpired } from './store/expire.ts';
-import { openTasks } from './store/tasks.ts';
+import { listOpenTasks } from './store/tasks.ts';
 import { tasks } from './tables.ts';
 
 /** The OTS gauges (metrics.ts) that are read from Postgres: items, bytes, indexes that are backfilling, overdue expiry, unfinished tasks. */
@@ -26,7 +26,7 @@ export async function readTableGauges(db: Queryable, nowMs: number): Promise<Tab
     if (oldest)
       expiredAt.push({ labels: { table: table.name }, value: Number(attribute(oldest.item, expiryIndex(table)!.sort[0]!.name)!.N) });
   }
-  const open = await openTasks(db);
+  const open = await listOpenTasks(db);
   return {
     contents: used('items'),
     bytes: used('bytes'),

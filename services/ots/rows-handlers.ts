@@ -7,7 +7,7 @@ import { keyAttributes, type Table } from './core/table.ts';
 import type { Frontend } from './frontend.ts';
 import { OtsRowsError, type OtsTableSummary, type otsRowsService } from './rows-contract.ts';
 import { findTables, listTables, sumUsage } from './store/catalogue.ts';
-import { integers } from './store/columns.ts';
+import { intArray } from './store/columns.ts';
 import { FULL_RANGE } from './store/keys.ts';
 import { readAll } from './store/read.ts';
 
@@ -25,10 +25,10 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
   return {
     async list() {
       const { db } = frontend.store;
-      const tables = (await listTables(db).catch(explain)).filter(({ isCreating }) => !isCreating);
+      const tables = (await listTables(db).catch(translateUnavailable)).filter(({ isCreating }) => !isCreating);
       // Throws if the tables have moved to another database.
-      if (tables.length === 0) await frontend.store.findTable('').catch(explain);
-      return { tables: await summarize(db, tables).catch(explain) };
+      if (tables.length === 0) await frontend.store.findTable('').catch(translateUnavailable);
+      return { tables: await summarize(db, tables).catch(translateUnavailable) };
     },
     async read({ names }, { send, signal }) {
       await readers.take(1, signal);
@@ -38,9 +38,9 @@ export function rowsHandlers(frontend: Pick<Frontend, 'store'>, stallMs = STALL_
             await tx.execute(sql`set transaction isolation level repeatable read, read only`);
             // The default timeout is meant for writers, which hold locks.
             await tx.execute(sql`select set_config('idle_in_transaction_session_timeout', ${String(2 * STALL_MS)}, true)`);
-            await sendTables(tx, names, (body, bytes) => within(stallMs, send(body, bytes)));
+            await sendTables(tx, names, (body, bytes) => failIfStalled(stallMs, send(body, bytes)));
           })
-          .catch(explain);
+          .catch(translateUnavailable);
         return {};
       } finally {
         readers.release(1);
@@ -63,17 +63,17 @@ async function sendTables(tx: Queryable, names: readonly string[], send: Send): 
 }
 
 async function summarize(db: Queryable, tables: readonly Table[]): Promise<OtsTableSummary[]> {
-  const usage = await sumUsage(db, sql`table_id`, sql`table_id = any(${integers(tables.map(({ id }) => id))}) and index_id = 0`);
+  const usage = await sumUsage(db, sql`table_id`, sql`table_id = any(${intArray(tables.map(({ id }) => id))}) and index_id = 0`);
   return tables.map((table) => ({ name: table.name, keys: keyAttributes(table), items: 0, bytes: 0, ...usage.get(table.id) }));
 }
 
-function within(ms: number, sending: Promise<void>): Promise<void> {
+function failIfStalled(ms: number, sending: Promise<void>): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new OtsRowsError('Interrupted', `the reader has taken nothing for ${ms / 1000} s`)), ms);
     sending.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }
 
-function explain(error: unknown): never {
+function translateUnavailable(error: unknown): never {
   throw isDatabaseUnavailable(error) ? new OtsRowsError('Interrupted', 'their database does not answer', { cause: error }) : error;
 }

@@ -6,7 +6,7 @@ import { onDemand } from '../base/on-demand.ts';
 import { implement } from '../kuafu/server.ts';
 import { runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
-import { startWantedWork } from './background/start-work.ts';
+import { startPendingWork } from './background/start-work.ts';
 import { OTS_SERVICE, otsService } from './contract.ts';
 import type { Frontend } from './frontend.ts';
 import { otsHandlers } from './handlers.ts';
@@ -43,8 +43,8 @@ export function startOts(
     const wakeWork = (): void => {
       for (const loop of loops) loop.wake();
     };
-    const parts: LocationServices = { cluster, nuwa, host, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
-    const location = await followLocation(parts, { countRefusal: (limit) => metrics.countRefusal(limit), onConnected: wakeWork });
+    const locationServices: LocationServices = { cluster, nuwa, host, own: { db: database.db, url: config.databaseUrl! }, log, pangu };
+    const location = await followLocation(locationServices, { countRefusal: (limit) => metrics.countRefusal(limit), onConnected: wakeWork });
     closing(location.stop);
     const metrics = reportMetrics(
       {
@@ -81,10 +81,10 @@ export function startOts(
       // The cluster's own database may still have items of tables that were deleted before OTS switched to another database.
       for (const db of new Set([database.db, frontend.store.db])) await sweep(db, Date.now(), signal);
     };
-    const rounds = { intervalMs: ROUND_MS, isPassing: isTransientFailure, clock: systemClock, log };
+    const loopOptions = { intervalMs: ROUND_MS, isPassing: isTransientFailure, clock: systemClock, log };
     loops.push(
-      startLoop({ ...rounds, name: 'ots.start_work', firstMs: 0, round: () => startWantedWork(frontend, config.workflows!) }),
-      startLoop({ ...rounds, name: 'ots.sweep', round: sweepAll }),
+      startLoop({ ...loopOptions, name: 'ots.start_work', firstMs: 0, round: () => startPendingWork(frontend, config.workflows!) }),
+      startLoop({ ...loopOptions, name: 'ots.sweep', round: sweepAll }),
     );
     closing(() => Promise.all(loops.map((loop) => loop.stop())));
     const served = await serveTables({ ...endpoint, onPortTaken, frontend, findKey, measure: metrics.measure });
@@ -95,7 +95,7 @@ export function startOts(
         implement(otsService, otsHandlers(frontend)),
         implement(otsWorkService, workHandlers(frontend)),
         implement(otsRowsService, rowsHandlers(frontend)),
-        implement(otsLocationService, locationHandlers(parts, location)),
+        implement(otsLocationService, locationHandlers(locationServices, location)),
       ],
       begin: () => ({ ots: served.url }),
     };

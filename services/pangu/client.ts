@@ -6,14 +6,14 @@ import { systemRandom } from '../base/random.ts';
 import type { KuafuClient } from '../kuafu/contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
 import { chunkServersAt } from './chunk-servers-at.ts';
-import { checkChunkBytes, checkOpening, checkReplicas } from './client/check-options.ts';
+import { checkChunkBytes, checkOpenMode, checkReplicas } from './client/check-options.ts';
 import { clone } from './client/clone.ts';
 import { compactFileList, PUBLISH_MS_PER_FILE } from './client/compact-file-list.ts';
 import type { ClientContext } from './client/context.ts';
 import { FileWriter } from './client/file-writer.ts';
 import { glob } from './client/glob.ts';
-import { Hedges } from './client/hedge.ts';
-import { WriterPresence } from './client/lease.ts';
+import { HedgedReads } from './client/hedge.ts';
+import { WriterLease } from './client/lease.ts';
 import { LocalChunks } from './client/local-chunks.ts';
 import { LogWriter } from './client/log-writer.ts';
 import { connectMasters, MASTER_TIMEOUT_MS } from './client/masters.ts';
@@ -52,7 +52,7 @@ export { fsck } from './client/fsck.ts';
 export { type GlobEntry, glob } from './client/glob.ts';
 export { type SavedOutcome, saveChunks } from './client/save-chunks.ts';
 export { CHUNKS_TO_SAVE, type ChunkToSave } from './core/chunks-to-save.ts';
-export { matcherOf } from './core/glob-match.ts';
+export { globMatcher } from './core/glob-match.ts';
 export { patternBelow } from './core/glob-pattern.ts';
 export { pathResource } from './core/resources.ts';
 
@@ -85,9 +85,9 @@ export function createPangu({ cluster, kuafu, nuwa, node, clock = systemClock, l
     log,
     failures: new NodeFailures(),
     slow: new NodeFailures(),
-    hedges: new Hedges(clock),
+    hedges: new HedgedReads(clock),
     local: new LocalChunks({ node, clock, log, chunkServerAt }),
-    presence: new WriterPresence(nuwa, clock, log),
+    presence: new WriterLease(nuwa, clock, log),
   };
   return new Client(cluster, context);
 }
@@ -104,7 +104,7 @@ class Client implements PanguClient {
   }
 
   async open(path: string, mode: 'r' | 'w' | 'wx' | 'a' | 'r+', options?: WriteOptions & ReadOptions): Promise<PanguFile> {
-    checkOpening(mode, options?.kind);
+    checkOpenMode(mode, options?.kind);
     if (mode === 'r') return this.#openReader(path, options);
     if (mode === 'r+') return RandomFile.open(this.#context, this.#path(path), options);
     if (mode !== 'a' && options?.kind === 'random') return RandomFile.create(this.#context, this.#path(path), mode, options);

@@ -11,7 +11,7 @@ type OperationsMetric = Metrics<typeof PANGU_CHUNK_METRICS>['operations'];
  * Counts the results of operations: `OK`, or the code of the error. It uses its own map, because a small append takes some tens of microseconds,
  * and building labels for each would be noticeable.
  */
-export class Outcomes {
+export class RpcOutcomeCounter {
   readonly #counts = new Map<string, { ok: number; failed: Map<string, number> }>();
   readonly stop: () => void;
 

@@ -5,7 +5,7 @@ import { hasCode } from '../base/errors.ts';
 import type { PanguClient } from '../pangu/contract.ts';
 import { BACKUPS_DIRECTORY, type Backups, RdsError } from './contract.ts';
 
-export function storeOf({ id, backups }: Backups, pangu: PanguClient): BackupStore {
+export function backupStoreOf({ id, backups }: Backups, pangu: PanguClient): BackupStore {
   return backups === undefined ? new PanguStore(pangu, `${BACKUPS_DIRECTORY}/${id}`) : openStore(addressBelow(backups, id));
 }
 

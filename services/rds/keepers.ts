@@ -19,8 +19,8 @@ export class Keepers {
 
   /** Clients for the database's registered keepers, by node. */
   async of({ id }: Pick<Database, 'id'>): Promise<Map<string, KeeperClient>> {
-    const own = (await listKeepers(this.#nuwa, KEEPER_SERVICE))(id);
-    return new Map(own.map(({ node, address }) => [node, this.#kuafu.service(keeperService, address)]));
+    const registered = (await listKeepers(this.#nuwa, KEEPER_SERVICE))(id);
+    return new Map(registered.map(({ node, address }) => [node, this.#kuafu.service(keeperService, address)]));
   }
 
   /** The statuses of the keepers that answer. Errors: PermissionDenied. */

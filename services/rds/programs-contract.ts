@@ -1,6 +1,6 @@
 /** The programs that a node needs for databases. `infra/setup` finds or installs them. Errors of all calls: ProgramMissing. */
 import type { UserIds } from '../base/run-program.ts';
-import type { Needs } from './work-contract.ts';
+import type { ProgramNeeds } from './work-contract.ts';
 
 export interface PostgresBuild {
   /** The directory of the binaries of this build (installation) of Postgres. `version` is such as `18.6`. */
@@ -12,8 +12,8 @@ export interface DatabasePrograms {
   /** If this process is root: the user that runs the programs and owns the data. */
   runAs(): Promise<UserIds | undefined>;
   /** `preferred`: the directory of a build to use if it still meets the needs. Otherwise the newest minor version is used. */
-  postgres(needs: Pick<Needs, 'version' | 'tools' | 'newest' | 'extensions'>, preferred?: string): Promise<PostgresBuild>;
+  postgres(needs: Pick<ProgramNeeds, 'version' | 'tools' | 'newest' | 'extensions'>, preferred?: string): Promise<PostgresBuild>;
   /** `packages`: the directory for PYTHONPATH. */
   patroni(): Promise<{ python: string; packages: string }>;
-  pgbouncer(needs?: Pick<Needs, 'poolsReplication'>): Promise<string>;
+  pgbouncer(needs?: Pick<ProgramNeeds, 'poolsReplication'>): Promise<string>;
 }

@@ -1,5 +1,5 @@
 /** Stores the record (the desired state) of each RDS database in Nuwa. */
-import { unless } from '../base/errors.ts';
+import { ignoreCodes } from '../base/errors.ts';
 import { decodeRecord, encodeRecord, RecordStore } from '../keepers/client.ts';
 import type { RecordChange } from '../keepers/contract.ts';
 import type { NuwaClient } from '../nuwa/contract.ts';
@@ -9,7 +9,7 @@ export const recordPath = (name: string): string => `${DATABASES_PATH}/${name}`;
 export const parseRecord = (value: Uint8Array): Database => databaseSchema.parse(decodeRecord(value));
 const encode = (database: Database): Buffer => encodeRecord(databaseSchema.parse(database));
 
-export class Records extends RecordStore<Database> {
+export class DatabaseRecords extends RecordStore<Database> {
   protected readonly directory = DATABASES_PATH;
   protected readonly parse = parseRecord;
 
@@ -49,5 +49,5 @@ export class Records extends RecordStore<Database> {
 
 /** Deletes a path in Nuwa with everything below it, if it exists. */
 export async function deleteTree(nuwa: NuwaClient, path: string): Promise<void> {
-  await nuwa.delete(path, { recursive: true }).catch(unless('NoNode'));
+  await nuwa.delete(path, { recursive: true }).catch(ignoreCodes('NoNode'));
 }

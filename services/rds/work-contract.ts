@@ -76,7 +76,7 @@ export interface DatabaseResult {
 }
 
 /** What a node must have before an instance starts there. */
-export interface Needs {
+export interface ProgramNeeds {
   version: number;
   /** The tools for standbys and upgrades, which Feitian's bundled Postgres lacks. */
   tools: boolean;

@@ -10,7 +10,7 @@ import type { PanguClient } from '../pangu/contract.ts';
 import type { RoleConfig, RunningRole } from './config-contract.ts';
 
 /** The clients and resources that a role can use. All are closed when the role stops. */
-export interface RoleParts {
+export interface RoleResources {
   /** Id of this process among the instances of its role. */
   instance: string;
   nuwa: NuwaClient;
@@ -21,12 +21,12 @@ export interface RoleParts {
   closing(close: () => unknown): void;
 }
 
-export interface PreparedRole<More extends object> {
+export interface PreparedRole<ExtraFields extends object> {
   implementations: readonly Implementation[];
   /** Registration data in Nuwa, in addition to address, node and pid. `own`: the role registers itself. */
   registration?: Partial<ServiceInfo> | 'own';
   /** Starts background work, once the role serves calls and is registered. @returns extra fields for the `RunningRole` */
-  begin?(running: { address: string; registration: Registration | undefined }): More | Promise<More>;
+  begin?(running: { address: string; registration: Registration | undefined }): ExtraFields | Promise<ExtraFields>;
 }
 
 export interface RunRoleOptions {
@@ -41,11 +41,11 @@ export interface RunRoleOptions {
  * Runs a role: joins the cluster, lets `prepare` open what the role needs, serves calls, and registers in Nuwa. Stopping, or a failure during the
  * start, undoes these steps in reverse order.
  */
-export async function runRole<More extends object = object>(
+export async function runRole<ExtraFields extends object = object>(
   config: RoleConfig,
   { service, instance = newId(service), log }: RunRoleOptions,
-  prepare: (parts: RoleParts) => Promise<PreparedRole<More>>,
-): Promise<RunningRole & { address: string } & More> {
+  prepare: (parts: RoleResources) => Promise<PreparedRole<ExtraFields>>,
+): Promise<RunningRole & { address: string } & ExtraFields> {
   const { cluster, identity, guard = 'none', node } = config;
   const closers = new Closers();
   const closing = closers.add.bind(closers);
@@ -79,9 +79,9 @@ export async function runRole<More extends object = object>(
       registration = await nuwa.register(service, instance, { address, pid: process.pid, ...location, ...prepared.registration });
       closing(() => registration!.unregister().catch(() => {})); // it expires with the session
     }
-    const more = await prepared.begin?.({ address, registration });
+    const extraFields = await prepared.begin?.({ address, registration });
     log.info({ address, instance }, `${service}.started`);
-    return { ...(more as More), address, stop: () => closers.close() };
+    return { ...(extraFields as ExtraFields), address, stop: () => closers.close() };
   } catch (error) {
     await closers.close().catch((cause) => log.warn({ cause }, `${service}.not_closed`));
     throw error;

@@ -2,11 +2,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerResponse } from 'node:http2';
 import type { Dispatcher, Pool } from 'undici';
 import { responseHeaders, withoutRepeats } from './core/headers.ts';
-import type { Waiting } from './frozen.ts';
+import type { WaitingRequest } from './frozen.ts';
 import type { ReplayableBody } from './replayable-body.ts';
 
 /** Why the router's attempt to proxy a request to an instance got no usable response. */
-export type Failure =
+export type AttemptFailure =
   /** The request cannot be sent to any instance. */
   | { kind: 'invalid' }
   /** The response is not valid HTTP. Another instance would do the same. */
@@ -24,18 +24,18 @@ export function mayRepeat(request: IncomingMessage, { sent }: { sent: boolean },
   return (!sent || IDEMPOTENT.has(request.method!)) && (body?.isReplayable ?? true);
 }
 
-export interface Sending {
+export interface AttemptOptions {
   readonly method: string;
   readonly path: string;
   readonly headers: string[];
   readonly body: ReplayableBody | undefined;
   readonly response: ServerResponse;
   /** The requests that await this instance's response, to abort if it hangs. Absent if the request must not move to another instance. */
-  readonly waiting?: Set<Waiting> | undefined;
+  readonly waiting?: Set<WaitingRequest> | undefined;
 }
 
 /** Proxies a request to one instance. Resolves when the response is complete or cut off, or with the failure if there was no response. */
-export function attempt(pool: Pool, { method, path, headers, body, response, waiting }: Sending): Promise<Failure | undefined> {
+export function proxyRequest(pool: Pool, { method, path, headers, body, response, waiting }: AttemptOptions): Promise<AttemptFailure | undefined> {
   return new Promise((resolve) => {
     // undici's types omit that a body can be an iterable.
     const options = { method, path, headers, body: (body ?? null) as Dispatcher.DispatchOptions['body'] };
@@ -47,16 +47,16 @@ export function attempt(pool: Pool, { method, path, headers, body, response, wai
 const BODILESS: ReadonlySet<number> = new Set([204, 205, 304]);
 
 /** Streams the instance's response to the client, with backpressure. */
-class ResponseRelay implements Dispatcher.DispatchHandler, Waiting {
+class ResponseRelay implements Dispatcher.DispatchHandler, WaitingRequest {
   readonly #response: ServerResponse;
   readonly #body: ReplayableBody | undefined;
-  readonly #waiting: Set<Waiting> | undefined;
-  readonly #settle: (failure?: Failure) => void;
+  readonly #waiting: Set<WaitingRequest> | undefined;
+  readonly #settle: (failure?: AttemptFailure) => void;
   #controller: Dispatcher.DispatchController | undefined;
   #isFrozen = false;
   #badAnswer: Error | undefined;
 
-  constructor({ response, body, waiting }: Pick<Sending, 'response' | 'body' | 'waiting'>, settle: (failure?: Failure) => void) {
+  constructor({ response, body, waiting }: Pick<AttemptOptions, 'response' | 'body' | 'waiting'>, settle: (failure?: AttemptFailure) => void) {
     this.#response = response;
     this.#body = body;
     this.#waiting = waiting;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { joinSockets } from '../base/join-sockets.ts';
-import type { Failure } from './attempt.ts';
+import type { AttemptFailure } from './attempt.ts';
 import { copyCancelRequest } from './cancel-requests.ts';
 import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
@@ -10,14 +10,14 @@ import { CONNECT_MS_MAX } from './pools.ts';
 export const TCP_OPTIONS = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 };
 
 /** Unlike a normal close, a reset tells the other side that data was lost. */
-export const cut = (socket: Socket): unknown => socket.resetAndDestroy();
+export const resetConnection = (socket: Socket): unknown => socket.resetAndDestroy();
 
 /**
  * Proxies a client's TCP connection to an instance. `others`: the instances that get copies of a Postgres cancel request.
  *
  * @returns when both connections have ended, or with the failure if the instance could not be reached
  */
-export async function forward(client: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<Failure | undefined> {
+export async function forward(client: Socket, { host, port }: Instance, others: () => Iterable<Instance>): Promise<AttemptFailure | undefined> {
   const upstream = connect({ host, port, ...TCP_OPTIONS });
   const leave = (): unknown => upstream.destroy(new Error('the client has left'));
   client.once('close', leave);
@@ -29,7 +29,7 @@ export async function forward(client: Socket, { host, port }: Instance, others: 
   } finally {
     client.off('close', leave);
   }
-  joinSockets(client, upstream, cut);
+  joinSockets(client, upstream, resetConnection);
   copyCancelRequest(client, upstream, others);
   await Promise.all([client, upstream].map((side) => new Promise((resolve) => side.once('close', resolve))));
   return undefined;

@@ -10,24 +10,24 @@ import type { Instance } from './core/services.ts';
 const PROBE_MS_MAX = 3_000;
 
 /** A request whose response has not begun. */
-export interface Waiting {
+export interface WaitingRequest {
   /** Aborts the attempt, because the instance will not respond. Does nothing if the request cannot be repeated. */
   giveUp(): void;
 }
 
 export class FrozenDetector {
-  readonly #waiting = new Map<Instance, Set<Waiting>>();
+  readonly #waiting = new Map<Instance, Set<WaitingRequest>>();
   readonly #probing = new Set<Instance>();
 
-  waitingFor(instance: Instance): Set<Waiting> {
+  waitingFor(instance: Instance): Set<WaitingRequest> {
     let waiting = this.#waiting.get(instance);
     if (!waiting) this.#waiting.set(instance, (waiting = new Set()));
     return waiting;
   }
 
   /** Call this after instances were added or removed. `hasOthers`: whether another instance could take the requests. */
-  check(listed: Iterable<Instance>, hasOthers: (instance: Instance) => boolean): void {
-    const present = new Set(listed);
+  check(registered: Iterable<Instance>, hasOthers: (instance: Instance) => boolean): void {
+    const present = new Set(registered);
     for (const [instance, waiting] of this.#waiting) {
       if (present.has(instance)) continue;
       if (waiting.size === 0) this.#waiting.delete(instance);
@@ -35,7 +35,7 @@ export class FrozenDetector {
     }
   }
 
-  async #probe(instance: Instance, waiting: Set<Waiting>): Promise<void> {
+  async #probe(instance: Instance, waiting: Set<WaitingRequest>): Promise<void> {
     this.#probing.add(instance);
     if (!(await isAlive(instance))) for (const each of [...waiting]) each.giveUp();
     this.#probing.delete(instance);

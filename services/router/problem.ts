@@ -25,12 +25,12 @@ export const noInstance = (service: Service): Problem => ({
   text: `No instance of ${nameOf(service)} can answer now. To see why: feitian ${isTables(service) ? 'status' : `dayu status ${service.application}`}`,
 });
 
-export const wasCut = (service: Service): Problem => ({
+export const connectionLost = (service: Service): Problem => ({
   status: 502,
   text: `An instance of ${nameOf(service)} ended before it answered. The request was not repeated, because it may have had an effect.`,
 });
 
-export const badAnswer = (service: Service, { message }: Error): Problem => ({
+export const invalidResponse = (service: Service, { message }: Error): Problem => ({
   status: 502,
   text: `${nameOf(service)} has answered, but its answer is not valid HTTP: ${message}`,
 });

@@ -9,22 +9,22 @@ import type { Duplex } from 'node:stream';
 import type { Logger } from '../base/log.ts';
 import { statusClass } from '../base/measure-requests.ts';
 import { collectOnScrape, createMetrics } from '../base/metrics.ts';
-import { attempt, type Failure, mayRepeat } from './attempt.ts';
-import { choose } from './core/choose.ts';
+import { proxyRequest, type AttemptFailure, mayRepeat } from './attempt.ts';
+import { chooseInstance } from './core/choose.ts';
 import { requestHeaders } from './core/headers.ts';
 import { targetOf } from './core/host.ts';
-import { forConnections, isReplaced } from './core/primary.ts';
-import { RecentAnswers } from './core/recent-answers.ts';
+import { tcpTargetsOf, isNoLongerPrimary } from './core/primary.ts';
+import { RecentResponses } from './core/recent-answers.ts';
 import type { Instance, Service, Services } from './core/services.ts';
 import { isForTables, TABLE_FRONTENDS } from './core/table-frontends.ts';
-import { cut, forward } from './forward.ts';
-import { FrozenDetector, type Waiting } from './frozen.ts';
+import { resetConnection, forward } from './forward.ts';
+import { FrozenDetector, type WaitingRequest } from './frozen.ts';
 import { ROUTER_METRICS } from './metrics.ts';
 import { Pools } from './pools.ts';
-import { answerProblem, BAD_REQUEST, badAnswer, NO_SERVICE, noInstance, type Problem, wasCut } from './problem.ts';
+import { answerProblem, BAD_REQUEST, invalidResponse, NO_SERVICE, noInstance, type Problem, connectionLost } from './problem.ts';
 import { ReplayableBody } from './replayable-body.ts';
 import { clientOf, hasBody, hasSeveralHosts, hostOf } from './request.ts';
-import { lastResponse, tunnel, type Upgrade } from './tunnel.ts';
+import { closingResponse, tunnel, type Upgrade } from './tunnel.ts';
 import { isH2cUpgrade, withoutUpgrade } from './without-upgrade.ts';
 
 /** How long a request waits for an instance: about the time that a service on one node needs for a new version. */
@@ -50,7 +50,7 @@ interface Delivery {
   /** Whether the client has disconnected. */
   isOver(): boolean;
   /** Makes one attempt. `waiting`: tracks the request until its response begins. Never rejects. */
-  send(instance: Instance, waiting: Set<Waiting> | undefined): Promise<Failure | undefined>;
+  send(instance: Instance, waiting: Set<WaitingRequest> | undefined): Promise<AttemptFailure | undefined>;
   /** Whether another instance may be tried after this failure. */
   mayRepeat(failure: { sent: boolean }): boolean;
   /** The last instance that got the request. */
@@ -58,7 +58,7 @@ interface Delivery {
 }
 
 export class Router {
-  readonly answers = new RecentAnswers();
+  readonly answers = new RecentResponses();
   readonly #services: Services;
   readonly #log: Logger;
   readonly #waitMs: number;
@@ -120,7 +120,7 @@ export class Router {
     const delivery: Delivery = {
       isOver: () => response.destroyed,
       mayRepeat: (failure) => mayRepeat(request, failure, body),
-      send: (instance, waiting) => attempt(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
+      send: (instance, waiting) => proxyRequest(this.#pools.to(instance), { method: request.method!, path, headers, body, response, waiting }),
     };
     const open = { delivery, startedMs };
     this.answers.open.add(open);
@@ -148,7 +148,7 @@ export class Router {
     };
     const problem = hasSeveralHosts(request) ? BAD_REQUEST : await this.#deliver(service, delivery);
     this.#tunnels.delete(socket);
-    if (problem) answerProblem(lastResponse({ request, socket }), problem);
+    if (problem) answerProblem(closingResponse({ request, socket }), problem);
     this.#count(service, delivery, problem?.status ?? 101);
   }
 
@@ -156,8 +156,8 @@ export class Router {
   async forward(service: Service, socket: Socket): Promise<void> {
     socket.on('error', () => {});
     this.#tunnels.add(socket);
-    const send = async (instance: Instance): Promise<Failure | undefined> => {
-      const cutIfReplaced = (): unknown => isReplaced(instance, service) && cut(socket);
+    const send = async (instance: Instance): Promise<AttemptFailure | undefined> => {
+      const cutIfReplaced = (): unknown => isNoLongerPrimary(instance, service) && resetConnection(socket);
       this.#changes.on('change', cutIfReplaced);
       this.#forwarded.set(socket, instance);
       const failure = await forward(socket, instance, () => this.#otherInstances(instance, service));
@@ -166,14 +166,14 @@ export class Router {
       return failure;
     };
     const delivery: Delivery = {
-      instances: () => forConnections(service),
+      instances: () => tcpTargetsOf(service),
       isOver: () => socket.destroyed,
       mayRepeat: () => true,
       send,
     };
     const problem = await this.#deliver(service, delivery);
     this.#tunnels.delete(socket);
-    if (problem) cut(socket);
+    if (problem) resetConnection(socket);
     this.#count(service, delivery, problem?.status ?? 101);
   }
 
@@ -208,7 +208,7 @@ export class Router {
     const untilMs = performance.now() + (isScaledToZero ? WAIT_FOR_FIRST_MS : this.#waitMs);
     while (!isOver()) {
       const nowMs = performance.now();
-      const instance = choose({ instances: instances() }, { tried, isMeant }, nowMs);
+      const instance = chooseInstance({ instances: instances() }, { tried, isMeant }, nowMs);
       if (!instance) {
         if (nowMs >= untilMs) return noInstance(service);
         this.#onWait?.(service);
@@ -226,12 +226,12 @@ export class Router {
       const { application, role, host, port } = instance;
       if (failure.kind === 'badAnswer') {
         this.#log.warn({ application, role, host, port, error: failure.error.message }, 'router.bad_answer');
-        return badAnswer(service, failure.error);
+        return invalidResponse(service, failure.error);
       }
       const repeated = delivery.mayRepeat(failure);
       this.#log.info({ application, role, host, port, repeated, error: failure.error.message }, 'router.instance_failed');
       instance.failedAtMs = performance.now();
-      if (!repeated) return wasCut(service);
+      if (!repeated) return connectionLost(service);
       if (failure.frozen) mayMove = false;
       tried.add(instance);
     }

@@ -2,7 +2,7 @@ import { type IncomingMessage, request as requestOf, ServerResponse } from 'node
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { joinSockets } from '../base/join-sockets.ts';
-import type { Failure } from './attempt.ts';
+import type { AttemptFailure } from './attempt.ts';
 import { responseHeaders } from './core/headers.ts';
 import type { Instance } from './core/services.ts';
 import { CONNECT_MS_MAX } from './pools.ts';
@@ -20,7 +20,7 @@ export function tunnel(
   { request, socket, head }: Upgrade,
   { host, port }: Instance,
   { path, headers }: { path: string; headers: readonly string[] },
-): Promise<Failure | undefined> {
+): Promise<AttemptFailure | undefined> {
   return new Promise((resolve) => {
     const raw = [...headers, 'connection', 'upgrade', 'upgrade', request.headers.upgrade!];
     const outgoing = requestOf({ host, port, method: request.method, path, headers: raw, agent: false, setHost: false });
@@ -48,7 +48,7 @@ export function tunnel(
     });
     outgoing.once('response', (answer) => {
       // A normal response: the instance refuses the upgrade.
-      const response = lastResponse({ request, socket });
+      const response = closingResponse({ request, socket });
       response.writeHead(answer.statusCode!, answer.statusMessage, responseHeaders(answer.headers));
       answer.pipe(response);
       answer.once('error', () => socket.destroy());
@@ -59,7 +59,7 @@ export function tunnel(
 }
 
 /** A normal HTTP response on a socket that Node has handed over for an upgrade. The connection closes after it. */
-export function lastResponse({ request, socket }: Omit<Upgrade, 'head'>): ServerResponse {
+export function closingResponse({ request, socket }: Omit<Upgrade, 'head'>): ServerResponse {
   const response = new ServerResponse(request);
   response.shouldKeepAlive = false;
   response.assignSocket(socket as Socket);

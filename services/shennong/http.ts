@@ -49,7 +49,7 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 export function serveHttp(listen: string, routes: Routes, log: Logger, options: HttpOptions = {}): Promise<HttpServer> {
   const colon = listen.lastIndexOf(':');
   const host = listen.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
-  const isAuthorized = gateOf(options);
+  const isAuthorized = createAuthorizer(options);
   const server = createServer((request, response) => void handle(routes, isAuthorized, request, response, log));
   return new Promise((resolve, reject) => {
     server.once('error', reject);
@@ -70,10 +70,10 @@ function closeNow(server: ReturnType<typeof createServer>): Promise<void> {
   });
 }
 
-type Gate = (request: IncomingMessage) => boolean;
+type Authorizer = (request: IncomingMessage) => boolean;
 
 /** Compares digests, because a timing-safe comparison needs equal lengths. */
-function gateOf({ token, open = [] }: HttpOptions): Gate {
+function createAuthorizer({ token, open = [] }: HttpOptions): Authorizer {
   if (token === undefined) return () => true;
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
   const wanted = digest(`Bearer ${token}`);
@@ -81,7 +81,7 @@ function gateOf({ token, open = [] }: HttpOptions): Gate {
     open.includes((url ?? '/').split('?', 1)[0]!) || timingSafeEqual(digest(headers.authorization ?? ''), wanted);
 }
 
-async function handle(routes: Routes, isAuthorized: Gate, request: IncomingMessage, response: ServerResponse, log: Logger): Promise<void> {
+async function handle(routes: Routes, isAuthorized: Authorizer, request: IncomingMessage, response: ServerResponse, log: Logger): Promise<void> {
   const {
     status = 200,
     type,

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { inArray, sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../base/database.ts';
-import { groupsAbove, jobMessage, shownTarget } from './core/job-message.ts';
+import { groupsAbove, jobMessage, redactedTarget } from './core/job-message.ts';
 import type { Delivery, JobRecord, JobTrouble, LedgerRun, UsageKey, UsageRow } from './jobs-contract.ts';
 import { jobs, messages, teams } from './tables.ts';
 
@@ -88,7 +88,7 @@ export function usage(
   );
 }
 
-export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
+export async function failedOrLateJobs(db: Database, { sinceMs, limit }: { sinceMs: number; limit: number }) {
   const troubles = await rows<JobTrouble>(
     db,
     sql`select workflow_id as "workflowId", outcome, (extract(epoch from at) * 1000)::float8 as "atMs", reason,
@@ -101,7 +101,7 @@ export async function jobTroubles(db: Database, { sinceMs, limit }: { sinceMs: n
     db,
     sql`select distinct target as "to", error from shennong.messages where error is not null`,
   );
-  return { jobs: troubles, unsent: failed.map(({ to, error }) => ({ to: shownTarget(to), error })) };
+  return { jobs: troubles, unsent: failed.map(({ to, error }) => ({ to: redactedTarget(to), error })) };
 }
 
 export async function forgetJobs(db: Database, olderThanMs: number): Promise<void> {

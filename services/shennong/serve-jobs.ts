@@ -6,7 +6,7 @@ import { collectOnScrape, type Metrics } from '../base/metrics.ts';
 import type { ServiceHandlers } from '../kuafu/contract.ts';
 import { sendMessages } from './background/send-messages.ts';
 import type { shennongService } from './contract.ts';
-import { forgetJobs, jobTroubles, recordJob, usage } from './job-records.ts';
+import { forgetJobs, failedOrLateJobs, recordJob, usage } from './job-records.ts';
 import type { JOB_METHODS, JobRecord, JobRunsPort, UsageRow } from './jobs-contract.ts';
 import type { SHENNONG_METRICS } from './metrics.ts';
 import { createEndRecorder } from './record-ends.ts';
@@ -70,7 +70,7 @@ export function serveJobs(
       },
       succeededJob: (request) => succeededJob({ db, jobRuns, recordEnds }, request),
       usage: async (request) => ({ rows: await usage(db, request) }),
-      jobTroubles: (request) => jobTroubles(db, request),
+      jobTroubles: (request) => failedOrLateJobs(db, request),
       setTeam: async (request) => ({ sent: await setTeam(db, request).finally(sending.wake) }),
       teams: async () => ({ teams: await listTeams(db) }),
     },

@@ -7,8 +7,8 @@ import { SERVICES_PATH, serviceInfoSchema } from '../nuwa/contract.ts';
 import { runRole } from '../roles/client.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../roles/config-contract.ts';
 import { countWorkflows } from './background/count-workflows.ts';
-import { endRecords } from './background/end-records.ts';
-import { forgetOld } from './background/forget-old.ts';
+import { resolveEndedAlerts } from './background/end-records.ts';
+import { deleteOldAlerts } from './background/forget-old.ts';
 import type { ShennongContext } from './context.ts';
 import { METRICS_SERVICE, SHENNONG_SERVICE, shennongService, type WorkflowCounter } from './contract.ts';
 import { parseFixedTargets, type TargetProcess, targetGroups } from './core/targets.ts';
@@ -60,8 +60,8 @@ export async function startShennong(config: RoleConfig, ports: ShennongPorts): P
     const loops = Promise.all([
       counted.ended,
       jobs.ended,
-      forgetOld({ store, ...timing }),
-      prometheus && endRecords({ prometheus, store, ...timing }),
+      deleteOldAlerts({ store, ...timing }),
+      prometheus && resolveEndedAlerts({ prometheus, store, ...timing }),
     ]);
     closing(async () => {
       ending.abort();

@@ -1,7 +1,7 @@
 /** Answers whether the job that another names in `after` has succeeded for a date prefix (`span`), from its runs in Postgres and Temporal. */
 import type { z } from 'zod';
 import type { Database } from '../base/database.ts';
-import { judgeSpan, type SpanVerdict } from './core/ledger.ts';
+import { evaluateSpan, type SpanVerdict } from './core/ledger.ts';
 import { endedRuns, hasRunIn } from './job-records.ts';
 import type { earlierJobSchema, JobRunsPort } from './jobs-contract.ts';
 
@@ -32,5 +32,5 @@ export async function succeededJob({ db, jobRuns, recordEnds }: Ledger, request:
   if (runs.length === 0 && other !== undefined)
     return { why: `it has no run in the group ${group}; if the job of the group ${other} is meant, write ${other}/${name}` };
   const own = group === undefined || scheduled?.quotaGroup === group ? scheduled : undefined;
-  return judgeSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });
+  return evaluateSpan(runs, { span, parameters, schedule: own?.schedule, scheduled: own?.parameters });
 }

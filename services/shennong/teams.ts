@@ -3,7 +3,7 @@ import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../base/database.ts';
 import { messageOf } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
-import { shownTarget, testMessage } from './core/job-message.ts';
+import { redactedTarget, testMessage } from './core/job-message.ts';
 import type { Delivery, Team } from './jobs-contract.ts';
 import { sendMessage } from './send-message.ts';
 import { teams } from './tables.ts';
@@ -19,8 +19,8 @@ export async function setTeam(db: Database, { group, team }: { group: string; te
   return Promise.all(
     team.to.map((target) =>
       sendMessage(target, testMessage(group), newId(), team.smtp).then(
-        () => ({ to: shownTarget(target) }),
-        (error) => ({ to: shownTarget(target), error: messageOf(error) }),
+        () => ({ to: redactedTarget(target) }),
+        (error) => ({ to: redactedTarget(target), error: messageOf(error) }),
       ),
     ),
   );
@@ -29,5 +29,5 @@ export async function setTeam(db: Database, { group, team }: { group: string; te
 export const listTeams = async (db: Database): Promise<{ group: string; to: string[] }[]> =>
   (await db.select().from(teams).orderBy(teams.quotaGroup)).map(({ quotaGroup, team }) => ({
     group: quotaGroup,
-    to: team.to.map(shownTarget),
+    to: team.to.map(redactedTarget),
   }));

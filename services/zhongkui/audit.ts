@@ -8,7 +8,7 @@
  */
 import { type Clock, systemClock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
-import { Repeats } from '../base/repeats.ts';
+import { RateLimitedLog } from '../base/rate-limited-log.ts';
 import type { Caller } from '../kuafu/guard-contract.ts';
 import type { ZhongkuiError } from './contract.ts';
 import { truncate } from './core/resource.ts';
@@ -47,11 +47,11 @@ interface Calls {
 export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: AuditOptions): OpenAudit {
   const closing = new AbortController();
   const calls = new CallCounts();
-  const refusals = new Repeats('zhongkui.refused', log);
-  const rejections = new Repeats('zhongkui.turned-away', log);
-  const admissions = new Repeats('zhongkui.admitted', log);
+  const refusals = new RateLimitedLog('zhongkui.refused', log);
+  const rejections = new RateLimitedLog('zhongkui.turned-away', log);
+  const admissions = new RateLimitedLog('zhongkui.admitted', log);
   const logsAllowed = log.isLevelEnabled('debug');
-  let waiting = false;
+  let isFlushScheduled = false;
 
   const flush = (): void => {
     for (const { fields, count } of calls.drain()) log.debug({ ...fields, calls: count, allowed: true }, 'zhongkui.allowed');
@@ -59,10 +59,10 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
   };
   /** The timer runs only while there is something to write. */
   const scheduleFlush = (): void => {
-    if (waiting || closing.signal.aborted) return;
-    waiting = true;
+    if (isFlushScheduled || closing.signal.aborted) return;
+    isFlushScheduled = true;
     const done = (): void => {
-      waiting = false;
+      isFlushScheduled = false;
       flush();
     };
     clock.sleep(intervalMs, closing.signal, { ref: false }).then(done, () => {});
@@ -80,7 +80,7 @@ export function createAudit({ log, clock = systemClock, intervalMs = 10_000 }: A
     allowed(caller, method, operation, prefix) {
       if (!logsAllowed) return;
       calls.count(caller, method, operation, prefix);
-      if (!waiting) scheduleFlush();
+      if (!isFlushScheduled) scheduleFlush();
     },
     refused(caller, method, operation, resource, reason) {
       const fields = {

@@ -11,19 +11,19 @@ import type { Grant } from './contract.ts';
 import { coveringCapability } from './core/capability.ts';
 import { acceptedUntilMs, type ChainLink, type Refusal, timeRefusal } from './core/grant.ts';
 import { resourceProblem, truncate } from './core/resource.ts';
-import { applyRevocations } from './core/revocation.ts';
-import { Generations } from './generations.ts';
+import { earliestRevocation } from './core/revocation.ts';
+import { GenerationCache } from './generations.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { type Allowance, allowancesForUnnamed, type Limiter, type LimitRefusal } from './limiter.ts';
 import type { RevocationView } from './revocations/view.ts';
 
-export interface CallerFacts {
+export interface VerifiedToken {
   readonly grant: Grant;
   /** All links, from the issuer's to the last one. */
   readonly links: readonly ChainLink[];
 }
 
-export interface CallerSources {
+export interface GuardState {
   readonly clock: Pick<Clock, 'nowMs' | 'monotonicMs'>;
   readonly trust: Trust;
   readonly revocations: RevocationView;
@@ -36,7 +36,7 @@ export interface CallerSources {
 /** Cached verdicts per caller, in each of the cache's two generations. Programs with more resources usually name each once, so more would not help. */
 const VERDICTS_MAX = 128;
 /** Verdicts for longer resource names are not cached, to limit the memory. */
-const KEPT_CHARACTERS_MAX = 256;
+const CACHED_NAME_LENGTH_MAX = 256;
 /** Calls compare only the monotonic clock. The wall clock may be adjusted, so validity is rechecked against it after this time. */
 const RECHECK_MS = 1_000;
 
@@ -58,21 +58,21 @@ export class GuardedCaller implements Caller {
   readonly from?: string;
   readonly grant: Grant;
   readonly #issuer: string;
-  readonly #sources: CallerSources;
-  readonly #clock: CallerSources['clock'];
+  readonly #sources: GuardState;
+  readonly #clock: GuardState['clock'];
   readonly #trust: Trust;
   readonly #revocations: RevocationView;
-  #goodUntilMs = Number.NEGATIVE_INFINITY;
+  #validUntilMs = Number.NEGATIVE_INFINITY;
   #seenTrust = -1;
   #seenRevocations = -1;
-  readonly #verdicts = new Generations<Verdict>(VERDICTS_MAX);
+  readonly #verdicts = new GenerationCache<Verdict>(VERDICTS_MAX);
   /** The last result, because the audit log usually asks for it again. */
   #lastResource = '';
   #last: Verdict | undefined;
   /** The limits for calls that name no resource, by scheme (such as `pangu`). */
   readonly #unnamed = new Map<string, readonly (readonly Allowance[])[]>();
 
-  constructor({ grant, links }: CallerFacts, sources: CallerSources) {
+  constructor({ grant, links }: VerifiedToken, sources: GuardState) {
     const [first] = links;
     this.name = grant.name;
     this.key = grant.holder;
@@ -92,7 +92,7 @@ export class GuardedCaller implements Caller {
 
   limit(operation: string, resources: string | readonly string[], bytes: number): LimitRefusal | undefined {
     if (this.grant.limitedBy.length === 0) return undefined;
-    if (resources.length === 0) return this.#sources.limiter.charge(this.#unnamedOf(operation), bytes);
+    if (resources.length === 0) return this.#sources.limiter.charge(this.#resourcelessLimits(operation), bytes);
     const needed: (readonly Allowance[])[] = [];
     for (const resource of typeof resources === 'string' ? [resources] : resources)
       needed.push(...(this.#verdict(operation, resource).allowances ?? []));
@@ -100,14 +100,14 @@ export class GuardedCaller implements Caller {
   }
 
   /** There is one entry per scheme of this server's services, so the map stays small. */
-  #unnamedOf(scheme: string): readonly (readonly Allowance[])[] {
+  #resourcelessLimits(scheme: string): readonly (readonly Allowance[])[] {
     let allowances = this.#unnamed.get(scheme);
     if (!allowances) this.#unnamed.set(scheme, (allowances = allowancesForUnnamed(this.grant.limitedBy, scheme)));
     return allowances;
   }
 
   ended(): string | undefined {
-    return this.#isGood() ? undefined : this.end()?.reason;
+    return this.#isCachedValid() ? undefined : this.end()?.reason;
   }
 
   undecided(): boolean {
@@ -116,11 +116,11 @@ export class GuardedCaller implements Caller {
 
   /** Why the token is no longer valid, if so. `RevocationsStale` is temporary (`undecided`): the token may become valid again. */
   end(): Refusal | undefined {
-    if (this.#isGood()) return undefined;
+    if (this.#isCachedValid()) return undefined;
     const { clock, trust, revocations, trustStale } = this.#sources;
     this.#seenTrust = trust.version;
     this.#seenRevocations = revocations.version;
-    this.#goodUntilMs = Number.NEGATIVE_INFINITY;
+    this.#validUntilMs = Number.NEGATIVE_INFINITY;
     const nowMs = clock.nowMs();
     const monotonicMs = clock.monotonicMs();
     const timeProblem = timeRefusal(this.grant, nowMs);
@@ -128,7 +128,7 @@ export class GuardedCaller implements Caller {
     const issuer = trust.issuer(this.#issuer);
     const issuerUntilMs = issuer ? (issuer.untilMs ?? Number.POSITIVE_INFINITY) : Number.NEGATIVE_INFINITY;
     if (issuerUntilMs <= nowMs) return { code: 'TokenForged', reason: 'the issuer of the token is no longer trusted' };
-    const revocation = applyRevocations(this.grant.revocableBy, revocations.revocations);
+    const revocation = earliestRevocation(this.grant.revocableBy, revocations.revocations);
     if (revocation && revocation.fromMs <= nowMs)
       return { code: 'TokenRevoked', reason: `the token was revoked (${revocation.of}): ${revocation.reason}` };
     const freshUntilMs = trustStale ? Number.POSITIVE_INFINITY : revocations.freshUntilMs;
@@ -138,7 +138,7 @@ export class GuardedCaller implements Caller {
         reason: 'this server has had no update of revocations for too long, and rejects callers until it gets one',
       };
     const endsAtMs = Math.min(acceptedUntilMs(this.grant.expiresAtMs), issuerUntilMs, revocation?.fromMs ?? Number.POSITIVE_INFINITY);
-    this.#goodUntilMs = Math.min(monotonicMs + Math.min(endsAtMs - nowMs, RECHECK_MS), freshUntilMs);
+    this.#validUntilMs = Math.min(monotonicMs + Math.min(endsAtMs - nowMs, RECHECK_MS), freshUntilMs);
     return undefined;
   }
 
@@ -147,9 +147,9 @@ export class GuardedCaller implements Caller {
     return this.#verdict(operation, resource).prefix;
   }
 
-  #isGood(): boolean {
+  #isCachedValid(): boolean {
     return (
-      this.#clock.monotonicMs() < this.#goodUntilMs &&
+      this.#clock.monotonicMs() < this.#validUntilMs &&
       this.#seenRevocations === this.#revocations.version &&
       this.#seenTrust === this.#trust.version
     );
@@ -166,7 +166,7 @@ export class GuardedCaller implements Caller {
     const known = this.#verdicts.get(resource);
     for (let verdict = known; verdict; verdict = verdict.next) if (verdict.operation === operation) return verdict;
     const verdict = this.#judge(operation, resource, known);
-    if (resource.length <= KEPT_CHARACTERS_MAX) this.#verdicts.set(resource, verdict);
+    if (resource.length <= CACHED_NAME_LENGTH_MAX) this.#verdicts.set(resource, verdict);
     return verdict;
   }
 

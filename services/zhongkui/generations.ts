@@ -1,5 +1,5 @@
 /** An approximate LRU cache of two maps. When the young one has `max` entries, it replaces the old one. A hit in the old one is copied back. */
-export class Generations<T> {
+export class GenerationCache<T> {
   readonly #max: number;
   #young = new Map<string, T>();
   #old = new Map<string, T>();

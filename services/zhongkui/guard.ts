@@ -4,14 +4,14 @@ import type { Caller, Challenge, Credentials, Guard } from '../kuafu/guard-contr
 import { type Audit, NO_AUDIT } from './audit.ts';
 import { GuardedCaller } from './caller.ts';
 import { TOKEN_BYTES_MAX, ZhongkuiError } from './contract.ts';
-import { Generations } from './generations.ts';
+import { GenerationCache } from './generations.ts';
 import { type PublicKey, publicKeyFromX } from './keys/key-pair.ts';
 import type { Trust } from './keys/trust-file.ts';
 import { Limiter } from './limiter.ts';
 import type { RevocationView } from './revocations/view.ts';
 import { checkProof } from './tokens/proof.ts';
 import { verifyToken } from './tokens/verify-token.ts';
-import { turnClock } from './turn-clock.ts';
+import { perTurnClock } from './turn-clock.ts';
 
 export interface GuardOptions {
   cluster: string;
@@ -41,9 +41,9 @@ interface Verified {
 export function createGuard(options: GuardOptions): Guard {
   const { cluster, trust, revocations, clock = systemClock, audit = NO_AUDIT, trustStale = false } = options;
   // `perTurnClock` caches the time for all calls from one socket read. Test clocks are used directly, as they change only when a test says so.
-  const callClock = clock === systemClock ? turnClock(clock) : clock;
+  const callClock = clock === systemClock ? perTurnClock(clock) : clock;
   const sources = { clock: callClock, trust, revocations, trustStale, limiter: new Limiter(callClock) };
-  const known = new Generations<Verified>(VERIFIED_MAX);
+  const verifiedTokens = new GenerationCache<Verified>(VERIFIED_MAX);
   const inFlight = new Map<string, Promise<Verified>>();
 
   const verify = async (token: string): Promise<Verified> => {
@@ -55,7 +55,7 @@ export function createGuard(options: GuardOptions): Guard {
 
   /** Verifies a token only once if many callers use it at the same time, such as after a server's restart. */
   const verifiedOf = async (token: string, digest: string): Promise<Verified> => {
-    const found = known.get(digest);
+    const found = verifiedTokens.get(digest);
     if (found) return found;
     let verifying = inFlight.get(digest);
     if (!verifying) {
@@ -63,7 +63,7 @@ export function createGuard(options: GuardOptions): Guard {
       inFlight.set(digest, verifying);
     }
     const verified = await verifying;
-    known.set(digest, verified);
+    verifiedTokens.set(digest, verified);
     return verified;
   };
 

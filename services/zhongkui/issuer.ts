@@ -4,7 +4,7 @@ import { checkCapabilities } from './core/capability.ts';
 import { isName } from './core/names.ts';
 import type { KeyPair, PublicKey } from './keys/key-pair.ts';
 import type { IssuedStore } from './store.ts';
-import { bounded, type IssuedToken, lifetime } from './tokens/delegate.ts';
+import { checkTokenLength, type IssuedToken, validityPeriod } from './tokens/delegate.ts';
 import { signLink } from './tokens/sign-link.ts';
 
 /** Maximum lifetime of tokens. Revocations must be kept this long. */
@@ -40,9 +40,9 @@ export async function issue({ cluster, keyPair, store }: Issuer, options: IssueO
       'TokenRevoked',
       `the key ${holder.fingerprint} was revoked (${revoked.reason}): to replace it, use feitian key create`,
     );
-  const { notBeforeSeconds, expiresAtSeconds } = lifetime(nowMs, ttlMs);
+  const { notBeforeSeconds, expiresAtSeconds } = validityPeriod(nowMs, ttlMs);
   const id = newId();
-  const token = bounded(await signLink({ id, cluster, name, key: holder.x, capabilities, notBeforeSeconds, expiresAtSeconds }, keyPair));
+  const token = checkTokenLength(await signLink({ id, cluster, name, key: holder.x, capabilities, notBeforeSeconds, expiresAtSeconds }, keyPair));
   const expiresAtMs = expiresAtSeconds * 1000;
   await store?.put({
     id,

@@ -1,6 +1,6 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hasCode, unless } from '../base/errors.ts';
+import { hasCode, ignoreCodes } from '../base/errors.ts';
 import { type Capability, ZhongkuiError } from './contract.ts';
 import { formatCapability } from './core/capability.ts';
 import { timeRefusal } from './core/grant.ts';
@@ -93,13 +93,13 @@ export async function ensureIssuer(keys: KeyDirectory, cluster: string): Promise
 
 /** Reads a key file, and creates it if it is missing. If two processes do so at once, both get the key of the first. */
 async function ensureKeyFile(file: string): Promise<KeyFile> {
-  const found = await readKeyFile(file).catch(unless('NoSuchKey'));
+  const found = await readKeyFile(file).catch(ignoreCodes('NoSuchKey'));
   if (found) return found;
-  await writeKeyFile(file, { keyPair: createKeyPair() }, { fresh: true }).catch(unless('KeyExists'));
+  await writeKeyFile(file, { keyPair: createKeyPair() }, { fresh: true }).catch(ignoreCodes('KeyExists'));
   return await readKeyFile(file);
 }
 
-export interface Ensured {
+export interface EnsuredIdentity {
   readonly file: string;
   /** Fingerprint of the revoked key that was in the file and has been replaced. */
   readonly replaced?: string;
@@ -110,11 +110,11 @@ export interface Ensured {
  * one has another issuer, another name or other permissions, was revoked, is not valid yet, or has less than half of its lifetime left. A revoked key gets no new
  * token, so it is replaced by a new key. Call it before each start of a process.
  */
-export async function ensureIdentity(issuer: Issuer, file: string, wanted: Omit<IssueOptions, 'holder'>, nowMs: number): Promise<Ensured> {
+export async function ensureIdentity(issuer: Issuer, file: string, wanted: Omit<IssueOptions, 'holder'>, nowMs: number): Promise<EnsuredIdentity> {
   const found = await ensureKeyFile(file);
   const { fingerprint } = found.keyPair;
   const replaced = await isRevoked(issuer, fingerprint);
-  if (!replaced && (await isAsWanted(found, issuer, wanted, nowMs))) return { file };
+  if (!replaced && (await hasWantedToken(found, issuer, wanted, nowMs))) return { file };
   const keyPair = replaced ? createKeyPair() : found.keyPair;
   const { token } = await issue(issuer, { ...wanted, holder: keyPair }, nowMs);
   await writeKeyFile(file, { keyPair, token });
@@ -123,7 +123,7 @@ export async function ensureIdentity(issuer: Issuer, file: string, wanted: Omit<
 
 const isRevoked = async ({ store }: Issuer, id: string): Promise<boolean> => (await store?.get(id))?.revoked !== undefined;
 
-async function isAsWanted(
+async function hasWantedToken(
   { keyPair, token }: KeyFile,
   issuer: Issuer,
   { name, capabilities, ttlMs }: Omit<IssueOptions, 'holder'>,
@@ -133,9 +133,9 @@ async function isAsWanted(
   try {
     const { grant, cluster } = identityOf({ keyPair, token });
     const same = grant.name === name && cluster === issuer.cluster && rightsOf(grant.capabilities) === rightsOf(capabilities);
-    const lasts = grant.revocableBy[0] === issuer.keyPair.fingerprint && grant.expiresAtMs - nowMs > ttlMs / 2;
+    const isFresh = grant.revocableBy[0] === issuer.keyPair.fingerprint && grant.expiresAtMs - nowMs > ttlMs / 2;
     // If the clock was ahead when the token was issued, it is not valid yet.
-    return same && lasts && !timeRefusal(grant, nowMs) && !(await isRevoked(issuer, grant.id));
+    return same && isFresh && !timeRefusal(grant, nowMs) && !(await isRevoked(issuer, grant.id));
   } catch (error) {
     if (error instanceof ZhongkuiError) return false;
     throw error;

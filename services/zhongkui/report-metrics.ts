@@ -6,12 +6,12 @@ import { REVOCATION_FRESH_MS } from './contract.ts';
 import { ZHONGKUI_METRICS } from './metrics.ts';
 import type { RevocationView } from './revocations/view.ts';
 
-const nothing = () => [];
+const noSamples = () => [];
 
 function metrics() {
   const made = createMetrics(ZHONGKUI_METRICS);
   // Without a value, a gauge would report 0, which would look like an expired certificate on hosts that have none.
-  for (const gauge of [made.tokenSeconds, made.certificateSeconds]) collectOnScrape(gauge, nothing);
+  for (const gauge of [made.tokenSeconds, made.certificateSeconds]) collectOnScrape(gauge, noSamples);
   return made;
 }
 

@@ -15,7 +15,7 @@ import { decodeToken } from './tokens/decode-token.ts';
 import { type DelegateOptions, delegate, type IssuedToken } from './tokens/delegate.ts';
 import { verifyToken } from './tokens/verify-token.ts';
 
-export interface Rotated {
+export interface RotationResult {
   readonly name?: string;
   readonly previous: string;
   readonly fingerprint: string;
@@ -25,7 +25,7 @@ export interface Rotated {
 }
 
 /** Errors: NoSuchKey (no such file, or no issuer where one is needed), TokenWidened (chain too long), TokenExpired, TokenForged, TokenRevoked. */
-export async function rotateKeyFile(path: string, keys: KeyDirectory, nowMs: number): Promise<Rotated> {
+export async function rotateKeyFile(path: string, keys: KeyDirectory, nowMs: number): Promise<RotationResult> {
   const { keyPair: old, token } = await readKeyFile(path);
   const keyPair = createKeyPair();
   const fingerprints = { previous: old.fingerprint, fingerprint: keyPair.fingerprint };

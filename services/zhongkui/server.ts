@@ -7,7 +7,7 @@ import { retryUntilSuccess } from '../base/retry-until-success.ts';
 import { implement, serve } from '../kuafu/server.ts';
 import { joinCluster } from '../nuwa/client.ts';
 import type { RoleConfig, RunningRole } from '../roles/config-contract.ts';
-import { keepAuthority } from './background/keep-authority.ts';
+import { maintainAuthority } from './background/maintain-authority.ts';
 import { openAuthority } from './certificates/authority.ts';
 import { authorityFiles } from './certificates/authority-files.ts';
 import { openJoinStore } from './certificates/join-store.ts';
@@ -34,7 +34,7 @@ export async function start(
   const authority = await openAuthority({ directory: files.authority, cluster: config.cluster, clock });
   const store = await openJoinStore(files.joins);
   const closing = new AbortController();
-  const keeping = keepAuthority({ authority, store, clock, log, signal: closing.signal });
+  const maintenance = maintainAuthority({ authority, store, clock, log, signal: closing.signal });
 
   const directory = (config.settings as ZhongkuiSettings | undefined)?.keys;
   const keys = directory === undefined ? undefined : keyDirectory(directory);
@@ -66,7 +66,7 @@ export async function start(
     // If Nuwa is unreachable, do not wait. The registration then expires with the session.
     if (registered) await Promise.race([registered.unregister(), clock.sleep(UNREGISTER_MS_MAX, undefined, { ref: false })]);
     await server.close();
-    await keeping;
+    await maintenance;
     await registered?.leave();
   };
   return { address: server.address, stop: () => (stopping ??= stop()) };

@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { unlessErrno } from '../base/errno.ts';
+import { ignoreErrno } from '../base/errno.ts';
 import { tryOr } from '../base/errors.ts';
 import { OPERATIONS } from './contract.ts';
 import { writePrivateFile } from './keys/private-file.ts';
@@ -38,7 +38,7 @@ export interface IssuedStore {
 export function fileStore(directory: string): IssuedStore {
   const fileOf = (id: string): string => join(directory, `${id}.json`);
   const records = async (): Promise<IssuedRecord[]> => {
-    const all = (await readdir(directory).catch(unlessErrno('ENOENT'))) ?? [];
+    const all = (await readdir(directory).catch(ignoreErrno('ENOENT'))) ?? [];
     const names = all.filter((name) => /^[A-Za-z0-9_-]+\.json$/.test(name));
     const read = await Promise.all(names.map((name) => readFile(join(directory, name), 'utf8').catch(() => '')));
     return read.flatMap((text) => recordOf(text) ?? []).sort((a, b) => a.issuedAtMs - b.issuedAtMs || (a.id < b.id ? -1 : 1));

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
 import { commandsOf } from '../services/rds/commands.ts';
@@ -16,7 +16,7 @@ export const databaseUpgradesSuite = (cluster: () => TestCluster) =>
     const version = async (): Promise<number> => Number.parseInt((await query(url, 'show server_version'))[0]!.server_version, 10);
     const versionsOnDisk = async (): Promise<string[]> => {
       const { id, nodes } = (await status('aged')).record;
-      const volumes = nodes.map((node) => join(layoutOf(cluster().dir).dataOf('tubo', node), 'services/rds-aged/volumes/postgres'));
+      const volumes = nodes.map((node) => join(clusterLayoutOf(cluster().dir).dataOf('tubo', node), 'services/rds-aged/volumes/postgres'));
       const homes = await Promise.all(volumes.map(async (each) => readdir(join(each, (await readdir(each))[0]!, 'data', id))));
       return homes.flat().filter((name) => /^\d/.test(name));
     };

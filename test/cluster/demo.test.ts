@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -69,5 +69,5 @@ test('Ctrl-C in the middle of the start stops what was started', async () => {
   expect({ code, stderr: stderr.trim() }).toEqual({ code: 130, stderr: '✗ interrupted; everything was stopped and removed' });
   expect(stdout).toContain('Stopping what was started');
   expect(existsSync(dirOf())).toBe(false);
-  expect(await lockHolder(layoutOf(dirOf()).lockFile)).toBeUndefined();
+  expect(await lockHolder(clusterLayoutOf(dirOf()).lockFile)).toBeUndefined();
 });

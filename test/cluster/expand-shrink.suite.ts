@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
-import { isFree } from '../../infra/cluster/ports.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { isPortFree } from '../../infra/cluster/ports.ts';
 import { seededRandom } from '../../services/base/random.ts';
 import type { NodesProgress, NodesResult } from '../../services/dayu/nodes-contract.ts';
 import { FEITIAN_QUEUE, tuboService } from '../../services/fuxi/contract.ts';
@@ -152,7 +152,7 @@ export const expandShrinkSuite = (cluster: () => TestCluster) =>
           await sql`select r.node, r.chunk from pangu.replicas r join pangu.chunks c on c.id = r.chunk where c.state = 'sealed'`;
         const onDisk = new Set<string>();
         for (const { id } of (await test.cluster.refresh()).nodes)
-          for (const name of await readdir(layoutOf(test.dir).dataOf('pangu-chunk', id), { recursive: true }))
+          for (const name of await readdir(clusterLayoutOf(test.dir).dataOf('pangu-chunk', id), { recursive: true }))
             onDisk.add(`${id} ${basename(name)}`);
         return counted.map(({ node, chunk }) => `${node} ${chunk}`).filter((each) => !onDisk.has(each));
       };
@@ -163,9 +163,9 @@ export const expandShrinkSuite = (cluster: () => TestCluster) =>
       const info = await test.cluster.refresh();
       expect(info.nodes.map(({ id }) => id)).not.toContain(node);
       expect(info.processes.filter((process) => process.node === node)).toEqual([]);
-      expect((await run('ps', ['-eo', 'args'])).stdout).not.toContain(layoutOf(test.dir).nodeDirectory(node));
-      for (const port of ports) expect(await isFree(port)).toBe(true);
-      expect(existsSync(layoutOf(test.dir).nodeDirectory(node))).toBe(false);
+      expect((await run('ps', ['-eo', 'args'])).stdout).not.toContain(clusterLayoutOf(test.dir).nodeDirectory(node));
+      for (const port of ports) expect(await isPortFree(port)).toBe(true);
+      expect(existsSync(clusterLayoutOf(test.dir).nodeDirectory(node))).toBe(false);
       for (const table of ['replicas', 'copies', 'garbage'])
         expect(await sql.unsafe(`select * from pangu.${table} where node = '${node}'`), table).toEqual([]);
       for (const path of [`/nodes/${node}`, `/services/tubo/${node}`, `/services/pangu-chunk/${node}`, '/dayu/shrink'])

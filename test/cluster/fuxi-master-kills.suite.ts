@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { keyDirectory } from '../../services/zhongkui/client.ts';
 import { progressOf, resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { eventually } from '../helpers/eventually.ts';
@@ -21,7 +21,7 @@ let second: ReturnType<typeof startFeitian> | undefined;
 /** Another FuxiMaster beside the one of the cluster. Resolves when it stands by or leads. */
 async function startSecond(): Promise<void> {
   const { dir, cluster: local } = cluster;
-  const keys = keyDirectory(layoutOf(dir).keys);
+  const keys = keyDirectory(clusterLayoutOf(dir).keys);
   const { name, nuwa, temporal } = local.info;
   const addresses = ['--listen', 'tcp://127.0.0.1:0', '--nuwa', nuwa.kuafu.join(',')];
   const identity = ['--identity', keys.fileOf('service/fuxi-master'), '--trust', keys.trustFile];

@@ -5,8 +5,8 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ClusterHandle, startCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
-import type { LauncherRecord } from '../../infra/cluster/record.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import type { LauncherRecord } from '../../infra/cluster/launcher-record.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, isSameProcess, processStartTime, waitForExit } from '../../services/base/process.ts';
 import { clearTestDirectories, leftOf, newTestDirectory, recordOf } from '../helpers/cluster-directories.ts';
@@ -18,7 +18,7 @@ const SMALL = ['--nodes', '1', '--nuwa-servers', '1', '--together', '--no-monito
 afterAll(clearTestDirectories);
 
 async function killLauncher(dir: string): Promise<void> {
-  const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
+  const launcher = (await lockHolder(clusterLayoutOf(dir).lockFile))!;
   process.kill(launcher.pid, 'SIGKILL');
   expect(await waitForExit([launcher], EXIT_MS_MAX)).toEqual([]);
 }
@@ -52,7 +52,7 @@ describe('two clusters side by side', () => {
 
     // What Tubo's containers are: process groups of their own, known by a pid file.
     const container = spawn('sleep', ['600'], { detached: true, stdio: 'ignore' });
-    const containerDir = join(layoutOf(dir).dataOf('tubo', 'node-1'), 'containers', 'c-1');
+    const containerDir = join(clusterLayoutOf(dir).dataOf('tubo', 'node-1'), 'containers', 'c-1');
     await mkdir(containerDir, { recursive: true });
     await writeFile(join(containerDir, 'pid'), JSON.stringify({ pid: container.pid, startTime: await processStartTime(container.pid!) }));
 
@@ -66,26 +66,26 @@ describe('two clusters side by side', () => {
   test('`up` clears what a killed launcher of another build has left and starts with the data that is there, also while a `down` does so', async () => {
     const dir = dirs[1]!;
     const record = await recordOf(dir);
-    const key = await readFile(layoutOf(dir).adminKey, 'utf8');
+    const key = await readFile(clusterLayoutOf(dir).adminKey, 'utf8');
     await killLauncher(dir);
-    await writeFile(layoutOf(dir).recordFile, JSON.stringify({ ...record, ready: { ...record.ready, build: 'another' } }));
+    await writeFile(clusterLayoutOf(dir).recordFile, JSON.stringify({ ...record, ready: { ...record.ready, build: 'another' } }));
     const { code, stdout } = await feitian(['up', '--dir', dir, ...SMALL]);
     expect(stdout).toMatch(/clean up leftovers/);
     expect(code).toBe(0);
     for (const { pid, startTime } of record.processes) expect(await isSameProcess(pid, startTime)).toBe(false);
-    expect(await readFile(layoutOf(dir).adminKey, 'utf8')).toBe(key);
+    expect(await readFile(clusterLayoutOf(dir).adminKey, 'utf8')).toBe(key);
     const again = await recordOf(dir);
     await killLauncher(dir);
 
     // Two at once: what is cleared away is not taken for a cluster that comes up.
     const down = startFeitian(['down', '--dir', dir]);
-    await expect.poll(async () => (await lockHolder(layoutOf(dir).lockFile))?.pid, { interval: 5 }).toBe(down.child.pid);
+    await expect.poll(async () => (await lockHolder(clusterLayoutOf(dir).lockFile))?.pid, { interval: 5 }).toBe(down.child.pid);
     expect(await feitian(['up', '--dir', dir, ...SMALL])).toMatchObject({ code: 0, stderr: '' });
     expect((await down.ended).code).toBe(0);
     for (const { pid, startTime } of again.processes) expect(await isSameProcess(pid, startTime)).toBe(false);
 
     const downAgain = startFeitian(['down', '--dir', dir]);
-    await expect.poll(() => existsSync(layoutOf(dir).clusterFile), { interval: 5 }).toBe(false);
+    await expect.poll(() => existsSync(clusterLayoutOf(dir).clusterFile), { interval: 5 }).toBe(false);
     expect(await feitian(['up', '--dir', dir, ...SMALL])).toMatchObject({ code: 0, stderr: '' });
     expect((await downAgain.ended).code).toBe(0);
     const last = await recordOf(dir);
@@ -100,7 +100,7 @@ describe('a start that comes to nothing', () => {
     const up = startFeitian(['up', '--dir', dir, ...SMALL]);
     await up.said(/temporal .*127\.0\.0\.1/);
     const record = await recordOf(dir);
-    const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
+    const launcher = (await lockHolder(clusterLayoutOf(dir).lockFile))!;
     up.child.kill(signal);
     const { code, stderr } = await up.ended;
     if (signal === 'SIGINT') expect({ code, stderr }).toEqual({ code: 130, stderr: expect.stringContaining('nothing is left running') });
@@ -137,7 +137,7 @@ describe('a start that comes to nothing', () => {
     const { code, stderr } = await feitian(['up', '--dir', dir, ...SMALL], { PATH: `${fake}:${process.env.PATH}` });
     expect(code).toBe(1);
     expect(stderr).toMatch(/step "temporal": temporal ended with exit code 3/);
-    expect(stderr).toContain(layoutOf(dir).logOf('temporal'));
+    expect(stderr).toContain(clusterLayoutOf(dir).logOf('temporal'));
     expect(stderr).toContain('the disk is on strike');
     expect(await leftOf(dir, { launchId: '', processes: [], ports: [] })).toEqual([]);
   });
@@ -155,7 +155,7 @@ test('an attached cluster goes down when the process that started it is killed',
   });
   await once(starter.stdout, 'data');
   const record = await recordOf(dir);
-  const launcher = (await lockHolder(layoutOf(dir).lockFile))!;
+  const launcher = (await lockHolder(clusterLayoutOf(dir).lockFile))!;
   starter.kill('SIGKILL');
   expect(await waitForExit([launcher], 120_000)).toEqual([]);
   expect(await leftOf(dir, record)).toEqual([]);
@@ -173,7 +173,7 @@ test('a launcher that hangs is named by status and health, and `down` ends it an
   const dir = await newTestDirectory();
   expect(await feitian(['up', ...SMALL, '--dir', dir])).toMatchObject({ code: 0 });
   const record = await recordOf(dir);
-  const { pid } = (await lockHolder(layoutOf(dir).lockFile))!;
+  const { pid } = (await lockHolder(clusterLayoutOf(dir).lockFile))!;
   process.kill(pid, 'SIGSTOP');
   const hangs = expect.stringContaining(`the launcher (process ${pid}) hangs`);
   const [status, health] = await Promise.all([feitian(['status', '--dir', dir]), feitian(['health', '--dir', dir])]);
@@ -181,7 +181,7 @@ test('a launcher that hangs is named by status and health, and `down` ends it an
   expect([health.code, health.stdout + health.stderr]).toEqual([1, hangs]);
 
   // As if it had hung before the cluster was ready.
-  await rm(layoutOf(dir).clusterFile);
+  await rm(clusterLayoutOf(dir).clusterFile);
   const [early, up] = await Promise.all([feitian(['status', '--dir', dir]), feitian(['up', '--dir', dir])]);
   for (const each of [early, up]) expect(each).toMatchObject({ code: 1, stderr: hangs });
   expect(await feitian(['down', '--dir', dir])).toMatchObject({ code: 0 });

@@ -13,7 +13,7 @@ import { runProgram } from '../../services/base/run-program.ts';
 import { Guests } from '../../services/ecs/client.ts';
 import { MAINTENANCE } from '../../services/ecs/core/maintenance.ts';
 import { probeNode } from '../../services/ecs/probe-node.ts';
-import { Records } from '../../services/rds/client.ts';
+import { DatabaseRecords } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS, REMOVED_PATH } from '../../services/rds/contract.ts';
 import { lines } from '../fixtures/released/contents.ts';
 import { openCluster, resultOf, type TestCluster } from '../helpers/cluster.ts';
@@ -209,7 +209,7 @@ describe('a lost site', { timeout: 600_000 }, () => {
     onTestFinished(() => member.leave());
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv('FEITIAN_DIR', dir);
-    const records = new Records(member.nuwa);
+    const records = new DatabaseRecords(member.nuwa);
     const removed = { ...(await records.removed())[0]!, backups: join(place, 'outside') };
     await member.nuwa.set(`${REMOVED_PATH}/${removed.id}`, Buffer.from(JSON.stringify(removed)));
     const store = join(removed.backups, removed.id);

@@ -9,10 +9,10 @@ import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import type { WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ALERT_GROUPS } from '../../dashboards/alerts/index.ts';
-import { SETTINGS } from '../../dashboards/board.ts';
+import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { queriesOf } from '../../dashboards/panels.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { LOGS_BYTES_MAX } from '../../infra/cluster/limit-logs.ts';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import type { KeyPair } from '../../services/oss/contract.ts';
@@ -66,7 +66,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
       dir = test.dir;
       backups = await newStoreDirectory();
       prometheus = test.cluster.info.prometheus!;
-      longLog = layoutOf(dir).logOf('router');
+      longLog = clusterLayoutOf(dir).logOf('router');
       await truncate(longLog, LOGS_BYTES_MAX); // a file with a hole, which takes no space
       await test.pangu.writeFile('/in/words', Buffer.from('to be or not to be\n'.repeat(20_000)), { parents: true });
       const failing = await test.submit(job('failing', 'cat >/dev/null; exit 3'));
@@ -91,7 +91,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
 
     async function keepWorking(): Promise<void> {
       const { endpoint, region } = test.cluster.info.oss!;
-      const credentials = JSON.parse(await readFile(layoutOf(dir).s3KeyFile, 'utf8')) as KeyPair;
+      const credentials = JSON.parse(await readFile(clusterLayoutOf(dir).s3KeyFile, 'utf8')) as KeyPair;
       const s3 = new S3Client({ endpoint, region, credentials });
       const tables = new DynamoDB({ ...test.cluster.info.ots!, credentials, maxAttempts: 1 });
       await tables.updateTimeToLive({ TableName: 'carts', TimeToLiveSpecification: { AttributeName: 'until', Enabled: true } });
@@ -134,7 +134,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
 
     it('gives data to every query of every dashboard, but those that are listed with a reason', async () => {
       const all = DASHBOARDS.flatMap((build) => {
-        const { title, ...dashboard } = build(SETTINGS);
+        const { title, ...dashboard } = build(DEFAULT_DASHBOARD_SETTINGS);
         return queriesOf({ title, ...dashboard }).map((query) => ({ ...query, dashboard: title!.replace('Feitian / ', '') }));
       });
       const coveredBy = (quiet: Quiet) => all.filter((each) => isCovered(each, quiet));
@@ -158,7 +158,7 @@ export const monitoringSuite = (cluster: () => TestCluster) =>
 
     it('gives values to every choice of a dashboard', async () => {
       for (const build of DASHBOARDS) {
-        for (const { name, type, definition } of build(SETTINGS).templating.list ?? []) {
+        for (const { name, type, definition } of build(DEFAULT_DASHBOARD_SETTINGS).templating.list ?? []) {
           const metric = /^label_values\((\w+), /.exec(definition ?? '')?.[1];
           if (type !== 'query') continue;
           expect(await ask(prometheus, `count by (${name}) (${metric})`), `$${name}`).not.toEqual([]);

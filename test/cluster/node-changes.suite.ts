@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import type { ClusterHandle } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
-import { isFree } from '../../infra/cluster/ports.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { isPortFree } from '../../infra/cluster/ports.ts';
 import { processStartTime } from '../../services/base/process.ts';
 import { recordOf } from '../helpers/cluster-directories.ts';
 
@@ -54,11 +54,11 @@ export function nodeChangesSuite(cluster: () => ClusterHandle): () => void {
 
     test('leaves nothing when it cannot start', async () => {
       // A file where its log is to be a file, but is a directory.
-      await mkdir(layoutOf(cluster().dir).logOf('tubo', 'node-9'), { recursive: true });
+      await mkdir(clusterLayoutOf(cluster().dir).logOf('tubo', 'node-9'), { recursive: true });
       await expect(cluster().addNode('node-9', 'rack-a')).rejects.toMatchObject({ code: 'StartFailed' });
       expect(await nodesNow()).toHaveLength(3);
       expect(await processesOf('node-9')).toEqual([]);
-      expect(existsSync(layoutOf(cluster().dir).nodeDirectory('node-9'))).toBe(false);
+      expect(existsSync(clusterLayoutOf(cluster().dir).nodeDirectory('node-9'))).toBe(false);
     });
   });
 
@@ -68,7 +68,7 @@ export function nodeChangesSuite(cluster: () => ClusterHandle): () => void {
       await cluster().removeNode('node-2');
       for (const { pid, address } of processes) {
         expect(await processStartTime(pid!)).toBeUndefined();
-        expect(await isFree(portOf(address!))).toBe(true);
+        expect(await isPortFree(portOf(address!))).toBe(true);
       }
       expect(await processesOf('node-2')).toEqual([]);
       expect(await nodesNow()).toEqual(['node-1 rack-a', 'node-3 rack-c']);
@@ -78,7 +78,7 @@ export function nodeChangesSuite(cluster: () => ClusterHandle): () => void {
     });
 
     test('keeps its directory until it is told that it may go, and none of its name comes before that', async () => {
-      const directory = layoutOf(cluster().dir).nodeDirectory('node-2');
+      const directory = clusterLayoutOf(cluster().dir).nodeDirectory('node-2');
       expect(existsSync(directory)).toBe(true);
       await expect(cluster().addNode('node-2', 'rack-b')).rejects.toMatchObject({
         code: 'BadConfig',

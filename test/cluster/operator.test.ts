@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { deleteClusterData } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import { EXIT_MS_MAX, waitForExit } from '../../services/base/process.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
@@ -30,7 +30,7 @@ describe('what an operator relies on', () => {
     JSON.parse((await run('dayu', 'ps', '--json')).stdout) as { node: string; pid: number; restarts: number; state: string }[];
 
   async function killLauncher(): Promise<void> {
-    const launcher = (await lockHolder(layoutOf(running.dir).lockFile))!;
+    const launcher = (await lockHolder(clusterLayoutOf(running.dir).lockFile))!;
     process.kill(launcher.pid, 'SIGKILL');
     await waitForExit([launcher], EXIT_MS_MAX);
   }
@@ -80,7 +80,7 @@ describe('what an operator relies on', () => {
 
   test('`status` names a service that a node has lost with its disk, and its advice starts it', async () => {
     await running.cluster.holdNode('node-1');
-    await rm(join(layoutOf(running.dir).dataOf('tubo', 'node-1'), 'services'), { recursive: true });
+    await rm(join(clusterLayoutOf(running.dir).dataOf('tubo', 'node-1'), 'services'), { recursive: true });
     await running.cluster.releaseNode('node-1');
     const [, advice] = /hello does not run on node-1; to start it: feitian (.*)/.exec((await run('status')).stdout)!;
     expect((await run('health', '--all')).stdout).toContain('hello does not run on node-1');

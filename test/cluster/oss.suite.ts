@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { GetObjectCommand, ListBucketsCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, describe, expect, test } from 'vitest';
 import type { ClusterHandle, ClusterInfo } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import type { AccessKey, KeyPair } from '../../services/oss/contract.ts';
 import { feitian } from '../infra/feitian.ts';
 
@@ -27,7 +27,7 @@ export function ossSuite(cluster: () => ClusterHandle): () => void {
     return JSON.parse(stdout) as Answer;
   }
 
-  const adminPair = async (): Promise<KeyPair> => JSON.parse(await readFile(layoutOf(cluster().dir).s3KeyFile, 'utf8'));
+  const adminPair = async (): Promise<KeyPair> => JSON.parse(await readFile(clusterLayoutOf(cluster().dir).s3KeyFile, 'utf8'));
   const put = (client: S3Client, key: string, body: string | Buffer) =>
     client.send(new PutObjectCommand({ Bucket: 'photos', Key: key, Body: body }));
   const get = async (client: S3Client, key: string): Promise<string> =>
@@ -37,7 +37,7 @@ export function ossSuite(cluster: () => ClusterHandle): () => void {
     test('is at the address that the cluster names, with a key for its administrator that nobody else can read', async () => {
       expect(cluster().info.oss).toEqual({ endpoint: expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/), region: 'local' });
       expect((await feitian(['status', '--dir', cluster().dir])).stdout).toContain(`${cluster().info.oss!.endpoint} (region local)`);
-      expect((await stat(layoutOf(cluster().dir).s3KeyFile)).mode & 0o777).toBe(0o600);
+      expect((await stat(clusterLayoutOf(cluster().dir).s3KeyFile)).mode & 0o777).toBe(0o600);
       await ran('oss', 'mb', 'photos');
       const { Buckets } = await clientWith(await adminPair()).send(new ListBucketsCommand({}));
       expect(Buckets?.map(({ Name }) => Name)).toEqual(['photos']);

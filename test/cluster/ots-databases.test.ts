@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { publicDirectory } from '../../infra/setup/postgres.ts';
 import { openCluster, type TestCluster } from '../helpers/cluster.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
@@ -19,7 +19,7 @@ describe('the database of the tables', () => {
   beforeAll(async () => {
     // Each role in its own process, so that a frontend has only its own rights.
     opened = await openCluster({ nodes: 1, together: false });
-    const credentials = JSON.parse(await readFile(layoutOf(opened.dir).s3KeyFile, 'utf8'));
+    const credentials = JSON.parse(await readFile(clusterLayoutOf(opened.dir).s3KeyFile, 'utf8'));
     client = new DynamoDB({ ...opened.cluster.info.ots!, credentials, maxAttempts: 1 });
   });
   afterAll(async () => {

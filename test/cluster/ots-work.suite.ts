@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { S3 } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { type OtsWorkKind, otsWorkflowId } from '../../services/ots/work-contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { feitian } from '../infra/feitian.ts';
@@ -16,7 +16,7 @@ export const otsWorkSuite = (cluster: () => TestCluster) =>
 
     beforeAll(async () => {
       const { oss, ots } = cluster().cluster.info;
-      const key = JSON.parse(await readFile(layoutOf(cluster().dir).s3KeyFile, 'utf8'));
+      const key = JSON.parse(await readFile(clusterLayoutOf(cluster().dir).s3KeyFile, 'utf8'));
       tables = new DynamoDB({ endpoint: ots!.endpoint, region: ots!.region, credentials: { ...key } });
       s3 = new S3({ endpoint: oss!.endpoint, region: oss!.region, credentials: { ...key }, forcePathStyle: true });
       await s3.createBucket({ Bucket });

@@ -2,7 +2,7 @@ import { mkdir, readFile, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Remedy } from '../../infra/cli/shennong/remedies.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { newId } from '../../services/base/ids.ts';
 import { parseServiceInfo } from '../../services/nuwa/contract.ts';
 import { httpTokenOf, type TestCluster } from '../helpers/cluster.ts';
@@ -50,7 +50,7 @@ export const remediesSuite = (cluster: () => TestCluster) =>
     });
 
     test('take a slow disk out, and delete only old logs', async () => {
-      const { dataOf, disksOf } = layoutOf(cluster().dir);
+      const { dataOf, disksOf } = clusterLayoutOf(cluster().dir);
       const logs = join(dataOf('tubo', 'node-2'), 'logs/run/task');
       await mkdir(logs, { recursive: true });
       for (const name of ['1.1.log', '2.1.log']) await writeFile(join(logs, name), Buffer.alloc(1 << 20, 'x'));

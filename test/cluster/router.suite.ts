@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { freePort } from '../../infra/cluster/ports.ts';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import type { RolloutProgress } from '../../services/dayu/contract.ts';
@@ -117,7 +117,7 @@ export const routerSuite = (shared: () => TestCluster) =>
 
     test('finds the service again on a node that has lost its disk, after a deployment of the same version', async () => {
       await cluster.cluster.holdNode('node-3');
-      await rm(join(layoutOf(cluster.dir).dataOf('tubo', 'node-3'), 'services'), { recursive: true });
+      await rm(join(clusterLayoutOf(cluster.dir).dataOf('tubo', 'node-3'), 'services'), { recursive: true });
       await cluster.cluster.releaseNode('node-3');
       await eventually(() => cluster.nuwa.get('/services/dayu-agent/node-3'));
       const rolling = await cluster.rollOut('1.0.0');

@@ -1,7 +1,7 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { packDirectory, uploadPackage } from '../../services/dayu/client.ts';
 import { resultOf, type TestCluster } from '../helpers/cluster.ts';
 import { removeHello } from '../helpers/hello-service.ts';
@@ -58,7 +58,7 @@ export const serviceVolumesSuite = (cluster: () => TestCluster) =>
       const [second] = await ask('newer');
 
       await test.cluster.releaseNode(first!.node);
-      const onLostNode = join(layoutOf(test.dir).dataOf('tubo', first!.node), 'services/hello/volumes/web');
+      const onLostNode = join(clusterLayoutOf(test.dir).dataOf('tubo', first!.node), 'services/hello/volumes/web');
       await expect.poll(() => readdir(onLostNode), WAIT).toEqual(['1.old']);
       expect(await ask()).toMatchObject([{ lines: ['kept', 'newer'], node: second!.node }]);
       expect(await volumes()).toMatchObject([{ node: second!.node }]);

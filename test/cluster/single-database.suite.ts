@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Address } from '../../infra/cli/rds/address.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { postgresPrograms } from '../../infra/setup/postgres.ts';
-import { Records } from '../../services/rds/client.ts';
+import { DatabaseRecords } from '../../services/rds/client.ts';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import type { TestCluster } from '../helpers/cluster.ts';
 import { lacks } from '../helpers/requirements.ts';
@@ -82,7 +82,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
       const { id, nodes } = (await status('solo')).record;
       await until('rows', async () => writers.confirmed.length > 10);
       await cluster().cluster.holdNode(nodes[0]!);
-      const files = join(layoutOf(cluster().dir).dataOf('tubo', nodes[0]!), 'services/rds-solo/volumes/postgres/1/data', id, '18');
+      const files = join(clusterLayoutOf(cluster().dir).dataOf('tubo', nodes[0]!), 'services/rds-solo/volumes/postgres/1/data', id, '18');
       await until('the end of Postgres', async () => !execFileSync('ps', ['-eo', 'args'], { encoding: 'utf8' }).includes('postgres: solo'));
       await rename(files, `${files}-away`);
       await cluster().cluster.releaseNode(nodes[0]!);
@@ -130,7 +130,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
 
       // As a removal leaves it that was terminated after the last backup.
       const { member, round } = await openMaintenanceRound(cluster());
-      const records = new Records(member.nuwa);
+      const records = new DatabaseRecords(member.nuwa);
       await records.change('solo-restored', { state: 'removing' });
       expect(await refused('restart', 'solo-restored')).toContain('finish it: feitian rds remove solo-restored');
       expect(await rds('remove', 'solo-restored')).toContain('solo-restored is removed. Until');
@@ -147,7 +147,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
     test('stays with its build of Postgres until it is upgraded', async ({ skip }) => {
       const [brought, before] = [dirname((await postgresPrograms()).postgres), await status('solo')];
       const { id, nodes, build } = before.record;
-      const home = join(layoutOf(cluster().dir).dataOf('tubo', nodes[0]!), 'services/rds-solo/volumes/postgres/1/data', id);
+      const home = join(clusterLayoutOf(cluster().dir).dataOf('tubo', nodes[0]!), 'services/rds-solo/volumes/postgres/1/data', id);
       // As if it had been made before a newer one was installed.
       await writeFile(join(home, 'build.json'), JSON.stringify({ build, bin: brought }));
       await rds('restart', 'solo');
@@ -232,7 +232,7 @@ export const singleDatabaseSuite = (cluster: () => TestCluster) =>
         dir,
         cluster: { info },
       } = cluster();
-      const { accessKeyId, secretAccessKey } = JSON.parse(await readFile(layoutOf(dir).s3KeyFile, 'utf8'));
+      const { accessKeyId, secretAccessKey } = JSON.parse(await readFile(clusterLayoutOf(dir).s3KeyFile, 'utf8'));
       await writeFile(
         join(dirname(dir), 'credentials'),
         `[default]\naws_access_key_id = ${accessKeyId}\naws_secret_access_key = ${secretAccessKey}\n`,

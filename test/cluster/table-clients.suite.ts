@@ -3,7 +3,7 @@ import { readFile, rm } from 'node:fs/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, describe, expect, test } from 'vitest';
 import type { ClusterHandle, ClusterInfo } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import type { AccessKey, KeyPair } from '../../services/access-keys/contract.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacks } from '../helpers/requirements.ts';
@@ -36,7 +36,7 @@ export function tableClientsSuite(cluster: () => ClusterHandle): () => void {
     return stdout;
   }
   const pairIn = async (file: 's3KeyFile' | 'sqlKeyFile'): Promise<KeyPair> =>
-    JSON.parse(await readFile(layoutOf(cluster().dir)[file], 'utf8'));
+    JSON.parse(await readFile(clusterLayoutOf(cluster().dir)[file], 'utf8'));
   const outcomeOf = (call: Promise<unknown>): Promise<string> =>
     call.then(
       () => 'done',
@@ -145,7 +145,7 @@ carts.put_item(Item={'id': 'eve', 'total': carts.get_item(Key={'id': 'ann'})['It
       await ran('key', 's3', 'narrow', shop.accessKeyId, 'ots://local/carts:read');
       await ran('key', 's3', 'narrow', before.admin.accessKeyId, 'oss://local/:read,write,admin');
       await ran('key', 's3', 'narrow', before.sql.accessKeyId, 'oss://local/:read');
-      await rm(layoutOf(cluster().dir).tableRightsMark);
+      await rm(clusterLayoutOf(cluster().dir).tableRightsMark);
     });
   });
 

@@ -6,7 +6,7 @@ import { createKuafuClient } from '../../services/kuafu/client.ts';
 import { reflectionService } from '../../services/kuafu/reflection-contract.ts';
 import type { TlsMaterial } from '../../services/kuafu/tls-contract.ts';
 import { SERVICES_PATH } from '../../services/nuwa/contract.ts';
-import { type CertificateKeeper, openCertificateKeeper } from '../../services/zhongkui/client.ts';
+import { type CertificateManager, openCertificateManager } from '../../services/zhongkui/client.ts';
 import { joinService, ZHONGKUI_JOIN_SERVICE } from '../../services/zhongkui/join-contract.ts';
 import { joinAsAdmin, leftovers, outputLines, type TestCluster } from '../helpers/cluster.ts';
 import { pause } from '../helpers/steady-requests.ts';
@@ -31,14 +31,14 @@ const health = async (address: string, tls?: TlsMaterial): Promise<string> => {
 export const tlsSuite = (shared: () => TestCluster) =>
   describe('a cluster that speaks TLS', () => {
     let cluster: TestCluster;
-    let keeper: CertificateKeeper;
+    let keeper: CertificateManager;
     let member: Awaited<ReturnType<typeof joinAsAdmin>>;
 
     beforeAll(async () => {
       cluster = shared();
       const { info } = cluster.cluster;
       member = await joinAsAdmin(info, 'tls test');
-      keeper = await openCertificateKeeper({
+      keeper = await openCertificateManager({
         files: info.tls!,
         ask: member.kuafu.service(joinService, `nuwa://${info.name}/${ZHONGKUI_JOIN_SERVICE}/`),
       });
@@ -125,7 +125,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
       await expect(readdir(out)).rejects.toMatchObject({ code: 'ENOENT' });
       expect(await feitian([...asked, server!], env)).toMatchObject({ code: 0, stderr: '' });
       expect((await readdir(out)).sort()).toEqual(['machine.crt', 'machine.key']);
-      const joined = await openCertificateKeeper({
+      const joined = await openCertificateManager({
         files: { certificateFile: join(out, 'machine.crt'), keyFile: join(out, 'machine.key') },
       });
       expect(await health(cluster.cluster.info.nuwa.kuafu[0]!, joined)).toMatch(/^serves/);
@@ -166,7 +166,7 @@ export const tlsSuite = (shared: () => TestCluster) =>
     });
   });
 
-function serialAt(address: string, keeper: CertificateKeeper): Promise<string> {
+function serialAt(address: string, keeper: CertificateManager): Promise<string> {
   const { hostname, port } = new URL(address);
   return new Promise((resolve, reject) => {
     const socket = connectTls({ ...keeper.clientOptions(hostname), host: hostname, port: Number(port) }, () => {

@@ -4,7 +4,7 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { clusterInfoSchema } from '../../infra/cluster/cluster-file.ts';
 import { attachCluster, type ClusterHandle, type Step, startCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { clearTestDirectories, leftOf, newTestDirectory, recordOf } from '../helpers/cluster-directories.ts';
 import { feitian } from '../infra/feitian.ts';
 import { nodeChangesSuite } from './node-changes.suite.ts';
@@ -67,7 +67,7 @@ describe('a cluster that is up', () => {
   });
 
   test('describes itself in cluster.json, which only its owner may read', async () => {
-    const { clusterFile, adminKey } = layoutOf(dir);
+    const { clusterFile, adminKey } = clusterLayoutOf(dir);
     const info = clusterInfoSchema.parse(JSON.parse(await readFile(clusterFile, 'utf8')));
     expect(info.name).toBe('local');
     expect(info.temporal.namespace).toBe('default');
@@ -103,7 +103,7 @@ describe('a cluster that is up', () => {
       expect((await stat(log)).isFile()).toBe(true);
     }
     expect(info.admin.keyFile).toBe(adminKey);
-    for (const path of [clusterFile, adminKey, layoutOf(dir).recordFile]) expect((await stat(path)).mode & 0o077).toBe(0);
+    for (const path of [clusterFile, adminKey, clusterLayoutOf(dir).recordFile]) expect((await stat(path)).mode & 0o077).toBe(0);
     expect(createPrivateKey(await readFile(adminKey)).asymmetricKeyType).toBe('ed25519');
   });
 

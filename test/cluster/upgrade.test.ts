@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { releaseHello } from '../../infra/demo/hello-releases.ts';
 import { newId } from '../../services/base/ids.ts';
 import type { KeyPair } from '../../services/oss/contract.ts';
@@ -100,7 +100,7 @@ test('an upgrade is noticed neither by jobs, nor by clients of Pangu, Nuwa, S3 a
   const lock = await cluster.nuwa.lock('/upgrade/lock');
   const requests = new SteadyRequests(cluster.cluster.info.router!.http, { repeats: true });
   const { endpoint, region } = cluster.cluster.info.oss!;
-  const credentials = JSON.parse(await readFile(layoutOf(cluster.dir).s3KeyFile, 'utf8')) as KeyPair;
+  const credentials = JSON.parse(await readFile(clusterLayoutOf(cluster.dir).s3KeyFile, 'utf8')) as KeyPair;
   const s3 = new S3Client({ endpoint, region, credentials });
   await s3.send(new CreateBucketCommand({ Bucket: 'upgrade' }));
   const storing = (async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { runbookOf } from '../../dashboards/alerts/alert.ts';
+import { runbookFileName } from '../../dashboards/alerts/alert.ts';
 import { ALERT_GROUPS } from '../../dashboards/alerts/index.ts';
 import { RUNBOOKS, writeRules } from '../../dashboards/rules.ts';
 import { runProgram } from '../../services/base/run-program.ts';
@@ -26,11 +26,11 @@ describe('alerts', () => {
   it('each have a page that begins with their name, and every page has its alert', async () => {
     const folder = fileURLToPath(RUNBOOKS);
     const pages = (await readdir(folder)).filter((file) => file !== 'README.md');
-    expect(pages.sort()).toEqual(ALERTS.map(({ name }) => runbookOf(name)).sort());
+    expect(pages.sort()).toEqual(ALERTS.map(({ name }) => runbookFileName(name)).sort());
     const list = await readFile(join(folder, 'README.md'), 'utf8');
     for (const { name, severity } of ALERTS) {
-      expect(await readFile(join(folder, runbookOf(name)), 'utf8')).toMatch(new RegExp(`^# ${name}\n`));
-      expect(list).toMatch(new RegExp(`\\[${name}\\]\\(${runbookOf(name)}\\)\\s*\\| ${severity}`));
+      expect(await readFile(join(folder, runbookFileName(name)), 'utf8')).toMatch(new RegExp(`^# ${name}\n`));
+      expect(list).toMatch(new RegExp(`\\[${name}\\]\\(${runbookFileName(name)}\\)\\s*\\| ${severity}`));
     }
   });
 

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SETTINGS } from '../../dashboards/board.ts';
+import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE, queriesOf } from '../../dashboards/panels.ts';
 import { writeDashboards } from '../../dashboards/write.ts';
@@ -131,13 +131,13 @@ describe('dashboards', () => {
 
   it('ask only for metrics that a module declares', () => {
     const declared = declaredNames();
-    const asked = DASHBOARDS.flatMap((build) => queriesOf(build(SETTINGS)).flatMap(({ expression }) => feitianNames(expression)));
+    const asked = DASHBOARDS.flatMap((build) => queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).flatMap(({ expression }) => feitianNames(expression)));
     expect(asked.length).toBeGreaterThan(80);
     expect(asked.filter((name) => !declared.has(name))).toEqual([]);
   });
 
   it('show every metric that a module declares', () => {
-    const texts = DASHBOARDS.flatMap((build) => queriesOf(build(SETTINGS)).map(({ expression }) => expression)).join('\n');
+    const texts = DASHBOARDS.flatMap((build) => queriesOf(build(DEFAULT_DASHBOARD_SETTINGS)).map(({ expression }) => expression)).join('\n');
     const asked = new Set(feitianNames(texts));
     expect([...declaredNames()].filter((name) => !asked.has(name))).toEqual([]);
   });

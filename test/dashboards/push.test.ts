@@ -1,11 +1,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { SETTINGS } from '../../dashboards/board.ts';
+import { DEFAULT_DASHBOARD_SETTINGS } from '../../dashboards/board.ts';
 import { DASHBOARDS } from '../../dashboards/index.ts';
 import { DATASOURCE } from '../../dashboards/panels.ts';
 import { pushDashboards } from '../../dashboards/push.ts';
-import { isFree } from '../../infra/cluster/ports.ts';
+import { isPortFree } from '../../infra/cluster/ports.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 
 /**
@@ -68,7 +68,7 @@ class GrafanaFace {
   }
 }
 
-const built = DASHBOARDS.map((build) => build(SETTINGS));
+const built = DASHBOARDS.map((build) => build(DEFAULT_DASHBOARD_SETTINGS));
 
 describe('a push of the dashboards', () => {
   let grafana: GrafanaFace;
@@ -128,7 +128,7 @@ describe('a push of the dashboards', () => {
   it('says so when nobody answers', async () => {
     await grafana.close();
     const port = Number(new URL(url).port);
-    expect(await isFree(port)).toBe(true);
+    expect(await isPortFree(port)).toBe(true);
     await expect(pushDashboards({ url, token: 'right' }, built, 'http://p')).rejects.toThrow(
       `Grafana does not answer at ${url}: ECONNREFUSED`,
     );

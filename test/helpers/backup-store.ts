@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import { storeFile, storeLines, writeJson } from '../../services/backup/client.ts';
 import type { BackupStore } from '../../services/backup/contract.ts';
-import type { ChunksPiece, Parts, StoredFile } from '../../services/backup/core/manifest.ts';
-import { partFile, piecePart } from '../../services/backup/core/sets.ts';
+import type { ChunkStepRecord, Parts, StoredFile } from '../../services/backup/core/manifest.ts';
+import { partFile, chunkStepPart } from '../../services/backup/core/sets.ts';
 import { S3Server } from './s3-server.ts';
 
 export const STORE_KINDS = ['a directory', 'object storage'] as const;
@@ -64,6 +64,6 @@ export async function smallFiles(store: BackupStore, set: string, objects: strin
   for (const object of objects) await small(store, object);
   const entries = objects.map((object) => ({ object }));
   const index = await storeLines(store, `sets/${set}/files/chunks.jsonl.gz`, entries);
-  const piece: ChunksPiece = { index, chunks: objects.length, bytes: objects.length, missing };
-  await writeJson(store, partFile(set, piecePart(0)), piece);
+  const piece: ChunkStepRecord = { index, chunks: objects.length, bytes: objects.length, missing };
+  await writeJson(store, partFile(set, chunkStepPart(0)), piece);
 }

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { deleteClusterData, stopCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
-import { isFree, isReservedElsewhere } from '../../infra/cluster/ports.ts';
-import { type LauncherRecord, readRecord } from '../../infra/cluster/record.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { isPortFree, isReservedElsewhere } from '../../infra/cluster/ports.ts';
+import { type LauncherRecord, readLauncherRecord } from '../../infra/cluster/launcher-record.ts';
 import { isSameProcess } from '../../services/base/process.ts';
 
 const made: string[] = [];
@@ -26,7 +26,7 @@ export async function clearTestDirectories(): Promise<void> {
 
 /** The launcher's record of the cluster in `dir`. Read it while the cluster is up, and pass it to `leftOf` after it has stopped. */
 export async function recordOf(dir: string): Promise<LauncherRecord> {
-  const record = await readRecord(layoutOf(dir).recordFile);
+  const record = await readLauncherRecord(clusterLayoutOf(dir).recordFile);
   if (!record) throw new Error(`nothing is written down in ${dir}`);
   return record;
 }
@@ -35,7 +35,7 @@ export async function recordOf(dir: string): Promise<LauncherRecord> {
 export async function leftOf(dir: string, record: LauncherRecord): Promise<string[]> {
   const left: string[] = [];
   for (const { name, pid, startTime } of record.processes) if (await isSameProcess(pid, startTime)) left.push(`${name} (${pid})`);
-  for (const port of record.ports) if (!(await isFree(port)) && !(await isReservedElsewhere(port))) left.push(`port ${port}`);
+  for (const port of record.ports) if (!(await isPortFree(port)) && !(await isReservedElsewhere(port))) left.push(`port ${port}`);
   for (const name of await readdir(dir)) if (/^(cluster|launcher)\.|\.sock$/.test(name)) left.push(name);
   return [...left, ...(await processesNaming(dir))];
 }

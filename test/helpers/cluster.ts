@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowFailedError, WorkflowHandle } from '@temporalio/client';
 import { type ClusterHandle, type ClusterInfo, deleteClusterData, startCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { commandIdentity } from '../../infra/connect/identity.ts';
-import { askGroup, viewOf } from '../../infra/connect/nuwa-group.ts';
-import { asAddress, callingServers } from '../../infra/connect/nuwa-servers.ts';
+import { askNuwaServers, groupViewOf } from '../../infra/connect/nuwa-group.ts';
+import { asAddress, withDirectRpc } from '../../infra/connect/nuwa-servers.ts';
 import { connectClient } from '../../infra/temporal/connect.ts';
 import { newId } from '../../services/base/ids.ts';
 import { DAYU_MASTER_SERVICE, dayuMasterService } from '../../services/dayu/contract.ts';
@@ -80,10 +80,10 @@ export async function joinAsAdmin(info: ClusterInfo, creator: string): ReturnTyp
 /** The name of the Nuwa server that leads, once one does. */
 export async function nuwaLeader(info: ClusterInfo): Promise<string> {
   const { nuwa } = info;
-  return await callingServers(await commandIdentity(info), async (kuafu) => {
+  return await withDirectRpc(await commandIdentity(info), async (kuafu) => {
     for (;;) {
-      const { leader } = viewOf(
-        await askGroup(
+      const { leader } = groupViewOf(
+        await askNuwaServers(
           kuafu,
           nuwa.kuafu.map((address) => asAddress(address)),
         ),
@@ -95,7 +95,7 @@ export async function nuwaLeader(info: ClusterInfo): Promise<string> {
 }
 
 /** The bearer token for HTTP requests to a local cluster. */
-export const httpTokenOf = ({ dir }: Pick<TestCluster, 'dir'>): Promise<string> => readFile(layoutOf(dir).httpTokenFile, 'utf8');
+export const httpTokenOf = ({ dir }: Pick<TestCluster, 'dir'>): Promise<string> => readFile(clusterLayoutOf(dir).httpTokenFile, 'utf8');
 
 export const resultOf = (handle: WorkflowHandle): Promise<JobResult> => handle.result() as Promise<JobResult>;
 export const progressOf = (handle: WorkflowHandle): Promise<JobProgress> => handle.query<JobProgress>('progress');

@@ -1,4 +1,4 @@
-import { type DiskCalls, diskError, nodeDisk } from '../../services/pangu/chunk/disk.ts';
+import { type DiskCalls, toDiskError, nodeDisk } from '../../services/pangu/chunk/disk.ts';
 
 type Call = 'openFile' | 'createFile' | 'pread' | 'pwrite' | 'fdatasync' | 'fsync' | 'ftruncate';
 
@@ -82,6 +82,6 @@ export class FaultyDisks implements DiskCalls {
   #check(call: Call, path: string): void {
     this.onCall?.(call, path);
     const fault = this.#faults.find((each) => each.call === call && path.startsWith(each.below));
-    if (fault) throw diskError(Object.assign(new Error(`${fault.code}: injected`), { code: fault.code, syscall: SYSCALL[call] }), call);
+    if (fault) throw toDiskError(Object.assign(new Error(`${fault.code}: injected`), { code: fault.code, syscall: SYSCALL[call] }), call);
   }
 }

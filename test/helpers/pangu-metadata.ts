@@ -5,7 +5,7 @@ import { newId } from '../../services/base/ids.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { systemRandom } from '../../services/base/random.ts';
 import { PanguError } from '../../services/pangu/contract.ts';
-import { batchOperations, openQuickDatabase } from '../../services/pangu/master/batch/batch-operations.ts';
+import { batchOperations, openBatchDatabase } from '../../services/pangu/master/batch/batch-operations.ts';
 import type { ChunkServerInfo, MasterContext } from '../../services/pangu/master/context.ts';
 import { commit } from '../../services/pangu/master/ops/commit.ts';
 import { create } from '../../services/pangu/master/ops/create.ts';
@@ -34,7 +34,7 @@ export async function withMetadata(): Promise<TestMetadata> {
   const postgres = await withPostgres();
   await migrateDatabase(postgres.url);
   const { db, close } = openDatabase(postgres.url, { connectionsMax: 8 });
-  const quick = await openQuickDatabase(postgres.url);
+  const quick = await openBatchDatabase(postgres.url);
   const metadata: TestMetadata = {
     postgres,
     servers: ['n1', 'n2', 'n3', 'n4'].map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', freeBytes: 1e12, address: `tcp://${id}:1` })),

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { partPath } from '../../infra/cli/pangu/copy/get.ts';
 import { CopyJournal } from '../../infra/cli/pangu/copy/journal.ts';
 import { register } from '../../infra/cli/pangu/fs.ts';
-import { inCluster } from '../../infra/connect/cluster.ts';
+import { withClusterConnection } from '../../infra/connect/cluster.ts';
 import { createPangu } from '../../services/pangu/client.ts';
 import { crc } from '../../services/pangu/crc.ts';
 import { lacksMounts } from '../helpers/requirements.ts';
@@ -158,7 +158,7 @@ test('tail -f goes on with what is added, until it is interrupted', async () => 
   await fs('put', join(here, 'log'), '/log');
   const { child, ended, said } = startFeitian(['fs', 'tail', '-n', '1', '-f', '/log', '--dir', stage.dir]);
   await said(/^two\n$/);
-  await inCluster(stage.dir, async ({ cluster, kuafu, nuwa }) => {
+  await withClusterConnection(stage.dir, async ({ cluster, kuafu, nuwa }) => {
     const file = await createPangu({ cluster: cluster.name, kuafu, nuwa }).open('/log', 'a');
     await file.write(Buffer.from('three\n'));
     await file.close();

@@ -7,7 +7,7 @@ import { register as registerStatus } from '../../infra/cli/cluster/status.ts';
 import { register as registerKey } from '../../infra/cli/zhongkui/key.ts';
 import { serveControl } from '../../infra/cluster/control.ts';
 import { Identities } from '../../infra/cluster/identities.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { startNuwa } from '../../services/nuwa/server.ts';
 import { readKeyFile } from '../../services/zhongkui/client.ts';
@@ -30,9 +30,9 @@ describe('a key that was revoked', () => {
     await up();
     await writeClusterFile(address);
     // It tells the launcher's cluster.json from one that a person wrote.
-    await writeFile(layoutOf(dir).recordFile, '{}');
+    await writeFile(clusterLayoutOf(dir).recordFile, '{}');
     const status = { state: 'ready', launcherPid: process.pid, processes: [] };
-    control = await serveControl(layoutOf(dir).controlSocket, async () => status);
+    control = await serveControl(clusterLayoutOf(dir).controlSocket, async () => status);
   });
   afterEach(async () => {
     vi.unstubAllEnvs();

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { describeStatus, type JobStatus, progressLine } from '../../infra/cli/fuxi/job-view.ts';
 import { createJobDisplay } from '../../infra/cli/fuxi/watch-job.ts';
 import { Listing } from '../../infra/cli/pangu/listing.ts';
-import { endOf, startOfLines } from '../../infra/cli/shared/tail.ts';
+import { findFileEnd, startOfLastLines } from '../../infra/cli/shared/tail.ts';
 import { describeFailure, explainFailure } from '../../infra/temporal/failure.ts';
 import { copyLine, createCopyBar, drawBar } from '../../infra/terminal/bars.ts';
 import { renderTable } from '../../infra/terminal/table.ts';
@@ -197,8 +197,8 @@ test.each([
 ])('the end of %j from its last lines (%d)', async (text, lines, wanted) => {
   const bytes = Buffer.from(text);
   const file = { read: async (at: number, length: number) => bytes.subarray(at, at + length) };
-  const end = await endOf(file, 0);
-  expect(bytes.subarray(await startOfLines(file, end, lines)).toString()).toBe(wanted);
+  const end = await findFileEnd(file, 0);
+  expect(bytes.subarray(await startOfLastLines(file, end, lines)).toString()).toBe(wanted);
 });
 
 class Wrapper extends Error {

@@ -5,7 +5,7 @@ import { DefaultLogger, Runtime } from '@temporalio/worker';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createSetDraining } from '../../activities/dayu/set-draining.ts';
 import { register } from '../../infra/cli/pangu/fs.ts';
-import { inCluster } from '../../infra/connect/cluster.ts';
+import { withClusterConnection } from '../../infra/connect/cluster.ts';
 import { panguMasterOf } from '../../infra/connect/pangu-master.ts';
 import { openStage as openWorkflowStage, type Stage as WorkflowStage } from '../helpers/fuxi-workflows.ts';
 import { playWork, type WorkPlay, type WorkTrace } from '../helpers/pangu-work.ts';
@@ -35,7 +35,7 @@ describe('feitian fs undrain', () => {
   };
   /** Drains that copy nothing, of servers that are there. */
   const withDrains = (onStep: WorkPlay['onStep'], act: (trace: WorkTrace) => Promise<void>): Promise<unknown> =>
-    inCluster(stage.dir, (member) =>
+    withClusterConnection(stage.dir, (member) =>
       playWork(workflows, { onStep, activities: { setDraining: createSetDraining({ panguMaster: panguMasterOf(member) }) } }, act),
     );
 

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { checkUsable } from '../../infra/cluster/directory-contents.ts';
+import { checkUsableForCluster } from '../../infra/cluster/directory-contents.ts';
 import { keepOutOfGit } from '../../infra/cluster/ignore-file.ts';
 import { deleteClusterData, startCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { systemClock } from '../../services/base/clock.ts';
 import { acquireLock } from '../../services/base/file-lock.ts';
 import { nodeDisk } from '../../services/pangu/chunk/disk.ts';
@@ -43,11 +43,11 @@ test('and no cluster begins there', async () => {
 
 test('one does begin beside what other commands made before the first `up`, and after a start that failed early', async () => {
   await put('keys/users', 'copies');
-  expect(await checkUsable(dir)).toMatchObject({ begun: false });
+  expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false });
   await mkdir(join(dir, 'logs'));
   await writeFile(join(dir, 'logs', 'launcher.log'), '');
   await writeFile(join(dir, 'keys', 'issuer.pem'), '');
-  expect(await checkUsable(dir)).toMatchObject({ begun: true });
+  expect(await checkUsableForCluster(dir)).toMatchObject({ begun: true });
 });
 
 test('what somebody put beside a cluster outlives it', async () => {
@@ -106,13 +106,13 @@ test.skipIf(lacksMounts())(
       await mkdir(join(mount, 'lost+found'));
     }
     try {
-      expect(await checkUsable(dir)).toMatchObject({ begun: false, others: [] });
+      expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false, others: [] });
       await put('keys', 'postgres/base', 'nodes/node-1/pangu-chunk', 'nodes/node-2');
       await writeFile(join(dir, 'nuwa.json'), '[]');
       expect(await deleteClusterData(dir)).toEqual([]);
       const left = ['lost+found', 'nodes', 'nodes/node-1', 'nodes/node-1/lost+found', 'postgres', 'postgres/lost+found'];
       expect((await readdir(dir, { recursive: true })).sort()).toEqual(left);
-      expect(await checkUsable(dir)).toMatchObject({ begun: false, others: [] });
+      expect(await checkUsableForCluster(dir)).toMatchObject({ begun: false, others: [] });
     } finally {
       for (const mount of mounts.reverse()) unmountDisk(mount);
     }
@@ -128,7 +128,7 @@ test("two deletions at once do not get in each other's way, nor in that of a sta
 
   await put('nodes');
   await writeFile(join(dir, 'nuwa.json'), '[]');
-  expect(await acquireLock(layoutOf(dir).lockFile)).toEqual({ acquired: true });
+  expect(await acquireLock(clusterLayoutOf(dir).lockFile)).toEqual({ acquired: true });
   await expect(deleteClusterData(dir)).rejects.toMatchObject({ code: 'Leftovers' });
   expect(await readdir(dir)).toContain('nodes');
 });

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { checkExistingDatabase } from '../../infra/cluster/existing-database.ts';
-import { recordHome } from '../../infra/cluster/home-file.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
-import { shapeOf } from '../../infra/cluster/options.ts';
+import { recordClusterPath } from '../../infra/cluster/home-file.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
+import { resolveClusterOptions } from '../../infra/cluster/options.ts';
 import { migrateDatabase } from '../../infra/database.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { databaseMark } from '../../services/pangu/master/chunks/storage-parts.ts';
@@ -23,7 +23,7 @@ afterAll(async () => {
 });
 
 const check = (name: string, accept: 'nuwa'[] = []) =>
-  checkExistingDatabase(server.url, layoutOf(join(dir, name)), shapeOf({ accept })).then(
+  checkExistingDatabase(server.url, clusterLayoutOf(join(dir, name)), resolveClusterOptions({ accept })).then(
     () => 'fits',
     (error: Error) => error.message,
   );
@@ -37,7 +37,7 @@ test('a new cluster does not take the database of another one, nor does a copy w
   const { db, close } = openDatabase(server.url, { connectionsMax: 1 });
   await databaseMark(db);
   await mkdir(join(dir, 'own'));
-  recordHome(layoutOf(join(dir, 'own')));
+  recordClusterPath(clusterLayoutOf(join(dir, 'own')));
   await cp(join(dir, 'own'), join(dir, 'copy'), { recursive: true });
   expect(await check('own')).toBe('fits');
   expect(await check('new')).toMatch(/^BadConfig: another cluster is using the database .*unset FEITIAN_DATABASE_URL/);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { bypassProxyFor, clearPostgresVariables } from '../../infra/cluster/foreign-settings.ts';
-import { stableNamespace } from '../../infra/cluster/temporal.ts';
+import { pinNamespace } from '../../infra/cluster/temporal.ts';
 
 test('the addresses of a cluster are called without the proxy of the environment, and its exceptions stay', () => {
   const env: Record<string, string> = { https_proxy: 'http://proxy:3128', NO_PROXY: '.corp, 10.0.0.1', no_grpc_proxy: 'temporal' };
@@ -29,10 +29,10 @@ test('a cluster keeps the namespace of its jobs when another one is set later', 
   const directory = mkdtempSync(join(tmpdir(), 'feitian-test-namespace-'));
   try {
     const [file, other] = [join(directory, 'a'), join(directory, 'b')];
-    expect(stableNamespace(file, undefined)).toBe('default');
-    expect(stableNamespace(file, 'production')).toBe('default');
-    expect(stableNamespace(other, 'mine')).toBe('mine');
-    expect(stableNamespace(other, undefined)).toBe('mine');
+    expect(pinNamespace(file, undefined)).toBe('default');
+    expect(pinNamespace(file, 'production')).toBe('default');
+    expect(pinNamespace(other, 'mine')).toBe('mine');
+    expect(pinNamespace(other, undefined)).toBe('mine');
   } finally {
     rmSync(directory, { recursive: true });
   }

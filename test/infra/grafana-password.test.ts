@@ -1,9 +1,9 @@
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { prepareMonitoringProgram, startMonitoring } from '../../infra/cluster/monitoring.ts';
-import { type ProcessRun, type ProcessSpec, startRun } from '../../infra/cluster/process-run.ts';
+import { type ProcessRun, type ProcessSpec, spawnProcessRun } from '../../infra/cluster/process-run.ts';
 import type { StartContext } from '../../infra/cluster/start-context.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
@@ -61,13 +61,13 @@ async function stop(): Promise<void> {
 /** @returns the password that counts */
 async function start(): Promise<string> {
   const context = {
-    layout: layoutOf(dir),
+    layout: clusterLayoutOf(dir),
     shape: { ports: {} },
     ports: new Set<number>(),
     step: (_name: string, work: () => Promise<unknown>) => work(),
     note: (name: string, detail: string) => void (name === 'grafana' && notes.push(detail)),
     start: async (spec: ProcessSpec) => {
-      runs.push(await startRun(spec));
+      runs.push(await spawnProcessRun(spec));
       await runs.at(-1)!.ready;
     },
   } as unknown as StartContext;

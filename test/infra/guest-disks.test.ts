@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { useClonedDisks, withClonedDisks } from '../../infra/backup/guest-disks.ts';
+import { replaceDisksWithClones, withClonedDisks } from '../../infra/backup/guest-disks.ts';
 import { openDatabase } from '../../services/base/database.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { Guests } from '../../services/ecs/client.ts';
@@ -31,7 +31,7 @@ test('a restore has each disk as it was when the tables were read, and names tho
     await disk.pwrite(0, Buffer.from('AFTER'));
     await disk.close();
     // These tables stand in for those that a restore has loaded.
-    expect([await useClonedDisks(db, 'two'), await useClonedDisks(db, 'two')]).toEqual([['busy'], ['busy']]);
+    expect([await replaceDisksWithClones(db, 'two'), await replaceDisksWithClones(db, 'two')]).toEqual([['busy'], ['busy']]);
   }).finally(close);
   await open.close();
   expect([String(await pangu.readFile(diskPath(dev))), await names()]).toEqual(['before', ['disk', 'disk']]);

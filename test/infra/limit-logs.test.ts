@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { limitLogs } from '../../infra/cluster/limit-logs.ts';
-import { type ProcessRun, startRun } from '../../infra/cluster/process-run.ts';
+import { type ProcessRun, spawnProcessRun } from '../../infra/cluster/process-run.ts';
 
 const KIB = 1024;
 let dir: string;
@@ -38,7 +38,7 @@ test('a process goes on writing to a log that was too long, and `tail -F` goes o
   // Writes a line for each signal.
   const script =
     "let n = 0; process.on('SIGUSR2', () => console.log('line', ++n)); process.send({ kind: 'ready' }); setInterval(() => {}, 1000)";
-  const run = await startRun({
+  const run = await spawnProcessRun({
     role: 'talker',
     command: process.execPath,
     args: ['-e', script],

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { contentsOf, isMountPoint } from '../../infra/cluster/mount-point.ts';
-import { finishRestore, installData, RESTORED, replaceContents } from '../../infra/cluster/postgres-data-directory.ts';
+import { listDirectory, isMountPoint } from '../../infra/cluster/mount-point.ts';
+import { finishInterruptedMove, installData, RESTORED_DATABASE_DIR, replaceMountContents } from '../../infra/cluster/postgres-data-directory.ts';
 import { removeTree } from '../../infra/cluster/remove-tree.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksMounts } from '../helpers/requirements.ts';
@@ -46,32 +46,32 @@ describe.skipIf(lacksMounts())('a database on a disk of its own', () => {
     expect((await stat(disk)).mode & 0o777).toBe((await stat(join(cluster, 'made'))).mode & 0o777);
     expect((await readdir(disk)).sort()).toEqual(['PG_VERSION', 'base', 'lost+found', 'postgresql.conf']);
     await removeTree(disk);
-    expect([await contentsOf(disk), await isMountPoint(disk)]).toEqual([[], true]);
+    expect([await listDirectory(disk), await isMountPoint(disk)]).toEqual([[], true]);
   });
 
   it('is replaced by a restored one, and the old one stays beside it', async () => {
     await data(disk, 'old');
-    await data(join(disk, RESTORED), 'new');
-    expect(await replaceContents(disk, 'postgres.before-now')).toBe(join(disk, 'postgres.before-now'));
+    await data(join(disk, RESTORED_DATABASE_DIR), 'new');
+    expect(await replaceMountContents(disk, 'postgres.before-now')).toBe(join(disk, 'postgres.before-now'));
     expect(await versionsIn(disk)).toEqual(['new', 'new', 'new']);
     expect(await versionsIn(join(disk, 'postgres.before-now'))).toEqual(['old', 'old', 'old']);
     expect((await readdir(disk)).sort()).toEqual(['PG_VERSION', 'base', 'lost+found', 'postgres.before-now', 'postgresql.conf']);
   });
 
   it.each([
-    ['while the old one leaves', 'postgres.leaving', RESTORED],
+    ['while the old one leaves', 'postgres.leaving', RESTORED_DATABASE_DIR],
     ['while the new one enters', 'postgres.leaving', 'postgres.entering'],
   ])('is whole after a restore that was interrupted %s', async (_, leaving, other) => {
     await data(join(disk, leaving), 'old');
     await data(join(disk, other), 'new');
     // One entry is still, or already, at the top.
-    const [from, name] = other === RESTORED ? [leaving, 'base'] : [other, 'PG_VERSION'];
+    const [from, name] = other === RESTORED_DATABASE_DIR ? [leaving, 'base'] : [other, 'PG_VERSION'];
     await rename(join(disk, from, name), join(disk, name));
-    await finishRestore(cluster);
+    await finishInterruptedMove(cluster);
     expect(await versionsIn(disk)).toEqual(['new', 'new', 'new']);
     const before = (await readdir(disk)).find((each) => each.startsWith('postgres.before-'))!;
     expect(await versionsIn(join(disk, before))).toEqual(['old', 'old', 'old']);
-    await finishRestore(cluster);
+    await finishInterruptedMove(cluster);
     expect(await versionsIn(disk)).toEqual(['new', 'new', 'new']);
   });
 });

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { afterAll, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { createNodeProvider } from '../../infra/roles/node-provider.ts';
 import { clearTestDirectories, newTestDirectory } from '../helpers/cluster-directories.ts';
 
@@ -17,6 +17,6 @@ test('where there is no local cluster a person adds and removes nodes', async ()
 
 test('a launcher that died is waited for: nodes of its cluster come from nobody else', async () => {
   const dir = await newTestDirectory();
-  await writeFile(layoutOf(dir).recordFile, JSON.stringify({ launchId: 'gone', processes: [], ports: [] }));
+  await writeFile(clusterLayoutOf(dir).recordFile, JSON.stringify({ launchId: 'gone', processes: [], ports: [] }));
   await expect(createNodeProvider(dir).add({ id: 'node-5', rack: 'rack-a' })).rejects.toMatchObject({ code: 'NotRunning' });
 });

@@ -8,8 +8,8 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseNotify } from '../../infra/cli/shennong/notify.ts';
 import { localAlertmanagerConfig } from '../../infra/prometheus/local.ts';
-import type { Notify } from '../../infra/prometheus/notify.ts';
-import { copyPassword, withPasswordCopy } from '../../infra/prometheus/smtp-password.ts';
+import type { AlertRecipients } from '../../infra/prometheus/notify.ts';
+import { copySmtpPassword, withPasswordCopy } from '../../infra/prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../infra/prometheus/test-message.ts';
 import { findMonitoring } from '../../infra/setup/monitoring.ts';
 import { runProgram } from '../../services/base/run-program.ts';
@@ -65,7 +65,7 @@ test('the password is copied without the newline at its end, again when it chang
   const copy = withPasswordCopy(directory, notify).smtp!.passwordFile!;
   for (const password of ['secret', 'new secret']) {
     await writeFile(smtpPasswordFile, `${password}\n`);
-    await copyPassword(directory, notify);
+    await copySmtpPassword(directory, notify);
     expect(await readFile(copy, 'utf8')).toBe(password);
   }
 });
@@ -95,8 +95,8 @@ describe.skipIf(lacks('amtool'))('a test message', () => {
     const directory = await newTestDirectory();
     const smtpPasswordFile = join(directory, 'password');
     await writeFile(smtpPasswordFile, smtp.password ?? 'secret\n');
-    const notify: Notify = parseNotify(to, { ...smtp, smtpPasswordFile });
-    await copyPassword(directory, notify);
+    const notify: AlertRecipients = parseNotify(to, { ...smtp, smtpPasswordFile });
+    await copySmtpPassword(directory, notify);
     return await sendTestMessages(alertmanager!.path, withPasswordCopy(directory, notify), 'home', env);
   }
 

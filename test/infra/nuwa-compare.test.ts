@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { compareServers, judge, type NodeState } from '../../infra/cli/nuwa/nuwa-compare.ts';
+import { compareServers, judgeSamples, type NodeState } from '../../infra/cli/nuwa/nuwa-compare.ts';
 import type { NuwaServerClient } from '../../infra/connect/nuwa-group.ts';
 import { Harness, type NuwaServer } from '../services/nuwa/harness.ts';
 
@@ -12,7 +12,7 @@ const seen = (modifyRevision: number, text = `${modifyRevision}`): NodeState => 
 });
 
 describe('what servers hold at a path', () => {
-  test.each<[string, NodeState[][], ReturnType<typeof judge>]>([
+  test.each<[string, NodeState[][], ReturnType<typeof judgeSamples>]>([
     [
       'is the same when they agree at last',
       [
@@ -64,7 +64,7 @@ describe('what servers hold at a path', () => {
       'moving',
     ],
   ])('%s', (_title, history, verdict) => {
-    expect(judge(history)).toBe(verdict);
+    expect(judgeSamples(history)).toBe(verdict);
   });
 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { groupTable, type ServerAnswer, unavailableReason, viewAsJson, viewOf } from '../../infra/connect/nuwa-group.ts';
+import { groupTable, type ServerAnswer, unavailableReason, viewAsJson, groupViewOf } from '../../infra/connect/nuwa-group.ts';
 import type { ServerStatus } from '../../services/nuwa/contract.ts';
 
 const MEMBERS = ['nuwa-1', 'nuwa-2', 'nuwa-3'].map((id) => ({ id, address: `tcp://${id}:7`, role: 'voter' as const }));
@@ -33,11 +33,11 @@ const LEADER = answerOf('nuwa-1', {
     { id: 'nuwa-3', matchIndex: 40, state: 'probe', active: false },
   ],
 });
-const states = (answers: ServerAnswer[]) => viewOf(answers).servers.map(({ id, state, lag }) => [id, state, lag]);
+const states = (answers: ServerAnswer[]) => groupViewOf(answers).servers.map(({ id, state, lag }) => [id, state, lag]);
 
 describe('a group', () => {
   test('is led by who says so, and the others lag by what they have not applied', () => {
-    const view = viewOf([answerOf('nuwa-3', { appliedIndex: 93 }), LEADER, answerOf('nuwa-2')]);
+    const view = groupViewOf([answerOf('nuwa-3', { appliedIndex: 93 }), LEADER, answerOf('nuwa-2')]);
     expect(view).toMatchObject({ leader: 'nuwa-1', term: 4 });
     expect(view.servers.map(({ id, state, lag }) => [id, state, lag])).toEqual([
       ['nuwa-1', 'leader', 0],
@@ -56,11 +56,11 @@ describe('a group', () => {
 
   test('believes the leader of the highest term, where one that was cut off thinks it leads', () => {
     const old = answerOf('nuwa-2', { role: 'leader', term: 3, lastIndex: 500, commitIndex: 400 });
-    expect(viewOf([old, LEADER])).toMatchObject({ leader: 'nuwa-1', term: 4 });
+    expect(groupViewOf([old, LEADER])).toMatchObject({ leader: 'nuwa-1', term: 4 });
   });
 
   test('has no leader while nobody leads, and then nobody lags', () => {
-    const view = viewOf([answerOf('nuwa-2', { role: 'candidate', term: 6, leader: undefined }), answerOf('nuwa-3')]);
+    const view = groupViewOf([answerOf('nuwa-2', { role: 'candidate', term: 6, leader: undefined }), answerOf('nuwa-3')]);
     expect(view).toMatchObject({ term: 6 });
     expect(view.leader).toBeUndefined();
     expect(view.servers.map(({ id, state, lag }) => [id, state, lag])).toEqual([
@@ -83,20 +83,20 @@ describe('a group', () => {
   });
 
   test('of which nobody answers is a list of addresses with reasons', () => {
-    const view = viewOf([{ address: 'tcp://a:1', problem: 'no connection' }]);
+    const view = groupViewOf([{ address: 'tcp://a:1', problem: 'no connection' }]);
     expect(view).toEqual({ term: 0, servers: [{ id: 'tcp://a:1', address: 'tcp://a:1', state: 'silent', problem: 'no connection' }] });
   });
 
   test('of which nothing is known since who asks is refused is not one that nobody leads', () => {
     const problem = 'Unauthenticated: TokenRevoked';
     const refusing: ServerAnswer = { address: 'tcp://a:1', problem, refused: true };
-    expect(viewOf([refusing])).toMatchObject({ refusal: problem });
-    expect(unavailableReason(viewOf([refusing]))).toBe(`this command is refused: ${problem}`);
-    expect(viewOf([refusing, LEADER]).refusal).toBeUndefined();
+    expect(groupViewOf([refusing])).toMatchObject({ refusal: problem });
+    expect(unavailableReason(groupViewOf([refusing]))).toBe(`this command is refused: ${problem}`);
+    expect(groupViewOf([refusing, LEADER]).refusal).toBeUndefined();
   });
 
   test('is a table for people, in which who cannot write stands out', () => {
-    const table = groupTable(viewOf([LEADER, answerOf('nuwa-2', { writable: false, zookeeper: 'h:2181' })]));
+    const table = groupTable(groupViewOf([LEADER, answerOf('nuwa-2', { writable: false, zookeeper: 'h:2181' })]));
     expect(table).toMatch(/^nuwa-1 +leader +4 +0 +2 +1 +30 +2(\.0+)? KiB +1 min 05 s +nuwa-1:7 +-$/m);
     expect(table).toMatch(/^nuwa-2 +follower, cannot write .* h:2181$/m);
     expect(table).toMatch(/^nuwa-3 +no answer +- +60 +-/m);

@@ -2,11 +2,11 @@ import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { restoreServer } from '../../infra/backup/restore-nuwa-server.ts';
+import { restoreNuwaServer } from '../../infra/backup/restore-nuwa-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
-import type { GroupConfig, SnapshotMark } from '../../services/nuwa/core/raft/types.ts';
-import { restoreFiles } from '../../services/nuwa/log/restore.ts';
-import { snapshotMark, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
+import type { GroupConfig, SnapshotMetadata } from '../../services/nuwa/core/raft/types.ts';
+import { restoreServerFiles } from '../../services/nuwa/log/restore.ts';
+import { readSnapshotMetadata, writeSnapshot } from '../../services/nuwa/log/snapshot-file.ts';
 import { openStorage } from '../../services/nuwa/log/storage.ts';
 import { Harness, leaderOf } from '../services/nuwa/harness.ts';
 
@@ -24,11 +24,11 @@ describe('a group that is restored', () => {
     await rm(dir, { recursive: true });
   });
 
-  const files = { restoreFiles, snapshotMark };
+  const files = { restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata };
   const bar = { added: 0, add: (bytes: number) => void (bar.added += bytes), stop: () => {} };
 
   /** What a group of one, long gone and in its seventh term, held. */
-  async function backUp(): Promise<{ mark: SnapshotMark; revision: number }> {
+  async function backUp(): Promise<{ mark: SnapshotMetadata; revision: number }> {
     const old = await harness.server();
     const client = await harness.client(old.address);
     await client.create('/kept/here', Buffer.from('this'), { parents: true });
@@ -47,7 +47,7 @@ describe('a group that is restored', () => {
     for (const { id } of places) {
       // In whatever order they are named.
       const restoring = { file, dir: join(harness.dir, id), members: places.toReversed() };
-      const restored = await restoreServer(files, restoring, () => bar);
+      const restored = await restoreNuwaServer(files, restoring, () => bar);
       expect(restored).toEqual({ index: mark.index, term: 7, revision, nodes: 3, sessions: 1 });
     }
     expect(bar.added).toBe(3 * (await stat(file)).size);
@@ -81,14 +81,14 @@ describe('a group that is restored', () => {
   test('is never made where something is', async () => {
     await backUp();
     await writeFile(join(dir, 'other'), '');
-    await expect(restoreServer(files, { file, dir, members: [] }, () => bar)).rejects.toThrow(/is not empty. Nothing was changed/);
+    await expect(restoreNuwaServer(files, { file, dir, members: [] }, () => bar)).rejects.toThrow(/is not empty. Nothing was changed/);
     expect((await readdir(dir)).sort()).toEqual(['backup', 'other']);
   });
 
   test('leaves nothing behind when its file is none', async () => {
     await writeFile(file, 'no snapshot');
     const place = join(dir, 'server');
-    await expect(restoreServer(files, { file, dir: place, members: [] }, () => bar)).rejects.toThrow(/backup could not be restored: /);
+    await expect(restoreNuwaServer(files, { file, dir: place, members: [] }, () => bar)).rejects.toThrow(/backup could not be restored: /);
     expect(await readdir(dir)).toEqual(['backup']);
   });
 });

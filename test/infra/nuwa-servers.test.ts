@@ -2,9 +2,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { newNuwaServers, readNuwaServers, reuseNuwaServers, writeNuwaServers } from '../../infra/cluster/nuwa-servers.ts';
-import { shapeOf } from '../../infra/cluster/options.ts';
+import { resolveClusterOptions } from '../../infra/cluster/options.ts';
 import { nuwaSpec, type PlanInput, plannedSpec, planProcesses } from '../../infra/cluster/plan.ts';
 
 /** Free ports from 30000 on, in order. */
@@ -41,7 +41,7 @@ describe('the Nuwa servers of a new cluster', () => {
   });
 
   test.each([0, 2, 4, 6])('are never %d', (nuwaServers) => {
-    expect(() => shapeOf({ nuwaServers: nuwaServers as 1 })).toThrow('nuwaServers: must be 1, 3 or 5');
+    expect(() => resolveClusterOptions({ nuwaServers: nuwaServers as 1 })).toThrow('nuwaServers: must be 1, 3 or 5');
   });
 });
 
@@ -78,9 +78,9 @@ describe('the Nuwa servers of a cluster that was up before', () => {
 });
 
 describe('the plan of a cluster', () => {
-  const shape = shapeOf({ nodes: 2 });
+  const shape = resolveClusterOptions({ nodes: 2 });
   const input: PlanInput = {
-    layout: layoutOf('/cluster'),
+    layout: clusterLayoutOf('/cluster'),
     shape,
     nuwaServers: THREE,
     entry: { command: 'node', args: ['feitian'] },
@@ -119,7 +119,7 @@ describe('the plan of a cluster', () => {
   });
 
   test('gives the process of the masters the port that was chosen for it, also when there is only one master', () => {
-    const alone = shapeOf({ nodes: 1, together: true, storageOnly: true });
+    const alone = resolveClusterOptions({ nodes: 1, together: true, storageOnly: true });
     const security = new Map([['masters', { identityFile: '/k', trustFile: '/t' }]]);
     const [masters] = planProcesses(alone);
     const { env } = plannedSpec({ ...input, shape: alone, security, ports: new Map([['masters', 1200]]) }, masters!);

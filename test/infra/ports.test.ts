@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { awaitFree, freePort, isFree, takeOverPorts, wantedPort } from '../../infra/cluster/ports.ts';
+import { awaitPortsFree, freePort, isPortFree, takeOverPorts, wantedOrFreePort } from '../../infra/cluster/ports.ts';
 
 const SETTLED = fileURLToPath(new URL('../../infra/cluster/stable-port.ts', import.meta.url));
 const PORTS = fileURLToPath(new URL('../../infra/cluster/ports.ts', import.meta.url));
@@ -14,7 +14,7 @@ const PORTS = fileURLToPath(new URL('../../infra/cluster/ports.ts', import.meta.
 test('ports that are given out are free and never the same, also when many are asked for at once', async () => {
   const ports = await Promise.all(Array.from({ length: 120 }, freePort));
   expect(new Set(ports).size).toBe(120);
-  for (const port of ports) expect(await isFree(port), `${port}`).toBe(true);
+  for (const port of ports) expect(await isPortFree(port), `${port}`).toBe(true);
 });
 
 test('a port that somebody listens on is left out', async () => {
@@ -30,9 +30,9 @@ test('a server that a launcher took over can have its port again, although it li
   const port = await freePort();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen({ port, host: '127.0.0.1' }, resolve));
-  await expect(wantedPort(port, 'the router')).rejects.toThrow(`port ${port}, wanted for the router, is in use`);
+  await expect(wantedOrFreePort(port, 'the router')).rejects.toThrow(`port ${port}, wanted for the router, is in use`);
   await takeOverPorts([port]);
-  expect(await wantedPort(port, 'the router')).toBe(port);
+  expect(await wantedOrFreePort(port, 'the router')).toBe(port);
   await new Promise((resolve) => server.close(resolve));
 });
 
@@ -68,7 +68,7 @@ test('a port that another cluster took from a killed launcher is no port that a 
   const own = await freePort();
   const server = createServer();
   await new Promise<void>((resolve) => server.listen({ port: own, host: '127.0.0.1' }, resolve));
-  expect(await awaitFree([taken, own])).toEqual([own]);
+  expect(await awaitPortsFree([taken, own])).toEqual([own]);
   await new Promise((resolve) => server.close(resolve));
   running.child.stdin!.end();
   await running;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { finishRestore, moveDataBack, removeLinkedData } from '../../infra/cluster/postgres-data-directory.ts';
+import { finishInterruptedMove, movePostgresDataBack, removeLinkedPostgresData } from '../../infra/cluster/postgres-data-directory.ts';
 import { runProgram } from '../../services/base/run-program.ts';
 import { lacksRoot } from '../helpers/requirements.ts';
 import { startPostgres } from './start-postgres.ts';
@@ -14,7 +14,7 @@ beforeEach(async () => {
   base = await mkdtemp(join(tmpdir(), 'feitian-postgres-'));
 });
 afterEach(async () => {
-  await removeLinkedData(join(base, 'closed', 'postgres'));
+  await removeLinkedPostgresData(join(base, 'closed', 'postgres'));
   await rm(base, { recursive: true, force: true });
 });
 
@@ -58,7 +58,7 @@ test.skipIf(lacksRoot())('below a folder that only root can enter, the data lies
   expect((await stat(elsewhere)).isDirectory()).toBe(true);
   const weekAgo = new Date(Date.now() - 8 * 24 * 3600_000);
   await utimes(join(elsewhere, 'global', 'pg_control'), weekAgo, weekAgo);
-  await removeLinkedData(join(directory, 'postgres'));
+  await removeLinkedPostgresData(join(directory, 'postgres'));
   await rm(directory, { recursive: true });
   await mkdir(directory, { mode: 0o700 });
   await (await startPostgres(directory)).stop();
@@ -95,8 +95,8 @@ test.skipIf(lacksRoot())('a copied directory gets a copy of data that lies elsew
     expect(await note(moved, 4)).toEqual([1, 2, 4]);
     expect(await linkOf(moved)).toBe(before);
   } finally {
-    await removeLinkedData(join(moved!, 'postgres'));
-    await removeLinkedData(join(copy!, 'postgres'));
+    await removeLinkedPostgresData(join(moved!, 'postgres'));
+    await removeLinkedPostgresData(join(copy!, 'postgres'));
   }
 });
 
@@ -109,7 +109,7 @@ test.skipIf(lacksRoot())(
     const home = (directory: string): string => join(directory, 'postgres');
     await (await startPostgres(original)).stop();
     const elsewhere = await readlink(home(original));
-    await moveDataBack(home(original));
+    await movePostgresDataBack(home(original));
     expect((await lstat(home(original))).isDirectory()).toBe(true);
     await expect(stat(elsewhere)).rejects.toThrow('ENOENT');
 
@@ -124,9 +124,9 @@ test.skipIf(lacksRoot())(
 
     // Copied with its link, as after a crash: to remove the copy leaves the original's data alone.
     await runProgram('cp', ['-a', original, copy], { timeoutMs: 60_000 });
-    await removeLinkedData(home(copy));
+    await removeLinkedPostgresData(home(copy));
     expect((await stat(links[0]!)).isDirectory()).toBe(true);
-    for (const directory of [original, aside]) await removeLinkedData(home(directory));
+    for (const directory of [original, aside]) await removeLinkedPostgresData(home(directory));
   },
 );
 
@@ -135,7 +135,7 @@ test('data that was on its way home when the launcher was killed is found at the
   await mkdir(join(directory, 'postgres.home'), { recursive: true });
   await writeFile(join(directory, 'postgres.home', 'PG_VERSION'), '18');
   await symlink(join(base, 'gone'), join(directory, 'postgres'));
-  await finishRestore(directory);
+  await finishInterruptedMove(directory);
   expect(await readdir(directory)).toEqual(['postgres']);
   expect(await readdir(join(directory, 'postgres'))).toEqual(['PG_VERSION']);
 });

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { shapeOf } from '../../infra/cluster/options.ts';
-import { adoptRun, type ProcessSpec } from '../../infra/cluster/process-run.ts';
-import { afterDeath } from '../../infra/cluster/restart-policy.ts';
+import { resolveClusterOptions } from '../../infra/cluster/options.ts';
+import { adoptProcessRun, type ProcessSpec } from '../../infra/cluster/process-run.ts';
+import { restartBackoff } from '../../infra/cluster/restart-policy.ts';
 import { SupervisedProcess } from '../../infra/cluster/supervised-process.ts';
 import { acquireLock, lockHolder } from '../../services/base/file-lock.ts';
 import { silentLogger } from '../../services/base/log.ts';
@@ -109,7 +109,7 @@ describe('a supervised process', () => {
     await before.start();
     const { pid, startTime } = before.run!;
     const process = supervise(READY);
-    await process.adopt(adoptRun({ pid, startTime }, before.address));
+    await process.adopt(adoptProcessRun({ pid, startTime }, before.address));
     expect(process).toMatchObject({ state: 'ready', address: 'tcp://here:1', run: { pid } });
     const stopped = before.stop(1_000); // as if it had died
     await process.until(() => process.state === 'ready' && process.run!.pid !== pid);
@@ -169,7 +169,7 @@ describe('the delay before a restart', () => {
   test('is short at first and grows to five seconds', () => {
     const delays: number[] = [];
     for (let failures = 0; failures < 10; ) {
-      const next = afterDeath(failures, 0, random);
+      const next = restartBackoff(failures, 0, random);
       failures = next.failures;
       delays.push(next.delayMs);
     }
@@ -179,8 +179,8 @@ describe('the delay before a restart', () => {
   });
 
   test('begins anew for a process that was up for a while', () => {
-    expect(afterDeath(9, 60_000, random).failures).toBe(1);
-    expect(afterDeath(9, 1_000, random).failures).toBe(10);
+    expect(restartBackoff(9, 60_000, random).failures).toBe(1);
+    expect(restartBackoff(9, 1_000, random).failures).toBe(10);
   });
 });
 
@@ -204,22 +204,22 @@ describe('the lock of a directory', () => {
 
 describe('the shape of a cluster', () => {
   test('is four nodes in two racks unless told otherwise', () => {
-    expect(shapeOf({}).nodes.map(({ id, rack }) => `${id} ${rack}`)).toEqual([
+    expect(resolveClusterOptions({}).nodes.map(({ id, rack }) => `${id} ${rack}`)).toEqual([
       'node-1 rack-a',
       'node-2 rack-a',
       'node-3 rack-b',
       'node-4 rack-b',
     ]);
-    expect(shapeOf({}).cpuPerNode).toBeGreaterThanOrEqual(1);
+    expect(resolveClusterOptions({}).cpuPerNode).toBeGreaterThanOrEqual(1);
   });
 
   test('spreads nodes over racks as evenly as may be', () => {
-    expect(shapeOf({ nodes: 5, racks: 3 }).nodes.map(({ rack }) => rack)).toEqual(['rack-a', 'rack-a', 'rack-b', 'rack-b', 'rack-c']);
-    expect(shapeOf({ nodes: 1 }).nodes).toEqual([{ id: 'node-1', rack: 'rack-a' }]);
+    expect(resolveClusterOptions({ nodes: 5, racks: 3 }).nodes.map(({ rack }) => rack)).toEqual(['rack-a', 'rack-a', 'rack-b', 'rack-b', 'rack-c']);
+    expect(resolveClusterOptions({ nodes: 1 }).nodes).toEqual([{ id: 'node-1', rack: 'rack-a' }]);
   });
 
   test('with more racks than nodes is refused', () => {
-    expect(() => shapeOf({ nodes: 2, racks: 3 })).toThrow('BadConfig');
-    expect(() => shapeOf({ nodes: 0 })).toThrow(/BadConfig: nodes/);
+    expect(() => resolveClusterOptions({ nodes: 2, racks: 3 })).toThrow('BadConfig');
+    expect(() => resolveClusterOptions({ nodes: 0 })).toThrow(/BadConfig: nodes/);
   });
 });

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { attachCluster } from '../../infra/cluster/launch.ts';
-import { layoutOf } from '../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../infra/cluster/layout.ts';
 import { lockHolder } from '../../services/base/file-lock.ts';
 import type { Anomaly } from '../../services/shennong/contract.ts';
 import { anotherVersion } from '../helpers/another-version.ts';
@@ -65,8 +65,8 @@ export async function run({ minutes, say }: { minutes: number; say: (line: strin
     await must('fuxi', 'undrain', 'node-2');
 
     step('the launcher dies');
-    process.kill((await lockHolder(layoutOf(dir).lockFile))!.pid, 'SIGKILL');
-    await until('its end', async () => (await lockHolder(layoutOf(dir).lockFile)) === undefined);
+    process.kill((await lockHolder(clusterLayoutOf(dir).lockFile))!.pid, 'SIGKILL');
+    await until('its end', async () => (await lockHolder(clusterLayoutOf(dir).lockFile)) === undefined);
     await must('up');
     assert.deepEqual(requests.failures, []);
 

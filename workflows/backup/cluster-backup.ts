@@ -41,7 +41,7 @@ const { saveChunks } = proxyActivities<Activities>({
 export async function clusterBackup(document: unknown): Promise<BackupResult> {
   const { to, keep, files, bytesPerSecond, takeOver, user } = parsed(document);
   const state = new BackupState(setName(Date.now(), uuid4()), bytesPerSecond, Date.now());
-  const long = new LongWork(state, {
+  const longWork = new LongWork(state, {
     user,
     details: () => backupDetails(state.progress(), to),
     unit: 'bytes',
@@ -60,7 +60,7 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
   const step = <T>(work: () => Promise<T>): Promise<T> =>
     retryUntilFixed(work, (reason) => {
       state.waits(reason);
-      long.record();
+      longWork.record();
     });
 
   const body = async (): Promise<BackupResult> => {
@@ -68,23 +68,23 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
     for (const name of Object.keys(SAVE_STEPS) as SaveStep[]) {
       const summary = `save ${SAVE_STEPS[name].join(' and ')}`;
       const saved = await step(async () => {
-        await long.unpaused();
+        await longWork.unpaused();
         return await saveParts.executeWithOptions({ summary }, [{ to, set, step: name, files }]);
       });
       for (const part of SAVE_STEPS[name]) state.saved(part, saved[part]!);
-      long.record();
+      longWork.record();
     }
     if (files) {
       for (let position = 0, count = 0, done = false; !done; count++) {
         const copied = await step(async () => {
-          await long.holdWhilePaused(() => hold(HOLD_MS));
+          await longWork.holdWhilePaused(() => hold(HOLD_MS));
           const summary = `copy chunks, starting with number ${position + 1}`;
           const request = { to, set, position, stepMs: longStepMs(count), bytesPerSecond: state.rate };
-          return await long.step(
+          return await longWork.step(
             () => saveChunks.executeWithOptions({ summary }, [request]),
             (done) => {
               state.stepped(done);
-              long.record();
+              longWork.record();
             },
           );
         });
@@ -100,18 +100,18 @@ export async function clusterBackup(document: unknown): Promise<BackupResult> {
       const result = await body();
       await report(state.lost);
       const removedNote = result.removed.length > 0 ? `older sets were removed: ${result.removed.join(', ')}` : '';
-      long.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || removedNote);
+      longWork.end(result.outcome === 'done' ? 'done' : 'incomplete', state.lost || removedNote);
       return result;
     } catch (error) {
       const root = rootCauseOf(error);
       if (!(root instanceof ApplicationFailure) || root.type !== RESTORED) throw error;
-      long.end('cancelled', root.message);
+      longWork.end('cancelled', root.message);
       return { outcome: 'restored', set, bytes: 0, missing: 0, removed: [] };
     }
   };
 
   try {
-    return await long.main(main, {
+    return await longWork.main(main, {
       undo: async (error) => {
         if (!isCancellation(error)) await report(rootCauseOf(error).message);
       },

@@ -9,7 +9,7 @@ const HEARTBEAT_TIMEOUT_MS = 8_000;
 const START_TIMEOUT_MS = 60_000;
 
 /** The agent limits the time of each request itself (healthyWithinMs, and the release's drain and stop times). Heartbeats show that the agent is alive. */
-export function agentOf(node: string) {
+export function activitiesOnNode(node: string) {
   return proxyActivities<
     Pick<NodeActivities, 'deploy' | 'removeApplication' | 'observe' | 'prepareDatabaseNode' | 'rejectedDatabaseParameters' | 'cleanLogs'>
   >({

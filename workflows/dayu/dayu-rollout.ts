@@ -32,12 +32,12 @@ import {
 import { describeChange, oneLine, rolloutDetails } from '../../services/dayu/core/details.ts';
 import { withoutInstances } from '../../services/dayu/core/instances.ts';
 import { plan } from '../../services/dayu/core/planner.ts';
-import { judgesAnswers, parseRollout } from '../../services/dayu/core/rollout.ts';
-import { RolloutState, type Stop } from '../../services/dayu/core/rollout-state.ts';
+import { gateChecksResponses, parseRollout } from '../../services/dayu/core/rollout.ts';
+import { RolloutState, type Interruption } from '../../services/dayu/core/rollout-state.ts';
 import { ROLLOUT_METRICS } from '../../services/dayu/metrics.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { agentOf, describeAgentFailure } from './agent-requests.ts';
+import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
 import {
   abortUpdate,
   approveUpdate,
@@ -139,7 +139,7 @@ class RolloutRun {
       await this.#conclude();
     } catch (error) {
       if (!this.state.ended) this.#enter('failed', rootCauseOf(error).message);
-      throw explained(error);
+      throw asWorkflowFailure(error);
     } finally {
       const { outcome, reason = '' } = this.state.result();
       if (this.#facts || this.state.stopped) await this.#end(outcome, reason); // otherwise the rollout was refused and holds no lock
@@ -214,7 +214,7 @@ class RolloutRun {
     const name = this.state.waveName(wave);
     const { healthyWithinMs } = this.#rollout.gate;
     const restart = this.#rollout.restart ? { startedBeforeMs: this.state.progress().startedAtMs } : {};
-    const page = judgesAnswers(this.#rollout, this.#facts!) ? { page: { path: this.#rollout.gate.health } } : {};
+    const smokeTest = gateChecksResponses(this.#rollout, this.#facts!) ? { page: { path: this.#rollout.gate.health } } : {};
     this.#show();
     try {
       const why = `${this.#self.workflowId}, ${name}`;
@@ -222,17 +222,17 @@ class RolloutRun {
       if (this.#rollout.stop) {
         const deployment = this.#previousDeployment(node)!;
         const request = { deployment: withoutInstances(deployment), healthyWithinMs };
-        await this.#deploying.run(() => agentOf(node).deploy.executeWithOptions({ summary }, [request]));
+        await this.#deploying.run(() => activitiesOnNode(node).deploy.executeWithOptions({ summary }, [request]));
         await this.#place(node, deployment, `stopped by ${this.#self.workflowId}`);
       } else if (to === NO_VERSION) {
         const { application } = this.#rollout;
-        await this.#deploying.run(() => agentOf(node).removeApplication.executeWithOptions({ summary }, [{ application }]));
+        await this.#deploying.run(() => activitiesOnNode(node).removeApplication.executeWithOptions({ summary }, [{ application }]));
         await this.#place(node, undefined, why);
       } else {
         const deployment = this.#deploymentFor(node);
         await this.#place(node, deployment, why, { settled: false });
         await this.#deploying.run(() =>
-          agentOf(node).deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart, ...page }]),
+          activitiesOnNode(node).deploy.executeWithOptions({ summary }, [{ deployment, healthyWithinMs, ...restart, ...smokeTest }]),
         );
         await this.#place(node, deployment, why);
       }
@@ -276,12 +276,12 @@ class RolloutRun {
   async #watch(wave: number): Promise<void> {
     const { bakeMs } = this.#rollout.gate;
     const { application } = this.#rollout;
-    const answers = judgesAnswers(this.#rollout, this.#facts!) ? { rolloutMs: Date.now() - this.state.progress().startedAtMs } : {};
+    const responseCheck = gateChecksResponses(this.#rollout, this.#facts!) ? { rolloutMs: Date.now() - this.state.progress().startedAtMs } : {};
     const scope = new CancellationScope({ cancellable: true, parent: this.#interruptible });
     const watch = async (node: string): Promise<void> => {
       const summary = `${this.state.waveName(wave)}, ${node}: healthy for ${bakeMs / 1000} s`;
       try {
-        const instances = await agentOf(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...answers }]);
+        const instances = await activitiesOnNode(node).observe.executeWithOptions({ summary }, [{ application, ms: bakeMs, ...responseCheck }]);
         this.state.noteAnswers(node, instances);
       } catch (error) {
         if (!isCancellation(error)) this.state.becomeFailed(node, describeAgentFailure(node, error));
@@ -301,9 +301,9 @@ class RolloutRun {
     if (stopped.kind === 'abort') return this.#enter('aborted', stopped.reason);
     const { application, version } = this.#rollout;
     this.#enter('rollingBack', stopped.reason);
-    const left = await this.#rollBackAll(stopped.reason);
-    if (left.length > 0) {
-      const reason = `${stopped.reason}; not rolled back: ${left.join('; ')}`;
+    const notRolledBack = await this.#rollBackAll(stopped.reason);
+    if (notRolledBack.length > 0) {
+      const reason = `${stopped.reason}; not rolled back: ${notRolledBack.join('; ')}`;
       this.#enter('failed', reason);
       throw ApplicationFailure.create({
         nonRetryable: true,
@@ -325,22 +325,22 @@ class RolloutRun {
   /** Rolls back all changed nodes. A node that fails does not stop the others. @returns the nodes that could not be rolled back, with the reason. */
   async #rollBackAll(reason: string): Promise<string[]> {
     const queue = this.state.changed();
-    const left: string[] = [];
+    const notRolledBack: string[] = [];
     const work = async (): Promise<void> => {
       for (let node = queue.shift(); node !== undefined; node = queue.shift()) {
         const failure = await this.#rollBackNode(node, reason);
-        if (failure !== undefined) left.push(`${node}: ${failure}`);
+        if (failure !== undefined) notRolledBack.push(`${node}: ${failure}`);
       }
     };
     await Promise.all(Array.from({ length: this.state.plan?.maxUnavailable ?? 0 }, work));
-    return left;
+    return notRolledBack;
   }
 
   async #rollBackNode(node: string, reason: string): Promise<string | undefined> {
     const { application, gate } = this.#rollout;
     const { from, to } = this.state.step(node);
     const summary = `roll back, ${node}: ${to} → ${from ?? '(none)'}`;
-    const agent = agentOf(node);
+    const agent = activitiesOnNode(node);
     this.state.becomeRollingBack(node);
     this.#show();
     for (let attempt = 1; ; attempt++) {
@@ -409,7 +409,7 @@ class RolloutRun {
     this.#publishPhase();
   }
 
-  stop(stop: Stop): void {
+  stop(stop: Interruption): void {
     if (this.state.ended || this.state.stopped) return;
     this.update(() => this.state.stop(stop));
     this.#interruptible.cancel();
@@ -434,7 +434,7 @@ class RolloutRun {
 }
 
 /** Fails the workflow with the root cause, which tells a person what to do. */
-function explained(error: unknown): unknown {
+function asWorkflowFailure(error: unknown): unknown {
   const root = rootCauseOf(error);
   if (root instanceof DayuError)
     return ApplicationFailure.create({ nonRetryable: true, type: root.code, message: root.message, details: [root.details] });

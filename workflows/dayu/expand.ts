@@ -9,7 +9,7 @@ import { parseExpand } from '../../services/dayu/core/nodes-documents.ts';
 import { NodesState } from '../../services/dayu/core/nodes-state.ts';
 import type { Expand, NodesResult } from '../../services/dayu/nodes-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { long, NodesRun, PANGU_MOVES, quick } from './nodes-run.ts';
+import { longActivities, NodesRun, PANGU_MOVES_PATCH, shortActivities } from './nodes-run.ts';
 
 type Node = Expand['nodes'][number];
 
@@ -44,7 +44,7 @@ class ExpandRun {
   async #expandCluster(): Promise<void> {
     const { nodes, balance } = this.#expand;
     const names = nodes.map(({ id }) => id).join(', ');
-    const { nodesAfter } = await quick.checkExpand.executeWithOptions({ summary: `may ${names} join?` }, [this.#expand]);
+    const { nodesAfter } = await shortActivities.checkExpand.executeWithOptions({ summary: `may ${names} join?` }, [this.#expand]);
     this.#state.plan = {
       nodes: nodes.map((node) => ({ ...node, replicas: 0, bytes: 0 })),
       nodesAfter,
@@ -58,7 +58,7 @@ class ExpandRun {
     await Promise.all(nodes.map((node) => this.#start(node)));
     if (!balance) return;
     this.#run.enter('balancing');
-    if (patched(PANGU_MOVES)) {
+    if (patched(PANGU_MOVES_PATCH)) {
       for (const { id } of nodes) this.#run.show(id, { state: 'balancing' });
       await this.#run.move('balance');
     } else for (const node of nodes) await this.#balance(node);
@@ -68,12 +68,12 @@ class ExpandRun {
   async #start(node: Node): Promise<void> {
     const { id, rack } = node;
     this.#run.show(id, { state: 'starting' });
-    const { keeper } = await long.addNode.executeWithOptions({ summary: `start ${id} in ${rack}` }, [node]);
+    const { keeper } = await longActivities.addNode.executeWithOptions({ summary: `start ${id} in ${rack}` }, [node]);
     if (keeper === 'manual')
       this.#run.show(id, {
         message: `waiting for you: run \`feitian run pangu-chunk tubo --node ${id} --rack ${rack} …\` on its host`,
       });
-    await long.awaitNode.executeWithOptions({ summary: `wait until ${id} is registered` }, [{ id }]);
+    await longActivities.awaitNode.executeWithOptions({ summary: `wait until ${id} is registered` }, [{ id }]);
     this.#run.show(id, { state: 'joined' });
   }
 
@@ -82,7 +82,7 @@ class ExpandRun {
     this.#run.show(id, { state: 'balancing' });
     for (let step = 0, done = false; !done; step++) {
       const request = { node: id, stepMs: longStepMs(step) };
-      const moved = await long.balanceNode.executeWithOptions({ summary: `move replicas to ${id}, step ${step + 1}` }, [request]);
+      const moved = await longActivities.balanceNode.executeWithOptions({ summary: `move replicas to ${id}, step ${step + 1}` }, [request]);
       this.#state.moved(id, moved);
       ({ done } = moved);
     }

@@ -1,7 +1,7 @@
 /** Removes the services from a node that leaves the cluster: deletes their assignments to it (`place`), and stops them gracefully. */
 import { ActivityFailure, ApplicationFailure, log, patched, sleep, workflowInfo } from '@temporalio/workflow';
-import { agentOf, describeAgentFailure } from './agent-requests.ts';
-import { long, quick } from './nodes-run.ts';
+import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
+import { longActivities, shortActivities } from './nodes-run.ts';
 
 /** Shrinks that began before this patch poll every 5 s for the end of a rollout, which fills the history in a day. */
 const WAITS_FOR_ROLLOUTS = 'shrink-waits-for-rollouts';
@@ -11,16 +11,16 @@ const ROLLOUT_PAUSE_MS = 5_000;
 export async function removeApplications(node: string, onWaiting: (waiting: string) => void): Promise<void> {
   const { workflowId, runId } = workflowInfo();
   for (;;) {
-    const applications = await quick.applicationsOn.executeWithOptions({ summary: `list the services on ${node}` }, [{ node }]);
+    const applications = await shortActivities.applicationsOn.executeWithOptions({ summary: `list the services on ${node}` }, [{ node }]);
     if (applications.length === 0) return;
     const holders: string[] = [];
     for (const { application, configuration } of applications) {
       try {
         const why = `${node} leaves the cluster: ${workflowId}`;
         const request = { workflowId, runId, application, node, configuration, why };
-        await quick.place.executeWithOptions({ summary: `record: ${node} no longer runs ${application}` }, [request]);
+        await shortActivities.place.executeWithOptions({ summary: `record: ${node} no longer runs ${application}` }, [request]);
       } catch (error) {
-        if (!isHeld(error)) throw error;
+        if (!isLockedByRollout(error)) throw error;
         holders.push(error.cause.message.replace(/^RolloutInProgress: /, ''));
         continue;
       }
@@ -29,7 +29,7 @@ export async function removeApplications(node: string, onWaiting: (waiting: stri
     if (holders.length === 0) continue;
     onWaiting(`waiting for a rollout to end: ${holders.join('; ')}`);
     const summary = 'wait for a running rollout';
-    if (patched(WAITS_FOR_ROLLOUTS)) await long.applicationsOn.executeWithOptions({ summary }, [{ node, untilFree: true }]);
+    if (patched(WAITS_FOR_ROLLOUTS)) await longActivities.applicationsOn.executeWithOptions({ summary }, [{ node, untilFree: true }]);
     else await sleep(ROLLOUT_PAUSE_MS, { summary });
     onWaiting('');
   }
@@ -38,12 +38,12 @@ export async function removeApplications(node: string, onWaiting: (waiting: stri
 /** Stops the service gracefully if the node's agent can. If not, the service ends with its node. */
 async function stop(node: string, application: string): Promise<void> {
   try {
-    await agentOf(node).removeApplication.executeWithOptions({ summary: `stop ${application} on ${node}` }, [{ application }]);
+    await activitiesOnNode(node).removeApplication.executeWithOptions({ summary: `stop ${application} on ${node}` }, [{ application }]);
   } catch (error) {
     log.warn('application.not-stopped', { node, application, why: describeAgentFailure(node, error) });
   }
 }
 
-function isHeld(error: unknown): error is ActivityFailure & { cause: ApplicationFailure } {
+function isLockedByRollout(error: unknown): error is ActivityFailure & { cause: ApplicationFailure } {
   return error instanceof ActivityFailure && error.cause instanceof ApplicationFailure && error.cause.type === 'RolloutInProgress';
 }

@@ -17,12 +17,12 @@ const ABORT_DESCRIPTIONS = {
 
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
-export const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: RETRY });
+export const shortActivities = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: RETRY });
 /** For activities that move data, start processes or wait for people. Heartbeats show that they are alive. */
-export const long = proxyActivities<Activities>({ startToCloseTimeout: '30 days', heartbeatTimeout: '15 seconds', retry: RETRY });
+export const longActivities = proxyActivities<Activities>({ startToCloseTimeout: '30 days', heartbeatTimeout: '15 seconds', retry: RETRY });
 
 /** Runs that began before this patch move replicas with their own activities instead of a child workflow. */
-export const PANGU_MOVES = 'pangu-moves-replicas';
+export const PANGU_MOVES_PATCH = 'pangu-moves-replicas';
 
 export class NodesRun {
   readonly state: NodesState;

@@ -12,7 +12,7 @@ import {
 import { nodeTable } from '../../services/dayu/core/details.ts';
 import { parseRemoval } from '../../services/dayu/core/rollout.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { agentOf, describeAgentFailure } from './agent-requests.ts';
+import { activitiesOnNode, describeAgentFailure } from './agent-requests.ts';
 import { DESCRIPTIONS, progressQuery } from './messages.ts';
 
 const { beginRemoval, place, endRollout } = proxyActivities<Pick<Activities, 'beginRemoval' | 'place' | 'endRollout'>>({
@@ -54,7 +54,7 @@ async function remove(removal: Removal): Promise<RolloutResult> {
     step.state = 'removing';
     show();
     try {
-      await agentOf(node).removeApplication.executeWithOptions({ summary: `stop ${application} on ${node}` }, [{ application }]);
+      await activitiesOnNode(node).removeApplication.executeWithOptions({ summary: `stop ${application} on ${node}` }, [{ application }]);
       const request = { ...self, application, node, configuration, why: `removed: ${workflowId}` };
       await place.executeWithOptions({ summary: `record: ${node} no longer runs ${application}` }, [request]);
       step.state = 'removed';
@@ -67,14 +67,14 @@ async function remove(removal: Removal): Promise<RolloutResult> {
       show();
     }
   };
-  const left = (await Promise.all(placements.map(stop))).flat();
+  const failures = (await Promise.all(placements.map(stop))).flat();
 
-  progress.phase = left.length > 0 ? 'failed' : 'removed';
+  progress.phase = failures.length > 0 ? 'failed' : 'removed';
   progress.finishedAtMs = Date.now();
-  const reason = left.length > 0 ? `${NOT_REMOVED}${left.join('; ')}` : '';
+  const reason = failures.length > 0 ? `${NOT_REMOVED}${failures.join('; ')}` : '';
   if (placements.length > 0) await endRollout.executeWithOptions({ summary: progress.phase }, [{ ...self, state: progress.phase, reason }]);
   show();
-  if (left.length > 0) throw failure('RemovalFailed', `${reason}. Repeat the removal when these nodes are up again`);
+  if (failures.length > 0) throw failure('RemovalFailed', `${reason}. Repeat the removal when these nodes are up again`);
   return { outcome: 'removed', nodes: Object.fromEntries(placements.map(({ node }) => [node, NO_VERSION])) };
 }
 

@@ -12,7 +12,7 @@ import type { MoveStep, NodesResult, Shrink, ShrinkFacts } from '../../services/
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { removeApplications } from './node-applications.ts';
-import { long, NodesRun, PANGU_MOVES, quick } from './nodes-run.ts';
+import { longActivities, NodesRun, PANGU_MOVES_PATCH, shortActivities } from './nodes-run.ts';
 
 /** Writers may continue with their open chunks on a draining node for this long. A chunk of 64 MiB takes seconds. */
 const OPEN_CHUNKS_MS = 15_000;
@@ -61,7 +61,7 @@ class ShrinkRun {
       return await work.main(main, { undo, cancelled: 'cancelled; the nodes stay' });
     } finally {
       await CancellationScope.nonCancellable(async () => {
-        if (this.#facts) await quick.endShrink.executeWithOptions({ summary: 'release the shrink lock' }, [{ holder: this.#holder }]);
+        if (this.#facts) await shortActivities.endShrink.executeWithOptions({ summary: 'release the shrink lock' }, [{ holder: this.#holder }]);
       });
     }
   }
@@ -72,7 +72,7 @@ class ShrinkRun {
     const { nodes } = this.#shrink;
     const names = nodes.join(', ');
     const facts = await CancellationScope.nonCancellable(() =>
-      quick.beginShrink.executeWithOptions({ summary: `check that ${names} may leave` }, [
+      shortActivities.beginShrink.executeWithOptions({ summary: `check that ${names} may leave` }, [
         { holder: this.#holder, document: this.#shrink },
       ]),
     );
@@ -91,7 +91,7 @@ class ShrinkRun {
     // Mark all nodes before any replica moves, so that replicas do not move from one leaving node to another. This also waits for nodes that are down, because
     // their services could not be stopped.
     await Promise.all(nodes.map((node) => this.#setDraining(node, true)));
-    this.#byPangu = patched(PANGU_MOVES);
+    this.#byPangu = patched(PANGU_MOVES_PATCH);
     if (this.#byPangu) return await this.#run.move('drain', nodes);
     const sealAtMs = Date.now() + OPEN_CHUNKS_MS;
     await Promise.all(
@@ -104,7 +104,7 @@ class ShrinkRun {
 
   async #setDraining(node: string, draining: boolean): Promise<void> {
     const summary = draining ? `${node} accepts no new data` : `${node} accepts new data again`;
-    await quick.setDraining.executeWithOptions({ summary }, [{ node, draining }]);
+    await shortActivities.setDraining.executeWithOptions({ summary }, [{ node, draining }]);
   }
 
   async #drain(node: string, sealAtMs: number): Promise<void> {
@@ -117,7 +117,7 @@ class ShrinkRun {
       const sealAfterMs = Math.max(0, sealAtMs - Date.now());
       const request = { node, stepMs: longStepMs(step), sealAfterMs, bytesPerSecond: this.#state.rate };
       const run = (): Promise<MoveStep> =>
-        long.drainNode.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${step + 1}` }, [request]);
+        longActivities.drainNode.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${step + 1}` }, [request]);
       if (this.#byPangu) {
         await work.unpaused();
         done = (await work.step(run, count))?.done ?? false;
@@ -174,14 +174,14 @@ class ShrinkRun {
 
   async #remove(id: string): Promise<void> {
     this.#run.show(id, { state: 'removing' });
-    const { keeper } = await long.removeNode.executeWithOptions({ summary: `stop ${id}` }, [{ id }]);
+    const { keeper } = await longActivities.removeNode.executeWithOptions({ summary: `stop ${id}` }, [{ id }]);
     if (keeper === 'manual')
       this.#run.show(id, {
         state: 'removing',
         message: 'waiting for you: stop its roles pangu-chunk and tubo; its data is no longer needed',
       });
-    await long.awaitNodeGone.executeWithOptions({ summary: `wait until ${id} is no longer registered` }, [{ id }]);
-    await quick.forgetNode.executeWithOptions({ summary: `delete the entry and data of ${id}` }, [{ id }]);
+    await longActivities.awaitNodeGone.executeWithOptions({ summary: `wait until ${id} is no longer registered` }, [{ id }]);
+    await shortActivities.forgetNode.executeWithOptions({ summary: `delete the entry and data of ${id}` }, [{ id }]);
     this.#run.show(id, { state: 'done' });
   }
 
@@ -189,7 +189,7 @@ class ShrinkRun {
   async #repairReplicas(): Promise<number> {
     for (let step = 0; ; step++) {
       const summary = 'create missing replicas';
-      const { made, left } = await long.mendReplicas.executeWithOptions({ summary }, [
+      const { made, left } = await longActivities.mendReplicas.executeWithOptions({ summary }, [
         { stepMs: Math.max(REPAIR_STEP_MS, longStepMs(step)) },
       ]);
       if (left === 0 || made === 0) return left;

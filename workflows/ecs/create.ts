@@ -11,7 +11,7 @@ import type { KeeperRun } from '../keepers/run.ts';
 import { orUndo } from '../keepers/steps.ts';
 import { GuestSteps } from './guest-steps.ts';
 import { probeNodes } from './probe-nodes.ts';
-import { long, quick, withLocks } from './run.ts';
+import { longActivity, quickActivity, withLocks } from './run.ts';
 
 type Origin = Awaited<ReturnType<Activities['findMachineOrigin']>>;
 
@@ -19,14 +19,14 @@ export function ecsCreate(document: unknown): Promise<GuestResult> {
   return withLocks(createSchema, document, async (run, create, [found]) => {
     if (found?.phase) throw new EcsError('MachineExists', unfinishedMessage(found));
     if (found) throw new EcsError('MachineExists', `there is a guest ${found.name} already; choose another name`);
-    const origin = await quick.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
+    const origin = await quickActivity.findMachineOrigin.executeWithOptions({ summary: 'read the image' }, [create]);
     const { drafts, notes } = await plan(run, create, origin);
     const added = await CancellationScope.nonCancellable(() =>
-      quick.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
+      quickActivity.addMachines.executeWithOptions({ summary: 'record it' }, [{ drafts }]),
     );
     const all = added.map((guest) => new GuestSteps(run, guest));
     const start = async (): Promise<void> => {
-      notes.push(...new Set((await allOrNone(all.map((steps) => () => make(steps, origin)))).flat()));
+      notes.push(...new Set((await allOrNone(all.map((steps) => () => cloneAndBoot(steps, origin)))).flat()));
       await Promise.all(all.map((steps) => steps.change({ phase: null })));
     };
     await orUndo(start, () => Promise.all(all.map(undo)));
@@ -48,27 +48,27 @@ async function plan({ step, user }: KeeperRun, create: Create, origin: Origin) {
 
   const names = namesOf(create);
   const wanted = { count: names.length, cpu, memoryMiB };
-  const probed = await probeNodes((await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes);
+  const probed = await probeNodes((await quickActivity.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [wanted])).nodes);
   const { engine, nodes } = placeGuests(probed, { ...wanted, engines, siblings: [] });
   if (engine === 'emulation')
     step(`the processor is emulated, so the VM is slow and boots in minutes. ${whatIsMissing(probed, engines.slice(0, -1))}`);
   const group = create.count === undefined ? undefined : create.machine;
   const common = { group, quotaGroup, user, origin: origin.name, engine, cpu, memoryMiB, diskBytes, keys };
   const drafts = names.map((name, i) => ({ ...common, name, id: uuid4().replaceAll('-', '').slice(0, 12), node: nodes[i]! }));
-  return { drafts, notes: sharedRacks(probed, nodes) };
+  return { drafts, notes: notesOnSharedRacks(probed, nodes) };
 }
 
-function sharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): string[] {
+function notesOnSharedRacks(probed: readonly ProbedNode[], nodes: readonly string[]): string[] {
   const racks = new Set(nodes.map((node) => probed.find(({ id }) => id === node)!.rack)).size;
   return racks < nodes.length ? [`Some share a rack, because only ${racks === 1 ? '1 rack has' : `${racks} racks have`} capacity`] : [];
 }
 
 /** Clones the disk and boots the guest. Its keeper starts during the clone, and waits for it. @returns notes for the user */
-async function make(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
+async function cloneAndBoot(steps: GuestSteps, { name, source }: Origin): Promise<string[]> {
   const { guest } = steps;
   const options = steps.step(`clone the disk of ${guest.name} from ${name}`);
   const [unsynced] = await allOrNone([
-    () => long.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(guest), bytesMax: guest.diskBytes }]),
+    () => longActivity.cloneMachineDisk.executeWithOptions(options, [{ source, to: diskPath(guest), bytesMax: guest.diskBytes }]),
     () => steps.deploy(guest.node!).then(() => null),
   ]);
   await steps.untilRunning();
@@ -80,7 +80,7 @@ async function make(steps: GuestSteps, { name, source }: Origin): Promise<string
 async function undo(steps: GuestSteps): Promise<void> {
   await steps.change({ phase: 'creating', wanted: 'stopped', node: null, owner: null });
   await steps.releaseOthers(await steps.inspect());
-  await quick.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.guest, keepsDisks: false }]);
+  await quickActivity.endMachine.executeWithOptions({ summary: 'remove what was made' }, [{ machine: steps.guest, keepsDisks: false }]);
 }
 
 /** Like `Promise.all`, but the first failure cancels the others, and is thrown once they have ended. */

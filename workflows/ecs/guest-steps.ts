@@ -3,16 +3,16 @@ import { CancellationScope } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { applicationOf, EcsError, type Engine, type Guest } from '../../services/ecs/contract.ts';
 import { unfinishedMessage } from '../../services/ecs/core/findings.ts';
-import { enginesAfter, placeGuests } from '../../services/ecs/core/placement.ts';
+import { enginesForRestart, placeGuests } from '../../services/ecs/core/placement.ts';
 import type { Boot, KeeperStatus } from '../../services/ecs/keeper-contract.ts';
 import type { GuestResult } from '../../services/ecs/work-contract.ts';
 import type { DocumentSchema } from '../../services/keepers/contract.ts';
 import type { KeeperRun } from '../keepers/run.ts';
 import { changeRecord, isRolledOut, rollOut, stopKeeper } from '../keepers/steps.ts';
 import { probeNodes } from './probe-nodes.ts';
-import { long, type Outcome, quick, withLocks } from './run.ts';
+import { longActivity, type Outcome, quickActivity, withLocks } from './run.ts';
 
-export type Facts = Awaited<ReturnType<Activities['lookAtMachine']>>;
+export type ObservedGuest = Awaited<ReturnType<Activities['lookAtMachine']>>;
 type Change = Parameters<Activities['changeMachine']>[0]['change'];
 export interface Placement {
   engine: Engine;
@@ -57,16 +57,16 @@ export class GuestSteps {
   }
 
   async change(change: Change): Promise<void> {
-    this.guest = await changeRecord(quick.changeMachine, { machine: this.#named, change });
+    this.guest = await changeRecord(quickActivity.changeMachine, { machine: this.#named, change });
   }
 
   /** Like `change`, for changes that count against the quota. */
   async enlarge(change: Partial<Guest>): Promise<void> {
-    this.guest = await changeRecord(quick.enlargeMachine, { machine: this.#named, change });
+    this.guest = await changeRecord(quickActivity.enlargeMachine, { machine: this.#named, change });
   }
 
-  inspect(): Promise<Facts> {
-    return quick.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.guest]);
+  inspect(): Promise<ObservedGuest> {
+    return quickActivity.lookAtMachine.executeWithOptions({ summary: 'ask its keeper' }, [this.guest]);
   }
 
   /** Chooses a node and an engine, without changing anything. Errors: NoRoom, ProgramMissing. */
@@ -78,12 +78,12 @@ export class GuestSteps {
   }: PlacementOptions = {}): Promise<Placement> {
     const { guest } = this;
     const wanted = { count: 1, cpu: size.cpu, memoryMiB: size.memoryMiB };
-    const { nodes, siblings } = await quick.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [
+    const { nodes, siblings } = await quickActivity.findMachineRoom.executeWithOptions({ summary: 'find free capacity' }, [
       { ...wanted, machine: guest },
     ]);
-    const own = nodes.filter(({ id, room }) => prefersCurrent && id === guest.node && room > 0);
-    const engines = boot ? [boot.engine] : enginesAfter(guest.engine);
-    const probed = await probeNodes(own.length > 0 ? own : nodes.filter(({ id }) => isEligible(id)));
+    const currentNode = nodes.filter(({ id, room }) => prefersCurrent && id === guest.node && room > 0);
+    const engines = boot ? [boot.engine] : enginesForRestart(guest.engine);
+    const probed = await probeNodes(currentNode.length > 0 ? currentNode : nodes.filter(({ id }) => isEligible(id)));
     const { engine, nodes: chosen } = placeGuests(probed, { ...wanted, engines, siblings, model: boot?.model });
     return { engine, node: chosen[0]! };
   }
@@ -93,7 +93,7 @@ export class GuestSteps {
     const { summary } = this.step(`start the keeper of ${this.name} on ${node}`);
     const application = applicationOf(this.name);
     return CancellationScope.nonCancellable(async () => {
-      const version = await quick.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.guest]);
+      const version = await quickActivity.registerMachine.executeWithOptions({ summary: 'register the service' }, [this.guest]);
       const gate = { bakeMs: 0, healthyWithinMs: 120_000, health: 'none' };
       const result = await rollOut(summary, { application, version, user: this.#run.user, targets: { nodes: [node] }, canary: 0, gate });
       if (!isRolledOut(result)) throw new EcsError('NotPossible', `the rollout was ${result.outcome}`);
@@ -101,19 +101,19 @@ export class GuestSteps {
   }
 
   /** Stops the guest's keepers on all nodes but the record's. A node that is down stops its keeper when it comes back. */
-  async releaseOthers({ placed, keepers, up }: Facts): Promise<void> {
+  async releaseOthers({ placed, keepers, up }: ObservedGuest): Promise<void> {
     const release = async (node: string): Promise<void> => {
       const options = this.step(`end the keeper of ${this.name} on ${node}`);
       if (up.includes(node))
         await stopKeeper(this.#run, applicationOf(this.name), node, { ...options, scheduleToStartTimeout: '10 seconds' });
-      await quick.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#run.holder }]);
+      await quickActivity.releaseMachineNode.executeWithOptions(options, [{ name: this.name, node, holder: this.#run.holder }]);
     };
     const others = [...new Set([...placed, ...keepers])].filter((node) => node !== this.guest.node);
     await CancellationScope.nonCancellable(() => Promise.all(others.map(release)));
   }
 
   async untilRunning(summary = `wait until ${this.name} accepts a login`): Promise<KeeperStatus> {
-    return (await long.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.guest, goal: 'running' }]))!;
+    return (await longActivity.awaitMachine.executeWithOptions(this.step(summary), [{ machine: this.guest, goal: 'running' }]))!;
   }
 
   /** Boots the guest. An earlier run on any node is fenced off the disk, and killed. @returns a suffix for the summary */
@@ -135,8 +135,8 @@ export class GuestSteps {
     let status = facts.status ?? null;
     if (node !== undefined && facts.keepers.includes(node)) {
       const options = this.step(force ? `cut the power of ${this.name}` : `wait until ${this.name} has shut down`);
-      if (force) await quick.cutMachinePower.executeWithOptions(options, [this.guest]);
-      status = await long.awaitMachine.executeWithOptions(options, [{ machine: this.guest, goal: 'stopped' }]);
+      if (force) await quickActivity.cutMachinePower.executeWithOptions(options, [this.guest]);
+      status = await longActivity.awaitMachine.executeWithOptions(options, [{ machine: this.guest, goal: 'stopped' }]);
     }
     await CancellationScope.nonCancellable(async () => {
       await this.change({ node: null, owner: null });

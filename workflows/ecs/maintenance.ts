@@ -2,16 +2,16 @@
 import { isCancellation, patched } from '@temporalio/workflow';
 import { reasonOf } from '../../services/base/errors.ts';
 import { FAILOVER_FAILED, maintenanceFor } from '../../services/ecs/core/maintenance.ts';
-import { type GuestResult, plainSchema } from '../../services/ecs/work-contract.ts';
+import { type GuestResult, guestOnlySchema } from '../../services/ecs/work-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { type GuestSteps, withGuest } from './guest-steps.ts';
-import { migrateLive, settle } from './migrate.ts';
+import { migrateLive, finishMigration } from './migrate.ts';
 
 /** Temporal patch id. Before this patch, a failover whose keeper did not start was not repeated. */
 const RETRIES_BOOT = 'care-retries-boot';
 
 export function ecsCare(document: unknown): Promise<GuestResult> {
-  return withGuest(plainSchema, document, async (steps) => {
+  return withGuest(guestOnlySchema, document, async (steps) => {
     const { name, node } = steps.guest;
     const facts = await steps.inspect();
     const isEligible = (other: string): boolean => other !== node;
@@ -36,7 +36,7 @@ export function ecsCare(document: unknown): Promise<GuestResult> {
       case 'release':
         return `${name} is stopped${await steps.shutDown()}`;
       case 'settle':
-        return await settle(steps).then(() => `${name} stays on ${steps.guest.node}`);
+        return await finishMigration(steps).then(() => `${name} stays on ${steps.guest.node}`);
       case undefined:
         return `${name} needs nothing`;
     }

@@ -2,8 +2,8 @@
 import { CancellationScope } from '@temporalio/workflow';
 import { EcsError } from '../../services/ecs/contract.ts';
 import { type GuestResult, migrateSchema } from '../../services/ecs/work-contract.ts';
-import { type Facts, type GuestSteps, withGuest } from './guest-steps.ts';
-import { long } from './run.ts';
+import { type ObservedGuest, type GuestSteps, withGuest } from './guest-steps.ts';
+import { longActivity } from './run.ts';
 
 export function ecsMigrate(document: unknown): Promise<GuestResult> {
   return withGuest(migrateSchema, document, async (steps, { to, restart }) => {
@@ -28,7 +28,7 @@ export function ecsMigrate(document: unknown): Promise<GuestResult> {
 }
 
 /** Live-migrates a running VM. @returns the summary */
-export async function migrateLive(steps: GuestSteps, { status }: Facts, isEligible: (node: string) => boolean): Promise<string> {
+export async function migrateLive(steps: GuestSteps, { status }: ObservedGuest, isEligible: (node: string) => boolean): Promise<string> {
   const { name, node: from } = steps.guest;
   if (status?.state !== 'running')
     throw new EcsError(
@@ -40,13 +40,13 @@ export async function migrateLive(steps: GuestSteps, { status }: Facts, isEligib
   try {
     await steps.change({ moveTo: node });
     await steps.deploy(node);
-    await long.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.guest]);
+    await longActivity.moveMachine.executeWithOptions(steps.step(`send the memory of ${name} from ${from} to ${node}`), [steps.guest]);
   } catch (error) {
-    await settle(steps);
+    await finishMigration(steps);
     // The migration may have succeeded with only the reply lost.
     if (steps.guest.node !== node) throw error;
   }
-  await settle(steps);
+  await finishMigration(steps);
   const after = await steps.untilRunning(`wait until ${name} goes on`);
   if (after.boot?.id !== boot.id)
     throw new EcsError(
@@ -57,7 +57,7 @@ export async function migrateLive(steps: GuestSteps, { status }: Facts, isEligib
 }
 
 /** Finalizes a migration, and stops the guest's other keepers. Once `moveTo` is cleared, the record's `node` can't change any more. */
-export function settle(steps: GuestSteps): Promise<void> {
+export function finishMigration(steps: GuestSteps): Promise<void> {
   return CancellationScope.nonCancellable(async () => {
     await steps.change({ moveTo: null, stuck: null });
     await steps.releaseOthers(await steps.inspect());

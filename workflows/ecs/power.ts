@@ -1,9 +1,9 @@
 /** The workflows that start, stop and restart a guest. A stopped guest keeps its disk, address and ports, but uses no capacity on a node. */
-import { type GuestResult, plainSchema, stopSchema } from '../../services/ecs/work-contract.ts';
+import { type GuestResult, guestOnlySchema, stopSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
 
 export function ecsStart(document: unknown): Promise<GuestResult> {
-  return withGuest(plainSchema, document, async (steps) => {
+  return withGuest(guestOnlySchema, document, async (steps) => {
     const { name, node, wanted } = steps.guest;
     const { keepers, status } = await steps.inspect();
     if (wanted === 'running' && node !== undefined && keepers.includes(node)) {

@@ -3,7 +3,7 @@ import { CancellationScope } from '@temporalio/workflow';
 import { shellWords } from '../../services/base/shell-words.ts';
 import { type GuestResult, stopSchema } from '../../services/ecs/work-contract.ts';
 import { type GuestSteps, withGuest } from './guest-steps.ts';
-import { quick } from './run.ts';
+import { quickActivity } from './run.ts';
 
 export function ecsRemove(document: unknown): Promise<GuestResult> {
   return withGuest(stopSchema, document, remove, { inAnyPhase: true });
@@ -11,13 +11,13 @@ export function ecsRemove(document: unknown): Promise<GuestResult> {
 
 async function remove(steps: GuestSteps, { force }: { force: boolean }): Promise<string> {
   const note = await steps.shutDown({ force: force || steps.guest.phase !== undefined });
-  const kept = await CancellationScope.nonCancellable(async () => {
+  const trashed = await CancellationScope.nonCancellable(async () => {
     await steps.change({ phase: 'removing' });
-    return await quick.endMachine.executeWithOptions(steps.step('remove its disk, and free its name'), [
+    return await quickActivity.endMachine.executeWithOptions(steps.step('remove its disk, and free its name'), [
       { machine: steps.guest, keepsDisks: true },
     ]);
   });
-  if (!kept) return `${steps.name} is removed${note}`;
-  const until = new Date(Date.now() + kept.keptMs).toISOString().slice(0, 16).replace('T', ' ');
-  return `${steps.name} is removed${note}. Until ${until} UTC, this makes an image of its disk: feitian ecs image add ${steps.name} ${shellWords([kept.path])}`;
+  if (!trashed) return `${steps.name} is removed${note}`;
+  const until = new Date(Date.now() + trashed.keptMs).toISOString().slice(0, 16).replace('T', ' ');
+  return `${steps.name} is removed${note}. Until ${until} UTC, this makes an image of its disk: feitian ecs image add ${steps.name} ${shellWords([trashed.path])}`;
 }

@@ -3,7 +3,7 @@ import { formatBytes } from '../../services/base/units.ts';
 import { EcsError, MIB } from '../../services/ecs/contract.ts';
 import { type GuestResult, resizeSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
-import { long } from './run.ts';
+import { longActivity } from './run.ts';
 
 export function ecsResize(document: unknown): Promise<GuestResult> {
   return withGuest(resizeSchema, document, async (steps, resize) => {
@@ -26,7 +26,7 @@ export function ecsResize(document: unknown): Promise<GuestResult> {
 
     await steps.enlarge(size);
     if (!isRunning || resize.diskBytes === undefined) return summary;
-    const problem = await long.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.guest]);
+    const problem = await longActivity.growMachineDisk.executeWithOptions(steps.step('grow the disk and the root file system'), [steps.guest]);
     if (problem)
       throw new EcsError('GuestFailed', `${summary}, but its root file system has not grown (${problem}). It grows at the next boot`);
     return summary;

@@ -5,7 +5,7 @@ import { hasRule } from '../../services/ecs/core/rules.ts';
 import { routeOf, routesOf } from '../../services/ecs/core/service.ts';
 import { type GuestResult, ruleSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
-import { long } from './run.ts';
+import { longActivity } from './run.ts';
 
 export function ecsRule(document: unknown): Promise<GuestResult> {
   return withGuest(ruleSchema, document, async (steps, rule) => {
@@ -16,21 +16,21 @@ export function ecsRule(document: unknown): Promise<GuestResult> {
       machine: guest,
       beside: overlapping,
       silent: unconfirmed,
-    } = await long.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
-    const late = unconfirmed.length > 0 ? `. This is not in force yet for ${unconfirmed.join(', ')}, whose keeper does not answer` : '';
+    } = await longActivity.changeMachineRule.executeWithOptions(steps.step('record the rule'), [rule]);
+    const unconfirmedNote = unconfirmed.length > 0 ? `. This is not in force yet for ${unconfirmed.join(', ')}, whose keeper does not answer` : '';
     if (!allow) {
       const ended = hadRule ? `the rule for ${source} to ${target} has ended` : `there is no rule for ${source} to ${target}`;
       if (overlapping.length > 0)
         throw new EcsError('NotPossible', `${ended}, but the port is still open by these rules: ${overlapping.join(', ')}`);
       if (!hadRule) throw new EcsError('NotPossible', `${ended}; the rules are in: feitian ecs status ${steps.name}`);
-      return `${ended}${late}`;
+      return `${ended}${unconfirmedNote}`;
     }
     if (from !== OUTSIDE) {
       const address = to === undefined ? guest.address : isLoopback(to) && SLIRP.node;
       const unbridged = from === NODES && (await steps.inspect()).status?.unbridged;
-      return `${source} may reach ${target}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${late}`;
+      return `${source} may reach ${target}${address ? `, at ${address}:${port}` : ''}${unbridged ? `, but ${unbridged}` : ''}${unconfirmedNote}`;
     }
     const [closed] = (await steps.inspect()).closedPorts;
-    return `port ${routesOf(guest)[routeOf(port)]} of the router leads to ${target}${closed ? `, but ${closed}` : ''}${late}`;
+    return `port ${routesOf(guest)[routeOf(port)]} of the router leads to ${target}${closed ? `, but ${closed}` : ''}${unconfirmedNote}`;
   });
 }

@@ -5,9 +5,9 @@ import type { DocumentSchema } from '../../services/keepers/contract.ts';
 import { KeeperRun, parseDocument, type ResourceKind } from '../keepers/run.ts';
 import { longActivities, quickActivities } from '../keepers/steps.ts';
 
-export const quick = quickActivities({ cancellationType: 'WAIT_CANCELLATION_COMPLETED' });
+export const quickActivity = quickActivities({ cancellationType: 'WAIT_CANCELLATION_COMPLETED' });
 /** Activities whose duration depends on the guest or its data. */
-export const long = longActivities('1 day', 20);
+export const longActivity = longActivities('1 day', 20);
 
 const GUEST: ResourceKind = { title: 'Guest', field: 'machine', applicationOf, error: EcsError, endsBeforeUnlock: false };
 
@@ -24,8 +24,8 @@ export async function withLocks<Document extends { machine: string; user: string
   const run = new KeeperRun(GUEST, machine, user);
   const lock = { names: namesOf(document), holder: run.holder };
   const locked = async (): Promise<GuestResult> => {
-    const outcome = await act(run, document, await quick.lockMachines.executeWithOptions({ summary: `lock ${machine}` }, [lock]));
+    const outcome = await act(run, document, await quickActivity.lockMachines.executeWithOptions({ summary: `lock ${machine}` }, [lock]));
     return { machine, ...(typeof outcome === 'string' ? { summary: outcome } : outcome) };
   };
-  return await run.main(locked, (options) => quick.unlockMachines.executeWithOptions(options, [lock]));
+  return await run.main(locked, (options) => quickActivity.unlockMachines.executeWithOptions(options, [lock]));
 }

@@ -3,17 +3,17 @@ import { CancellationScope } from '@temporalio/workflow';
 import { EcsError, snapshotPath } from '../../services/ecs/contract.ts';
 import { type GuestResult, snapshotSchema } from '../../services/ecs/work-contract.ts';
 import { withGuest } from './guest-steps.ts';
-import { long, quick } from './run.ts';
+import { longActivity, quickActivity } from './run.ts';
 
 const SNAPSHOTS_MAX = 200;
 
 export function ecsSnapshot(document: unknown): Promise<GuestResult> {
-  return withGuest(snapshotSchema, document, async (steps, { snapshot = timeName(), remove }) => {
+  return withGuest(snapshotSchema, document, async (steps, { snapshot = utcTimestamp(), remove }) => {
     const { name, snapshots, diskBytes } = steps.guest;
     const path = snapshotPath(steps.guest, snapshot);
     const others = snapshots.filter((each) => each.name !== snapshot);
     const removeFile = (skipTrash: boolean) =>
-      quick.removeMachineFile.executeWithOptions({ summary: 'remove the file' }, [{ path, skipTrash }]);
+      quickActivity.removeMachineFile.executeWithOptions({ summary: 'remove the file' }, [{ path, skipTrash }]);
     if (remove) {
       if (others.length === snapshots.length)
         throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
@@ -28,7 +28,7 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
     // A workflow that was terminated may have left a file of this name, with older data.
     await removeFile(true);
     try {
-      const unsynced = await long.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
+      const unsynced = await longActivity.cloneMachineDisk.executeWithOptions(steps.step('clone the disk'), [
         { source: { machine: name }, to: path, bytesMax: diskBytes },
       ]);
       await steps.enlarge({ snapshots: [...snapshots, { name: snapshot, bytes: diskBytes, atMs: Date.now() }] });
@@ -41,4 +41,4 @@ export function ecsSnapshot(document: unknown): Promise<GuestResult> {
   });
 }
 
-const timeName = (): string => new Date().toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);
+const utcTimestamp = (): string => new Date().toISOString().replace(/[-:]/g, '').replace('T', '-').slice(0, 15);

@@ -16,26 +16,26 @@ import { withStages } from '../../services/fuxi/core/task-stages.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { cleanUp, correctedDocument, jobFailureOf } from './job-end.ts';
 import { setJobHandlers } from './job-handlers.ts';
-import { JobRun, STEP } from './job-run.ts';
-import { startOf } from './job-start.ts';
-import { waitForOthers, watchDue } from './job-times.ts';
-import { beginCountingJob, count } from './metrics.ts';
+import { JobRun, JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { resolveJobStart } from './job-start.ts';
+import { waitForPrerequisites, watchDeadline } from './job-times.ts';
+import { beginCountingJob, countMetric } from './metrics.ts';
 import { runTasks } from './run-tasks.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import { runStep, Turns } from './short-steps.ts';
+import { runStep, StepQueue } from './short-steps.ts';
 import { TaskMasters } from './task-masters.ts';
 
 /** Planning has a time limit, because a plan that crashes its worker must not be retried forever. Nothing is lost if planning fails. */
-const PLANNING = { ...STEP, scheduleToCloseTimeout: '15 minutes' } as const;
+const PLAN_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, scheduleToCloseTimeout: '15 minutes' } as const;
 
 /** @param given the job document @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(given: unknown, controls?: JobControls): Promise<JobResult> {
   beginCountingJob();
-  const { document, problems, notes, repeats } = await startOf(given, controls !== undefined);
+  const { document, problems, notes, repeats } = await resolveJobStart(given, controls !== undefined);
   const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
-    count('jobs', 1, { outcome: 'failed' });
+    countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
   const run = new JobRun(parsed.job, document);
@@ -71,7 +71,7 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
   ]);
   // Flags that let older histories replay (see `JobRun`). Each patch marker adds two events, so the newest patch implies the earlier ones.
   run.reportsLess = patched('fewer-reports');
-  run.turns = run.reportsLess || patched('steps-take-turns') ? new Turns() : undefined;
+  run.turns = run.reportsLess || patched('steps-take-turns') ? new StepQueue() : undefined;
   run.timersWait = run.turns !== undefined || patched('tasks-in-job');
   run.shortSteps = run.timersWait || patched('short-steps');
   let failure: unknown;
@@ -89,10 +89,10 @@ async function runJob(run: JobRun, masters: TaskMasters): Promise<JobResult> {
 }
 
 async function runPhases(run: JobRun, masters: TaskMasters): Promise<JobResult> {
-  if (run.job.due) await watchDue(run.job, run.document);
+  if (run.job.due) await watchDeadline(run.job, run.document);
   if (run.job.after) {
     run.enter('waiting');
-    run.state.waited(await waitForOthers(run.job), Date.now());
+    run.state.waited(await waitForPrerequisites(run.job), Date.now());
     run.begunAtMs = Date.now();
     run.enter('planning');
   }
@@ -132,7 +132,7 @@ async function planForThisRun(run: JobRun): Promise<PlannedJob> {
 function plan(run: JobRun): Promise<PlannedJob> {
   const input = { runId: workflowInfo().runId, job: run.job };
   const summary = `plan ${run.job.name}: inputs, splits, destinations`;
-  return runStep(run.shortSteps, PLANNING, (steps) => steps.planJob.executeWithOptions({ summary }, [input]), { turns: run.turns });
+  return runStep(run.shortSteps, PLAN_OPTIONS, (steps) => steps.planJob.executeWithOptions({ summary }, [input]), { turns: run.turns });
 }
 
 function publish(run: JobRun, publications: ReturnType<JobState['publications']>): Promise<unknown> {
@@ -142,6 +142,6 @@ function publish(run: JobRun, publications: ReturnType<JobState['publications']>
   const isShort = run.shortSteps && !run.reportsLess && !patched('publishing-is-recorded');
   // Publishing can't be cancelled, because the output may already be visible.
   return CancellationScope.nonCancellable(() =>
-    runStep(isShort, STEP, (steps) => steps.publishJob.executeWithOptions({ summary }, [{ runId, publications }])),
+    runStep(isShort, JOB_ACTIVITY_OPTIONS, (steps) => steps.publishJob.executeWithOptions({ summary }, [{ runId, publications }])),
   );
 }

@@ -20,7 +20,7 @@ import {
   taskProgressSignal,
 } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
-import { runStep, Turns } from './short-steps.ts';
+import { runStep, StepQueue } from './short-steps.ts';
 import {
   ignoreCancellation,
   TaskMasterRunner,
@@ -29,12 +29,12 @@ import {
   type TaskRunResult,
 } from './task-master-runner.ts';
 
-const READING = { startToCloseTimeout: '1 minute', retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } } as const;
+const READ_OPTIONS = { startToCloseTimeout: '1 minute', retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } } as const;
 
 export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunResult> {
   beginCountingTask();
   const { facts } = given.instances;
-  const input = facts === undefined ? given : await withFacts(given, facts);
+  const input = facts === undefined ? given : await withInstanceInputs(given, facts);
   const run = new TaskMasterRunner(input, new ParentJob(input));
   setHandler(grantSignal, (grant) => run.granted(grant));
   setHandler(containersLostSignal, (lost) => run.containersLost(lost));
@@ -47,23 +47,23 @@ export async function fuxiTask(given: TaskMasterRunnerInput): Promise<TaskRunRes
   return run.main();
 }
 
-async function withFacts(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {
+async function withInstanceInputs(input: TaskMasterRunnerInput, path: string): Promise<TaskMasterRunnerInput> {
   const { indexes } = input.instances;
   const summary = `sizes and locations of the input of ${quantity(indexes.length, 'instance')}`;
-  const facts = await runStep(true, READING, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
+  const facts = await runStep(true, READ_OPTIONS, (steps) => steps.readFacts.executeWithOptions({ summary }, [{ path, indexes }]));
   return { ...input, instances: { indexes, ...facts } };
 }
 
 /** Sends signals to the parent job. Progress signals are throttled, because Temporal accepts 10,000 signals per workflow. */
 class ParentJob implements TaskOwner {
-  readonly turns: Turns | undefined;
+  readonly turns: StepQueue | undefined;
   readonly #input: TaskMasterRunnerInput;
   #reportedAtMs: number;
   #reported = '';
 
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
-    this.turns = input.stepsTakeTurns ? new Turns() : undefined;
+    this.turns = input.stepsTakeTurns ? new StepQueue() : undefined;
     // A task that ends within the first interval sends no report before its result.
     this.#reportedAtMs = input.shortSteps ? Date.now() : Number.NEGATIVE_INFINITY;
   }

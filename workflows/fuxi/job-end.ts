@@ -1,13 +1,13 @@
 /** How the workflow `fuxiJob` ends: its failure, its restart if column types of its input were inferred wrongly, and the clean-up. */
 import { ChildWorkflowFailure, isCancellation, ParentClosePolicy, workflowInfo } from '@temporalio/workflow';
 import { withTypesOf } from '../../services/datasets/core/type-mismatch.ts';
-import { sharedCopies } from '../../services/fuxi/core/copy-task.ts';
+import { sharedCopyDestinations } from '../../services/fuxi/core/copy-task.ts';
 import type { FinishedTasks } from '../../services/fuxi/core/planned-job.ts';
 import { usageOf } from '../../services/fuxi/core/usage.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
-import { type JobRun, STEP } from './job-run.ts';
-import { recordOf, startReport } from './job-times.ts';
-import { count } from './metrics.ts';
+import { type JobRun, JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { jobRecordOf, startReport } from './job-times.ts';
+import { countMetric } from './metrics.ts';
 import { runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -27,25 +27,25 @@ export function correctedDocument(run: JobRun, error: unknown): unknown {
 }
 
 /** Records the outcome and deletes the job's private files. @param willRestart the job restarts itself, so it does not count as failed */
-export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, again: boolean): Promise<void> {
+export async function cleanUp(run: JobRun, masters: TaskMasters, failure: unknown, willRestart: boolean): Promise<void> {
   const outcome = failure === undefined ? 'done' : isCancellation(failure) ? 'cancelled' : 'failed';
-  if (!again) count('jobs', 1, { outcome });
+  if (!willRestart) countMetric('jobs', 1, { outcome });
   if (failure !== undefined) {
     run.state.failed(isCancellation(failure) ? undefined : rootCauseOf(failure).message, Date.now());
-    if (again) run.show();
+    if (willRestart) run.show();
     else run.enter(outcome);
     masters.giveBack();
   }
   const { runId } = workflowInfo();
-  const failed = outcome === 'failed' && !again;
-  const left = failed ? { failed, ...finishedTasks(run) } : {};
-  const copies = sharedCopies(run.job);
+  const failed = outcome === 'failed' && !willRestart;
+  const keptForRetry = failed ? { failed, ...finishedTasks(run) } : {};
+  const copies = sharedCopyDestinations(run.job);
   const progress = run.state.progress();
   const usage = usageOf(run.job, progress, Object.keys(run.planned?.finished?.done ?? {}), (task) => run.state.busy.msOf(task, Date.now()));
-  const record = recordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
-  const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...left, ...(again ? {} : { record }) };
+  const record = jobRecordOf(run.document, { outcome, atMs: Date.now(), reason: progress.failure ?? '', usage });
+  const input = { runId, ...(copies.length > 0 ? { copies } : {}), ...keptForRetry, ...(willRestart ? {} : { record }) };
   const summary = `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
-  const cleaned = await runStep(run.shortSteps, STEP, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
+  const cleaned = await runStep(run.shortSteps, JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
     turns: run.turns,
   });
   await Promise.all(masters.givingBack);

@@ -6,10 +6,10 @@ import { JobState } from '../../services/fuxi/core/job-state.ts';
 import type { PlannedJob } from '../../services/fuxi/core/planned-job.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import type { Turns } from './short-steps.ts';
+import type { StepQueue } from './short-steps.ts';
 
 /** Activity options for planning, publishing and clean-up. */
-export const STEP = {
+export const JOB_ACTIVITY_OPTIONS = {
   startToCloseTimeout: '10 minutes',
   heartbeatTimeout: '30 seconds',
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
@@ -41,7 +41,7 @@ export class JobRun {
   shortSteps = false;
   timersWait = false;
   reportsLess = false;
-  turns: Turns | undefined;
+  turns: StepQueue | undefined;
 
   constructor(job: Job, document: unknown) {
     this.job = job;

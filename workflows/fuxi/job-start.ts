@@ -17,7 +17,7 @@ import { runStep } from './short-steps.ts';
 
 const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD');
 
-const READING = { startToCloseTimeout: '30 seconds', retry: { initialInterval: '1 second', maximumInterval: '15 seconds' } } as const;
+const READ_OPTIONS = { startToCloseTimeout: '30 seconds', retry: { initialInterval: '1 second', maximumInterval: '15 seconds' } } as const;
 
 export interface JobStart {
   /** The job document, with its date filled in if it needs one. */
@@ -29,7 +29,7 @@ export interface JobStart {
 }
 
 /** @param isRestart the job has restarted itself, so `given` was already checked */
-export async function startOf(given: unknown, isRestart: boolean): Promise<JobStart> {
+export async function resolveJobStart(given: unknown, isRestart: boolean): Promise<JobStart> {
   const isReadable = typeof given === 'object' && given !== null;
   const found = isReadable && !isRestart ? await checkStart(given as Fields) : {};
   return { problems: [], notes: [], ...found, document: withDate(withScheduleFields(given, workflowInfo().memo), plannedStartMs()) };
@@ -55,7 +55,7 @@ async function checkStart(document: Fields): Promise<Partial<JobStart>> {
 async function readSchedule(scheduleId: string, document: Fields): Promise<Partial<JobStart>> {
   const { quotaGroup } = identityOf(document, runStart());
   const request = { scheduleId, quotaGroup, timezone: typeof document.timezone === 'string' ? document.timezone : undefined };
-  const { fields, isUntold } = await runStep(true, READING, (steps) =>
+  const { fields, isUntold } = await runStep(true, READ_OPTIONS, (steps) =>
     steps.readSchedule.executeWithOptions({ summary: 'read the time zone and the times of the schedule' }, [request]),
   );
   if (fields) upsertMemo({ [SCHEDULE_MEMO]: fields });
@@ -77,7 +77,7 @@ async function findEarlierDuplicate(document: Fields): Promise<string | undefine
   const suffixOf = (ms: number): string => new Date(ms).toISOString().replace('.000Z', 'Z');
   const suffix = suffixOf(plannedStartMs());
   if (firstMs === undefined || !workflowId.endsWith(suffix) || !runsOncePerDate(fields)) return undefined;
-  const twin = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
+  const earlierId = workflowId.slice(0, -suffix.length) + suffixOf(firstMs);
   const summary = 'look for a run for the same local time';
-  return (await runStep(true, READING, (steps) => steps.hasStarted.executeWithOptions({ summary }, [twin]))) ? twin : undefined;
+  return (await runStep(true, READ_OPTIONS, (steps) => steps.hasStarted.executeWithOptions({ summary }, [earlierId]))) ? earlierId : undefined;
 }

@@ -28,7 +28,7 @@ export function plannedStartMs(): number {
 }
 
 /** Waits for the jobs and files in the job's `after`. Failures: TimedOut, and those of `checkAfter`. */
-export async function waitForOthers(job: Job): Promise<EarlierRun[]> {
+export async function waitForPrerequisites(job: Job): Promise<EarlierRun[]> {
   const { timeoutMs } = job.after!;
   const { checkAfter } = proxyActivities<Activities>({
     startToCloseTimeout: '1 minute',
@@ -57,18 +57,18 @@ export function runStart(): RunStart {
   return { plannedMs: plannedStartMs(), hasParent: parent !== undefined, memo };
 }
 
-export function recordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
+export function jobRecordOf(document: unknown, more: Pick<JobRecord, 'outcome' | 'atMs'> & Partial<JobRecord>): JobRecord {
   const { workflowId, runId } = workflowInfo();
   return { workflowId, runId, ...identityOf(document, runStart()), reason: '', ...more };
 }
 
 /** Starts a child workflow that notifies the team if the job has not ended by its deadline. */
-export async function watchDue(job: Job, document: unknown): Promise<void> {
+export async function watchDeadline(job: Job, document: unknown): Promise<void> {
   const { at, timezone } = job.due!;
   // Use the first run's id, so that a job that restarts itself is reported late only once.
   const { firstExecutionRunId: runId } = workflowInfo();
   await startReport(
-    recordOf(document, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
+    jobRecordOf(document, { outcome: 'late', atMs: dueMsOf(at, timezone, plannedStartMs()), runId }),
     ParentClosePolicy.REQUEST_CANCEL,
   );
 }

@@ -8,17 +8,17 @@ import { JOB_METRICS } from '../../services/fuxi/metrics.ts';
 type Name = keyof typeof JOB_METRICS;
 type Outcome = 'done' | 'failed' | 'cancelled';
 
-export function count(name: Name, by = 1, tags: { outcome?: Outcome } = {}): void {
+export function countMetric(name: Name, by = 1, tags: { outcome?: Outcome } = {}): void {
   const { name: metric, help } = JOB_METRICS[name];
   metricMeter.createCounter(metric, undefined, help).add(by, tags);
 }
 
 /** Initialises all counters with zero: Prometheus shows an increase only if the counter existed before. */
 export function beginCountingJob(): void {
-  for (const outcome of ['done', 'failed', 'cancelled'] as const) count('jobs', 0, { outcome });
+  for (const outcome of ['done', 'failed', 'cancelled'] as const) countMetric('jobs', 0, { outcome });
 }
 
 export function beginCountingTask(): void {
-  for (const outcome of ['done', 'failed'] as const) count('tasks', 0, { outcome });
-  for (const name of ['instances', 'retries', 'backups'] as const) count(name, 0);
+  for (const outcome of ['done', 'failed'] as const) countMetric('tasks', 0, { outcome });
+  for (const name of ['instances', 'retries', 'backups'] as const) countMetric(name, 0);
 }

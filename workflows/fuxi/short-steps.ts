@@ -28,7 +28,7 @@ type Steps = ActivityInterfaceFor<
 >;
 
 /** Serializes the short steps of one workflow. Workflows that an older version started do not use it. */
-export class Turns {
+export class StepQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   take<T>(step: () => Promise<T>): Promise<T> {
@@ -49,7 +49,7 @@ export async function runStep<T>(
   isShort: boolean,
   options: ActivityOptions,
   step: (steps: Steps) => Promise<T>,
-  { onLong, turns }: { onLong?: () => void; turns?: Turns | undefined } = {},
+  { onLong, turns }: { onLong?: () => void; turns?: StepQueue | undefined } = {},
 ): Promise<T> {
   if (isShort) {
     try {

@@ -31,13 +31,13 @@ import type {
 import { tuboQueue } from '../../services/fuxi/contract.ts';
 import { BATCH_BUDGET_MS } from '../../services/fuxi/core/batching.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
-import type { InstanceFacts } from '../../services/fuxi/core/planned-job.ts';
+import type { InstanceInputs } from '../../services/fuxi/core/planned-job.ts';
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
-import { count } from './metrics.ts';
-import { runStep, type Turns } from './short-steps.ts';
+import { countMetric } from './metrics.ts';
+import { runStep, type StepQueue } from './short-steps.ts';
 
 export interface TaskMasterRunnerInput {
   job: { workflowId: string; runId: string; name: string; user: string; quotaGroup: string; priority: number; startedAtMs?: number };
@@ -46,7 +46,7 @@ export interface TaskMasterRunnerInput {
   /** Number of TaskMasters of this task. @default 1 */
   shards?: number;
   /** Instance numbers, with input sizes and preferred nodes in parallel arrays to keep the payload small. `facts`: a file with these arrays. */
-  instances: InstanceFacts & { indexes: number[]; facts?: string };
+  instances: InstanceInputs & { indexes: number[]; facts?: string };
   firstAttempt: number;
   input: TaskInput;
   sideInputs?: SideInputs;
@@ -83,7 +83,7 @@ const HEARTBEAT_TIMEOUT_MS = 8_000;
 /** A running Tubo starts a batch at once, because the container is free. */
 const START_TIMEOUT_MS = 15_000;
 
-export const EXCHANGE = {
+export const EXCHANGE_OPTIONS = {
   startToCloseTimeout: '10 seconds',
   retry: { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' },
 } as const;
@@ -93,7 +93,7 @@ export interface TaskOwner {
   /** Set for an in-job TaskMaster: returns the names that FuxiMaster needs in an exchange. The job then releases its containers. */
   names?: (() => Pick<Exchange, 'task' | 'siblings' | 'ended'>) | undefined;
   /** Serializes the short steps of the workflow that the TaskMaster runs in. */
-  readonly turns?: Turns | undefined;
+  readonly turns?: StepQueue | undefined;
   /** Reports progress after each change. @returns when to call again if the report was deferred, or else Infinity */
   report(master: TaskMaster, ended: boolean): number;
   /** Asks the job to reproduce lost outputs of an earlier task. Rejects if the job can't be signalled. */
@@ -232,7 +232,7 @@ export class TaskMasterRunner {
         this.#countDone();
         this.#carryOut(decisions);
         const reportAtMs = this.#owner.report(this.master, decisions.outcome !== undefined);
-        if (decisions.outcome) count('tasks', 1, { outcome: decisions.outcome.kind });
+        if (decisions.outcome) countMetric('tasks', 1, { outcome: decisions.outcome.kind });
         if (decisions.outcome?.kind === 'failed') throw this.#failure(decisions.outcome);
         if (decisions.outcome) break;
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
@@ -269,15 +269,15 @@ export class TaskMasterRunner {
 
   #countDone(): void {
     const { done } = this.master.progress;
-    if (done > this.#counted) count('instances', done - this.#counted);
+    if (done > this.#counted) countMetric('instances', done - this.#counted);
     this.#counted = done;
   }
 
   #start(batch: Batch): void {
-    const again = batch.attempts.filter(({ attempt, backup }) => attempt > this.#input.firstAttempt && !backup).length;
+    const retries = batch.attempts.filter(({ attempt, backup }) => attempt > this.#input.firstAttempt && !backup).length;
     const backups = batch.attempts.filter(({ backup }) => backup).length;
-    if (again > 0) count('retries', again);
-    if (backups > 0) count('backups', backups);
+    if (retries > 0) countMetric('retries', retries);
+    if (backups > 0) countMetric('backups', backups);
     const scope = new CancellationScope();
     const ended = this.#followBatch(batch, scope).finally(() => {
       this.#batches.delete(batch.id);
@@ -388,7 +388,7 @@ export class TaskMasterRunner {
       // Histories of older versions have exchanges without a result.
       const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
         this.#shortSteps,
-        EXCHANGE,
+        EXCHANGE_OPTIONS,
         (steps) => steps.exchange.executeWithOptions({ summary }, givenUp.length > 0 ? [request, givenUp] : [request]),
         { onLong: endShort, turns: this.#owner.turns },
       );

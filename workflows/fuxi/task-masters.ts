@@ -1,14 +1,14 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
 import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { Task } from '../../services/fuxi/core/job.ts';
-import { inputOf, outputOf } from '../../services/fuxi/core/task-io.ts';
+import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/task-io.ts';
 import { fuxiTask } from './fuxi-task.ts';
 import type { JobRun } from './job-run.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
 import { runStep } from './short-steps.ts';
 import {
-  EXCHANGE,
+  EXCHANGE_OPTIONS,
   failedTaskOf,
   TaskMasterRunner,
   type TaskMasterRunnerInput,
@@ -17,7 +17,7 @@ import {
 } from './task-master-runner.ts';
 
 /** Handle on a running TaskMaster. */
-interface Running {
+interface TaskMasterHandle {
   task: string;
   control(control: Control): Promise<void> | void;
   repaired(repaired: InputsRepaired): Promise<void> | void;
@@ -26,7 +26,7 @@ interface Running {
 /** Starts the TaskMasters of a job, inside its workflow or as child workflows, and passes on messages from users and FuxiMaster. */
 export class TaskMasters {
   readonly #run: JobRun;
-  readonly running = new Set<Running>();
+  readonly running = new Set<TaskMasterHandle>();
   /** Number of TaskMasters that have not ended, including those that are being started. */
   count = 0;
   /** TaskMasters that are part of this workflow, by name. */
@@ -69,7 +69,7 @@ export class TaskMasters {
       firstAttempt,
       input: this.inputOf(task),
       ...(sideInputs ? { sideInputs } : {}),
-      output: outputOf(this.#plannedRun, task),
+      output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
       ...(this.#run.shortSteps ? { shortSteps: true } : {}),
       ...(this.#run.timersWait ? { timersWait: true } : {}),
@@ -150,7 +150,7 @@ export class TaskMasters {
   }
 
   inputOf(task: Task): TaskInput {
-    return inputOf(this.#plannedRun, task, (source) => this.#run.state.winners(source));
+    return taskInputOf(this.#plannedRun, task, (source) => this.#run.state.winners(source));
   }
 
   // ---- control by users ----
@@ -206,7 +206,7 @@ export class TaskMasters {
       ...nothing,
       ...more,
     };
-    await runStep(true, EXCHANGE, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
+    await runStep(true, EXCHANGE_OPTIONS, (steps) => steps.exchange.executeWithOptions({ summary: 'no more containers held' }, [request]), {
       turns: this.#run.turns,
     });
   }

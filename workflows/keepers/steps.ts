@@ -2,7 +2,7 @@
 import { type ActivityOptions, CancellationScope, executeChild, proxyActivities, uuid4 } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { type RolloutResult, rolloutWorkflowId } from '../../services/dayu/contract.ts';
-import { agentOf, describeAgentFailure } from '../dayu/agent-requests.ts';
+import { activitiesOnNode, describeAgentFailure } from '../dayu/agent-requests.ts';
 import type { KeeperRun } from './run.ts';
 
 const retry = { initialInterval: '200 milliseconds', maximumInterval: '3 seconds' } as const;
@@ -37,7 +37,7 @@ export const isRolledOut = ({ outcome }: RolloutResult): boolean => outcome === 
 
 /** Has a node's Tubo stop a keeper. A failure is only reported in the workflow's progress. */
 export function stopKeeper({ step }: KeeperRun, application: string, node: string, options: ActivityOptions): Promise<unknown> {
-  const stopped = agentOf(node).removeApplication.executeWithOptions(options, [{ application }]);
+  const stopped = activitiesOnNode(node).removeApplication.executeWithOptions(options, [{ application }]);
   return stopped.catch((error) => step(describeAgentFailure(node, error)));
 }
 

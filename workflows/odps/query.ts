@@ -36,7 +36,7 @@ const { planQuery } = proxyActivities<Activities>({
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 });
 
-type Enter = (phase: QueryProgress['phase']) => void;
+type EnterPhase = (phase: QueryProgress['phase']) => void;
 
 export async function odpsQuery(document: unknown): Promise<JobResult> {
   const parsed = queryDocumentSchema.safeParse(document);
@@ -48,7 +48,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
     { key: SEARCH_ATTRIBUTE_KEYS.user, value: query.user },
     { key: SEARCH_ATTRIBUTE_KEYS.quotaGroup, value: query.quotaGroup },
   ]);
-  const enter: Enter = (phase) => {
+  const enter: EnterPhase = (phase) => {
     progress.phase = phase;
     setCurrentDetails([`**${phase}**`, '', ...codeBlock([query.sql, ...progress.notes].join('\n\n'))].join('\n'));
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: phase }]);
@@ -65,7 +65,7 @@ export async function odpsQuery(document: unknown): Promise<JobResult> {
 }
 
 /** Types of large files are inferred from samples. If a stage finds a value of another type, the query is planned again with that type. */
-async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, types?: PlanRequest['types']): Promise<JobResult> {
+async function run(query: QueryDocument, progress: QueryProgress, enter: EnterPhase, types?: PlanRequest['types']): Promise<JobResult> {
   const { workflowId } = workflowInfo();
   const request = { id: workflowId, query, ...(types ? { types } : {}) };
   const { job, notes } = query.planned ?? (await planQuery.executeWithOptions({ summary: 'cut the query into stages' }, [request]));
@@ -82,9 +82,9 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: Enter, 
     return (await handle.result()) as JobResult;
   } catch (error) {
     // If ODPS planned the query before starting this workflow, it also does the replanning.
-    const more = query.planned ? undefined : withSuggestedTypes(types ?? {}, rootCauseOf(error).message);
-    if (!more || !patched('plan-with-asked-types')) throw error;
+    const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, rootCauseOf(error).message);
+    if (!correctedTypes || !patched('plan-with-asked-types')) throw error;
     enter('planning');
-    return run(query, progress, enter, more);
+    return run(query, progress, enter, correctedTypes);
   }
 }

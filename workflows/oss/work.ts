@@ -65,15 +65,15 @@ async function run(kind: OssWorkKind, document: unknown): Promise<OssWorkProgres
   if (!parsed.ok) throw invalidDocument('InvalidWork', parsed.problems);
   const { carried, ...work } = parsed.work;
   const state = new OssState(kind, { ...work, carried }, Date.now());
-  const long = new LongWork(state, {
+  const longWork = new LongWork(state, {
     user: work.user,
     details: () => detailsOf(state.progress(), work),
     unit: 'objects',
     rateMax: OBJECTS_PER_SECOND_MAX,
     endsStepsEarly: () => patched(STEPS_END_EARLY),
   });
-  await long.main(() =>
-    runSteps(long, state, {
+  await longWork.main(() =>
+    runSteps(longWork, state, {
       isContinued: carried !== undefined,
       step: (summary, request) => ossStep.executeWithOptions({ summary }, [{ kind, work, ...request }]),
       nextDocument: () => ({ ...work, objectsPerSecond: state.rate, carried: state.carried }),

@@ -70,7 +70,7 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
   if (!parsed.ok) throw invalidDocument('InvalidWork', parsed.problems);
   const { carried, ...work } = parsed.work;
   const state = new OtsState(kind, parsed.work);
-  const long = new LongWork(state, {
+  const longWork = new LongWork(state, {
     user: work.user,
     details: () => detailsOf(state.progress(), work),
     unit: 'items',
@@ -80,9 +80,9 @@ async function run(kind: OtsWorkKind, document: unknown): Promise<OtsWorkProgres
   const undo = async (error: unknown): Promise<void> => {
     if (task !== undefined) await otsAbandon({ kind, task, reason: rootCauseOf(error).message, isCancelled: isCancellation(error) });
   };
-  await long.main(
+  await longWork.main(
     () =>
-      runSteps(long, state, {
+      runSteps(longWork, state, {
         isContinued: carried !== undefined,
         step: (summary, request) => otsStep.executeWithOptions({ summary }, [{ kind, work, ...request }]),
         nextDocument: () => ({ ...work, itemsPerSecond: state.rate, carried: state.carried }),

@@ -3,17 +3,17 @@
  * than others.
  */
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
-import { steps, WorkRun } from './work-run.ts';
+import { stepActivities, WorkRun } from './work-run.ts';
 
 export async function panguBalance(document: unknown): Promise<WorkResult> {
   const run = new WorkRun('balance', document);
   return run.main(async () => {
     // Only nodes that were too full at the start give replicas away. Otherwise new data that users write could make replicas move back and forth.
     const givers = run.state.plan!.nodes.filter(({ bytes, target }) => bytes > target).map(({ id }) => id);
-    for (let count = 1; ; count++) {
+    for (let stepNumber = 1; ; stepNumber++) {
       const { done } = await run.step('all', (stepMs) => {
         const { rate: bytesPerSecond } = run.state;
-        return steps.balanceStep.executeWithOptions({ summary: `move replicas to emptier nodes, step ${count}` }, [
+        return stepActivities.balanceStep.executeWithOptions({ summary: `move replicas to emptier nodes, step ${stepNumber}` }, [
           { stepMs, bytesPerSecond, givers },
         ]);
       });

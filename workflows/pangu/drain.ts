@@ -4,7 +4,7 @@
  * are. A node that is down can be drained too: its chunks are copied from other replicas.
  */
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
-import { quick, steps, WorkRun } from './work-run.ts';
+import { shortActivities, stepActivities, WorkRun } from './work-run.ts';
 
 /** Writers may continue with their open chunks on a draining node for this long. A chunk of 64 MiB takes seconds. */
 const OPEN_CHUNKS_MS = 15_000;
@@ -20,7 +20,7 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
         const { rate: bytesPerSecond } = run.state;
         const sealAfterMs = Math.max(0, sealAtMs - Date.now());
         const share = bytesPerSecond === undefined ? undefined : Math.max(1, Math.floor(bytesPerSecond / run.work.nodes.length));
-        return steps.drainStep.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${count}` }, [
+        return stepActivities.drainStep.executeWithOptions({ summary: `copy replicas of ${node} to other nodes, step ${count}` }, [
           { node, stepMs, sealAfterMs, bytesPerSecond: share },
         ]);
       });
@@ -31,7 +31,7 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
     // Mark all nodes before any replica moves, so that replicas do not move from one drained node to another.
     await Promise.all(
       liveNodes().map((node) =>
-        quick.setDraining.executeWithOptions({ summary: `${node} accepts no new data` }, [{ node, draining: true }]),
+        shortActivities.setDraining.executeWithOptions({ summary: `${node} accepts no new data` }, [{ node, draining: true }]),
       ),
     );
     const sealAtMs = Date.now() + OPEN_CHUNKS_MS;
@@ -42,7 +42,7 @@ export async function panguDrain(document: unknown): Promise<WorkResult> {
     if (!run.state.plan) return;
     // A node that has failed meanwhile must not block this. It keeps its draining state until an administrator changes it.
     const options = (node: string) => ({ summary: `${node} accepts new data again`, retry: { maximumAttempts: UNDO_TRIES } });
-    await Promise.allSettled(liveNodes().map((node) => quick.setDraining.executeWithOptions(options(node), [{ node, draining: false }])));
+    await Promise.allSettled(liveNodes().map((node) => shortActivities.setDraining.executeWithOptions(options(node), [{ node, draining: false }])));
   };
   return run.main(body, { undo });
 }

@@ -4,7 +4,7 @@
  */
 import { CancellationScope, sleep, workflowInfo } from '@temporalio/workflow';
 import type { WorkResult } from '../../services/pangu/work-contract.ts';
-import { quick, steps, WorkRun } from './work-run.ts';
+import { shortActivities, stepActivities, WorkRun } from './work-run.ts';
 
 /** The claim tells the masters to leave repairs to this workflow. During a pause, it lasts this long and is renewed every half hour. */
 const PAUSE_CLAIM_MS = 3_600_000;
@@ -15,14 +15,14 @@ const IDLE_MS = 5_000;
 export async function panguRepair(document: unknown): Promise<WorkResult> {
   const run = new WorkRun('repair', document);
   const { workflowId: holder } = workflowInfo();
-  const claim = (forMs: number, summary: string): Promise<void> => quick.claimRepair.executeWithOptions({ summary }, [{ holder, forMs }]);
+  const claim = (forMs: number, summary: string): Promise<void> => shortActivities.claimRepair.executeWithOptions({ summary }, [{ holder, forMs }]);
 
   const body = async (): Promise<'done' | 'incomplete'> => {
     for (let idle = 0, count = 1; ; count++) {
       await run.long.holdWhilePaused(() => claim(PAUSE_CLAIM_MS, 'paused: keep the control loop from copying'));
       const { done, replicas } = await run.step('all', (stepMs) => {
         const { rate: bytesPerSecond } = run.state;
-        return steps.repairStep.executeWithOptions({ summary: `copy missing replicas, step ${count}` }, [
+        return stepActivities.repairStep.executeWithOptions({ summary: `copy missing replicas, step ${count}` }, [
           { stepMs, holder, bytesPerSecond },
         ]);
       });

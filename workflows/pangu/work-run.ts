@@ -21,9 +21,9 @@ import { LongWork } from '../long-work.ts';
 
 const RETRY = { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' } as const;
 
-export const quick = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: RETRY });
+export const shortActivities = proxyActivities<Activities>({ startToCloseTimeout: '60 seconds', retry: RETRY });
 /** A cancelled step returns what it has copied before it ends, so wait for it. */
-export const steps = proxyActivities<Activities>({
+export const stepActivities = proxyActivities<Activities>({
   startToCloseTimeout: '1 day',
   heartbeatTimeout: '15 seconds',
   retry: RETRY,
@@ -61,7 +61,7 @@ export class WorkRun {
     const run = async (): Promise<WorkResult> => {
       if (!state.plan) {
         const { nodes } = this.work;
-        state.planned(await quick.planWork.executeWithOptions({ summary: 'make a plan' }, [{ kind: this.#kind, nodes }]));
+        state.planned(await shortActivities.planWork.executeWithOptions({ summary: 'make a plan' }, [{ kind: this.#kind, nodes }]));
         await long.report();
       }
       long.show();

@@ -1,24 +1,24 @@
 /** Workflows that change a database's size, settings, users or nodes (checking all they can first), or switch its primary. */
 import { patched } from '@temporalio/workflow';
 import {
-  changedSettings,
+  changedParameterNames,
   needsNewKeepers,
-  needsOf,
-  type Settable,
-  settableOf,
+  programsNeededBy,
+  type ChangeableSettings,
+  changeableSettingsOf,
   startsPoolingReplication,
   stayingNodes,
 } from '../../services/rds/core/change.ts';
 import { changeSchema, type DatabaseResult, switchoverSchema } from '../../services/rds/work-contract.ts';
 import { orUndo } from '../keepers/steps.ts';
-import { noteRebuild, prepareMove, primaryIn, reopen, restartAll, switchTo } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, guardsMoves, long, quick, withDatabase } from './run.ts';
+import { noteRebuild, prepareMove, requirePrimary, recoverInterrupted, restartAll, switchTo } from './switchover-steps.ts';
+import { type DatabaseRun, type ObservedDatabase, failure, checksBeforeMoves, longActivity, quickActivity, withDatabase } from './run.ts';
 
 export function rdsChange(document: unknown): Promise<DatabaseResult> {
   return withDatabase(changeSchema, document, async (run, change) => {
-    let facts = await reopen(run);
+    let facts = await recoverInterrupted(run);
     const { database } = run;
-    const [before, after] = [settableOf(database), settableOf(database, change)];
+    const [before, after] = [changeableSettingsOf(database), changeableSettingsOf(database, change)];
     const instances = change.instances ?? database.instances;
     const staying = stayingNodes(database, change, facts);
     const leaving = database.nodes.filter((node) => !staying.includes(node));
@@ -34,26 +34,26 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
     };
     const newKeepers = needsNewKeepers(before, after);
     const added =
-      movesNodes || newKeepers ? await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'find free capacity' }, [wanted]) : [];
+      movesNodes || newKeepers ? await quickActivity.chooseDatabaseNodes.executeWithOptions({ summary: 'find free capacity' }, [wanted]) : [];
     const isReplicated = database.isReplicated || added.length > 0;
     let extensions: string[] = [];
-    if (added.length > 0 && guardsMoves()) {
-      extensions = await prepareMove(run, staying.includes(primaryIn(run, facts)) ? 'newStandby' : 'newPrimary');
+    if (added.length > 0 && checksBeforeMoves()) {
+      extensions = await prepareMove(run, staying.includes(requirePrimary(run, facts)) ? 'newStandby' : 'newPrimary');
       facts = await run.readFacts();
     }
     const poolsReplication = startsPoolingReplication(before, after) && patched('pools-replication');
     if (added.length > 0 || (after.pool && !before.pool) || poolsReplication)
       await run.prepare([...run.upOf(facts), ...added], {
-        ...needsOf({ ...database, ...after, isReplicated }),
+        ...programsNeededBy({ ...database, ...after, isReplicated }),
         extensions,
         poolsReplication,
       });
-    const changed = changedSettings(before, after);
+    const changed = changedParameterNames(before, after);
     // Without a primary, skip the check and restart: the new settings may be what lets Postgres start.
     const needsRestart =
       changed.length > 0 &&
       (facts.primary === undefined ||
-        (await long.checkDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
+        (await longActivity.checkDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
           { database: { ...database, ...after }, changed },
         ])));
 
@@ -70,25 +70,25 @@ export function rdsChange(document: unknown): Promise<DatabaseResult> {
 /** Adds the new instances first. The old ones' files are deleted only once a primary runs without them. */
 async function moveInstances(
   run: DatabaseRun,
-  facts: Facts,
+  facts: ObservedDatabase,
   next: { staying: string[]; added: string[]; instances: number },
 ): Promise<void> {
   const { staying, added, instances } = next;
-  const primary = primaryIn(run, facts);
+  const primary = requirePrimary(run, facts);
   const before = run.database;
   const nodes = [...staying, ...added];
-  const following = nodes.filter((node) => facts.answering.includes(node) || added.includes(node));
+  const reachable = nodes.filter((node) => facts.answering.includes(node) || added.includes(node));
   if (added.length > 0 && !before.isReplicated) await handToPatroni(run);
   const move = async (): Promise<void> => {
     if (added.length > 0) {
       await run.change({ nodes: [...before.nodes, ...added] });
       await run.deploy(added);
-      await run.until('copy the database to the new instances', { kind: 'ready', nodes: [...new Set([primary, ...following])] });
+      await run.until('copy the database to the new instances', { kind: 'ready', nodes: [...new Set([primary, ...reachable])] });
     }
-    const now = primaryIn(run, await run.readFacts());
-    if (!nodes.includes(now)) await switchTo(run, following[0]!, [now, ...following]);
+    const now = requirePrimary(run, await run.readFacts());
+    if (!nodes.includes(now)) await switchTo(run, reachable[0]!, [now, ...reachable]);
     await run.change({ nodes, instances });
-    await run.untilReady(following);
+    await run.untilReady(reachable);
   };
   await orUndo(move, async () => {
     // A new instance that may have the only copy of some commits must stay.
@@ -124,16 +124,16 @@ async function handToPatroni(run: DatabaseRun): Promise<void> {
 /** Applies new settings, and rolls them back if Postgres does not start with them. */
 async function apply(
   run: DatabaseRun,
-  { before, after, restarts }: { before: Settable; after: Settable; restarts: boolean },
+  { before, after, restarts }: { before: ChangeableSettings; after: ChangeableSettings; restarts: boolean },
 ): Promise<void> {
   const isNew = JSON.stringify(before) !== JSON.stringify(after);
-  const set = async (): Promise<void> => {
+  const applyAndRestart = async (): Promise<void> => {
     if (isNew) await run.change(after);
     if (isNew && (!restarts || (await run.readFacts()).primary !== undefined))
       await run.until('apply the change', { kind: 'ready', nodes: [] });
     if (restarts) await restartAll(run);
   };
-  await orUndo(set, async () => {
+  await orUndo(applyAndRestart, async () => {
     if (!isNew) return;
     run.step('return to the settings from before');
     await run.change(before);
@@ -143,10 +143,10 @@ async function apply(
 
 export function rdsSwitchover(document: unknown): Promise<DatabaseResult> {
   return withDatabase(switchoverSchema, document, async (run, { to: given }) => {
-    const facts = await reopen(run);
+    const facts = await recoverInterrupted(run);
     const { name, nodes } = run.database;
     if (nodes.length === 1) throw failure('NotPossible', `${name} has no standby; to add some: feitian rds set ${name} --instances 3`);
-    const primary = primaryIn(run, facts);
+    const primary = requirePrimary(run, facts);
     const to = given ?? facts.synchronous;
     if (to === primary) return `${to} is the primary of ${name} already`;
     if (given !== undefined && !nodes.includes(given))

@@ -1,24 +1,24 @@
 /** The workflows that create a database, empty or from a backup. A draft is its record before nodes are chosen. A failure rolls all back. */
 import { CancellationScope, uuid4 } from '@temporalio/workflow';
-import { needsOf } from '../../services/rds/core/change.ts';
+import { programsNeededBy } from '../../services/rds/core/change.ts';
 import { type Draft, emptyDraft } from '../../services/rds/core/new-database.ts';
 import { createSchema, type DatabaseResult, restoreSchema } from '../../services/rds/work-contract.ts';
-import { agentOf } from '../dayu/agent-requests.ts';
+import { activitiesOnNode } from '../dayu/agent-requests.ts';
 import { orUndo } from '../keepers/steps.ts';
-import { type DatabaseRun, failure, guardsMoves, long, quick, withDatabase } from './run.ts';
+import { type DatabaseRun, failure, checksBeforeMoves, longActivity, quickActivity, withDatabase } from './run.ts';
 
 export function rdsCreate(document: unknown): Promise<DatabaseResult> {
   return withDatabase(createSchema, document, async (run, create) => {
     assertNew(run);
-    return `${run.name} is ready${await make(run, emptyDraft(create))}`;
+    return `${run.name} is ready${await provision(run, emptyDraft(create))}`;
   });
 }
 
 export function rdsRestore(document: unknown): Promise<DatabaseResult> {
   return withDatabase(restoreSchema, document, async (run, restore) => {
     assertNew(run);
-    const { draft, note } = await long.planRestore.executeWithOptions(run.step(`find the backup of ${restore.from}`), [restore]);
-    return `${run.name} has ${note}${await make(run, draft)}`;
+    const { draft, note } = await longActivity.planRestore.executeWithOptions(run.step(`find the backup of ${restore.from}`), [restore]);
+    return `${run.name} has ${note}${await provision(run, draft)}`;
   });
 }
 
@@ -30,8 +30,8 @@ function assertNew({ name, record }: DatabaseRun): void {
 async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: string): Promise<Draft> {
   const { parameters, version } = draft;
   if (Object.keys(parameters).length === 0) return draft;
-  const rejected = await agentOf(node).rejectedDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
-    { needs: needsOf(draft), parameters },
+  const rejected = await activitiesOnNode(node).rejectedDatabaseParameters.executeWithOptions(run.step('check the parameters'), [
+    { needs: programsNeededBy(draft), parameters },
   ]);
   const listed = rejected.map((name) => `${name}=${parameters[name]}`).join(', ');
   if (listed) run.notes.add(`These parameters are left out, because Postgres ${version} does not accept them: ${listed}`);
@@ -39,19 +39,19 @@ async function withoutRejectedParameters(run: DatabaseRun, draft: Draft, node: s
 }
 
 /** Chooses nodes, starts the instances, makes the first backup and opens the database. @returns a suffix for the summary */
-async function make(run: DatabaseRun, planned: Draft): Promise<string> {
+async function provision(run: DatabaseRun, planned: Draft): Promise<string> {
   const { instances, cpu, memoryMiB } = planned;
   const wanted = { staying: [], leaving: [], instances, cpu, memoryMiB, before: { cpu: 0, memoryMiB: 0 } };
-  const nodes = await quick.chooseDatabaseNodes.executeWithOptions({ summary: 'choose the nodes' }, [wanted]);
-  await run.prepare(nodes, needsOf(planned));
-  const draft = planned.origin && guardsMoves() ? await withoutRejectedParameters(run, planned, nodes[0]!) : planned;
+  const nodes = await quickActivity.chooseDatabaseNodes.executeWithOptions({ summary: 'choose the nodes' }, [wanted]);
+  await run.prepare(nodes, programsNeededBy(planned));
+  const draft = planned.origin && checksBeforeMoves() ? await withoutRejectedParameters(run, planned, nodes[0]!) : planned;
   const id = uuid4().replaceAll('-', '').slice(0, 12);
   run.record = await CancellationScope.nonCancellable(() =>
-    quick.addDatabase.executeWithOptions({ summary: 'record it' }, [{ draft, id, nodes }]),
+    quickActivity.addDatabase.executeWithOptions({ summary: 'record it' }, [{ draft, id, nodes }]),
   );
   const start = async (): Promise<string> => {
     await run.deploy(nodes);
-    await quick.checkDatabasePorts.executeWithOptions({ summary: 'check the ports of the routers' }, [{ name: run.name }]);
+    await quickActivity.checkDatabasePorts.executeWithOptions({ summary: 'check the ports of the routers' }, [{ name: run.name }]);
     await run.until(draft.origin ? 'restore its files' : 'make its files', { kind: 'ready', nodes });
     const problem = await run.backUp({ isNew: false });
     if (draft.origin) await run.collectNotes();
@@ -61,6 +61,6 @@ async function make(run: DatabaseRun, planned: Draft): Promise<string> {
   };
   return await orUndo(start, async () => {
     await run.release(nodes, await run.readFacts());
-    await long.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [{ database: run.database, keepsBackups: false }]);
+    await longActivity.endDatabase.executeWithOptions({ summary: 'remove what was made' }, [{ database: run.database, keepsBackups: false }]);
   });
 }

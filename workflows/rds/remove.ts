@@ -3,7 +3,7 @@ import { CancellationScope, isCancellation } from '@temporalio/workflow';
 import { REMOVED_KEEP_MS } from '../../services/rds/contract.ts';
 import { type DatabaseResult, removeSchema } from '../../services/rds/work-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { type DatabaseRun, type Facts, failure, long, withDatabase } from './run.ts';
+import { type DatabaseRun, type ObservedDatabase, failure, longActivity, withDatabase } from './run.ts';
 
 export function rdsRemove(document: unknown): Promise<DatabaseResult> {
   return withDatabase(removeSchema, document, async (run, { force }) => {
@@ -24,7 +24,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
     await CancellationScope.nonCancellable(async () => {
       if (wasOpen) await run.change({ state: 'removing' });
       await run.release([...new Set([...nodes, ...facts.placed])], facts);
-      await long.endDatabase.executeWithOptions({ summary: 'free its name' }, [{ database: run.database, keepsBackups: wasOpen }]);
+      await longActivity.endDatabase.executeWithOptions({ summary: 'free its name' }, [{ database: run.database, keepsBackups: wasOpen }]);
     });
     if (!wasOpen) return `${name} is removed`;
     const until = new Date(Date.now() + REMOVED_KEEP_MS).toISOString().slice(0, 10);
@@ -35,7 +35,7 @@ export function rdsRemove(document: unknown): Promise<DatabaseResult> {
 }
 
 /** Closes the database and makes its final backup. @returns why that failed, or null */
-async function lastBackup(run: DatabaseRun, { primary }: Facts): Promise<string | null> {
+async function lastBackup(run: DatabaseRun, { primary }: ObservedDatabase): Promise<string | null> {
   if (primary === undefined) return 'it has no primary';
   await run.change({ state: 'closed' });
   try {

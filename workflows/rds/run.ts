@@ -4,22 +4,22 @@ import type { Activities } from '../../activities/index.ts';
 import type { DocumentSchema, RecordChange } from '../../services/keepers/contract.ts';
 import { applicationOf, type Database, RdsError } from '../../services/rds/contract.ts';
 import type { Goal } from '../../services/rds/core/goals.ts';
-import type { DatabaseResult, Needs } from '../../services/rds/work-contract.ts';
-import { agentOf } from '../dayu/agent-requests.ts';
+import type { DatabaseResult, ProgramNeeds } from '../../services/rds/work-contract.ts';
+import { activitiesOnNode } from '../dayu/agent-requests.ts';
 import { KeeperRun, parseDocument, type ResourceKind } from '../keepers/run.ts';
 import { changeRecord, isRolledOut, longActivities, quickActivities, rollOut, stopKeeper } from '../keepers/steps.ts';
 
-export const quick = quickActivities();
+export const quickActivity = quickActivities();
 /** Activities whose duration depends on the data size. */
-export const long = longActivities('7 days', 50);
+export const longActivity = longActivities('7 days', 50);
 
 const DATABASE: ResourceKind = { title: 'Database', field: 'database', applicationOf, error: RdsError, endsBeforeUnlock: true };
 
-export type Facts = Awaited<ReturnType<Activities['lookAtDatabase']>>;
+export type ObservedDatabase = Awaited<ReturnType<Activities['lookAtDatabase']>>;
 export type Inspections = Awaited<ReturnType<Activities['inspectDatabase']>>;
 
 /** Whether this run checks the Postgres binaries and warns of losses before the data moves. False when replaying runs from before the patch. */
-export const guardsMoves = (): boolean => patched('rds-guards-moves');
+export const checksBeforeMoves = (): boolean => patched('rds-guards-moves');
 
 export const failure = (type: RdsError['code'], message: string): ApplicationFailure =>
   ApplicationFailure.create({ nonRetryable: true, type, message });
@@ -35,11 +35,11 @@ export async function withDatabase<Document extends { database: string; user: st
   const run = new DatabaseRun(DATABASE, name, user);
   const lock = { name, holder: run.holder };
   const locked = async (): Promise<DatabaseResult> => {
-    run.record = (await quick.lockDatabase.executeWithOptions({ summary: `lock ${name}` }, [lock])) ?? undefined;
+    run.record = (await quickActivity.lockDatabase.executeWithOptions({ summary: `lock ${name}` }, [lock])) ?? undefined;
     const summary = await work(run, document);
     return { database: name, summary: [summary, ...run.notes].join('. ') };
   };
-  return await run.main(locked, (options) => quick.unlockDatabase.executeWithOptions(options, [lock]));
+  return await run.main(locked, (options) => quickActivity.unlockDatabase.executeWithOptions(options, [lock]));
 }
 
 export class DatabaseRun extends KeeperRun {
@@ -53,18 +53,18 @@ export class DatabaseRun extends KeeperRun {
   }
 
   async change(change: RecordChange<Database>): Promise<void> {
-    this.record = await changeRecord(quick.changeDatabase, { name: this.name, change });
+    this.record = await changeRecord(quickActivity.changeDatabase, { name: this.name, change });
   }
 
-  async readFacts(): Promise<Facts> {
-    const facts = await quick.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
+  async readFacts(): Promise<ObservedDatabase> {
+    const facts = await quickActivity.lookAtDatabase.executeWithOptions({ summary: 'ask the instances' }, [this.database]);
     // Collected here, because a keeper forgets these notes when it restarts.
     for (const note of facts.revertedSettings ?? []) this.notes.add(note);
     return facts;
   }
 
   async inspect(): Promise<Inspections> {
-    return guardsMoves() ? await long.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database]) : {};
+    return checksBeforeMoves() ? await longActivity.inspectDatabase.executeWithOptions({ summary: 'ask what the database uses' }, [this.database]) : {};
   }
 
   /** Adds the keepers' notes on a restore or an upgrade to the result. */
@@ -72,12 +72,12 @@ export class DatabaseRun extends KeeperRun {
     for (const note of Object.values(await this.inspect()).flatMap((each) => each?.notes ?? [])) this.notes.add(note);
   }
 
-  upOf({ up }: Facts): string[] {
+  upOf({ up }: ObservedDatabase): string[] {
     return this.database.nodes.filter((node) => up.includes(node));
   }
 
   until(summary: string, goal: Goal): Promise<string | null> {
-    return long.awaitDatabase.executeWithOptions(this.step(summary), [{ name: this.name, goal }]);
+    return longActivity.awaitDatabase.executeWithOptions(this.step(summary), [{ name: this.name, goal }]);
   }
 
   /** Waits until there is a primary, and the rest of `nodes` replicate from it. */
@@ -86,10 +86,10 @@ export class DatabaseRun extends KeeperRun {
   }
 
   /** Finds or installs the programs on each node. @returns the Postgres versions, in the order of the nodes */
-  prepare(nodes: readonly string[], needs: Needs): Promise<string[]> {
+  prepare(nodes: readonly string[], needs: ProgramNeeds): Promise<string[]> {
     const programs = [`Postgres ${needs.version}`, ...(needs.patroni ? ['Patroni'] : []), ...(needs.pool ? ['PgBouncer'] : [])];
     const options = this.step(`find or install ${programs.join(' and ')} on ${nodes.join(', ')}`);
-    return Promise.all(nodes.map((node) => agentOf(node).prepareDatabaseNode.executeWithOptions(options, [needs])));
+    return Promise.all(nodes.map((node) => activitiesOnNode(node).prepareDatabaseNode.executeWithOptions(options, [needs])));
   }
 
   /** Has Dayu start the keepers on these nodes. */
@@ -98,7 +98,7 @@ export class DatabaseRun extends KeeperRun {
       `${restart ? 'restart' : 'start'} the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`,
     );
     const application = applicationOf(this.name);
-    const version = await quick.registerDatabase.executeWithOptions({ summary: 'register the service' }, [this.database]);
+    const version = await quickActivity.registerDatabase.executeWithOptions({ summary: 'register the service' }, [this.database]);
     const atOnce = { canary: 0, waveSize: '100%', maxUnavailable: '100%', gate: { bakeMs: 0, healthyWithinMs: 120_000 } };
     const rollout = { application, version, user: this.user, targets: { nodes }, restart, ...atOnce };
     const result = await CancellationScope.nonCancellable(() => rollOut(summary, rollout));
@@ -106,19 +106,19 @@ export class DatabaseRun extends KeeperRun {
   }
 
   /** Stops the instances on these nodes, and deletes their files. A node that is down does so when it comes back. */
-  async release(nodes: readonly string[], { up }: Facts): Promise<void> {
+  async release(nodes: readonly string[], { up }: ObservedDatabase): Promise<void> {
     if (nodes.length === 0) return;
     const options = this.step(`remove the ${nodes.length > 1 ? 'instances' : 'instance'} on ${nodes.join(', ')}`);
     const release = async (node: string): Promise<void> => {
       if (up.includes(node)) await stopKeeper(this, applicationOf(this.name), node, options);
-      await quick.releaseDatabaseNode.executeWithOptions(options, [{ name: this.name, node, holder: this.holder }]);
+      await quickActivity.releaseDatabaseNode.executeWithOptions(options, [{ name: this.name, node, holder: this.holder }]);
     };
     await Promise.all(nodes.map(release));
   }
 
   /** `isNew`: make a base backup even if one exists. @returns why its test restore failed, or null */
   backUp({ isNew }: { isNew: boolean }): Promise<string | null> {
-    return long.backUpDatabase.executeWithOptions(this.step('make a backup, and restore it as a trial'), [
+    return longActivity.backUpDatabase.executeWithOptions(this.step('make a backup, and restore it as a trial'), [
       { database: this.database, isNew },
     ]);
   }

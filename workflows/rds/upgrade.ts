@@ -10,16 +10,16 @@
  */
 import { isCancellation } from '@temporalio/workflow';
 import { servesReads } from '../../services/rds/core/build-mismatch.ts';
-import { needsOf } from '../../services/rds/core/change.ts';
+import { programsNeededBy } from '../../services/rds/core/change.ts';
 import { type DatabaseResult, upgradeSchema } from '../../services/rds/work-contract.ts';
 import { orUndo } from '../keepers/steps.ts';
 import { rootCauseOf } from '../root-cause.ts';
-import { noteRebuild, prepareMove, primaryIn, reopen, restartAll } from './roles.ts';
-import { type DatabaseRun, type Facts, failure, guardsMoves, type Inspections, long, quick, withDatabase } from './run.ts';
+import { noteRebuild, prepareMove, requirePrimary, recoverInterrupted, restartAll } from './switchover-steps.ts';
+import { type DatabaseRun, type ObservedDatabase, failure, checksBeforeMoves, type Inspections, longActivity, quickActivity, withDatabase } from './run.ts';
 
 export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   return withDatabase(upgradeSchema, document, async (run, { version }) => {
-    const facts = await reopen(run);
+    const facts = await recoverInterrupted(run);
     const { name, nodes, version: from } = run.database;
     if (version !== undefined && version < from)
       throw failure('NotPossible', `${name} has version ${from}, and Postgres can't go back to ${version}`);
@@ -30,10 +30,10 @@ export function rdsUpgrade(document: unknown): Promise<DatabaseResult> {
   });
 }
 
-async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
+async function upgradeMinor(run: DatabaseRun, facts: ObservedDatabase): Promise<string> {
   const { name, nodes, build } = run.database;
   const extensions = await prepareMove(run, 'minor');
-  const newest = await run.prepare(nodes, { ...needsOf(run.database), extensions, newest: true });
+  const newest = await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, newest: true });
   if (nodes.every((node, i) => facts.versions[node] === newest[i]) && !hasBuildMismatch(await run.inspect())) {
     const limit = extensions.length === 0 ? '' : ` with its extensions (${extensions.join(', ')})`;
     return `${name} runs ${describe(facts)}, the newest that its nodes have or can install${limit}`;
@@ -42,7 +42,7 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
   await orUndo(
     () => restartAll(run),
     async (error) => {
-      if (!guardsMoves()) return;
+      if (!checksBeforeMoves()) return;
       run.step('return to the build from before');
       await run.change({ build });
       await restartAll(run);
@@ -57,18 +57,18 @@ async function upgradeMinor(run: DatabaseRun, facts: Facts): Promise<string> {
 /** Whether an instance's build (its Postgres binaries) does not match its data. It then chooses a build again, even of the same version. */
 const hasBuildMismatch = (inspections: Inspections): boolean => Object.values(inspections).some((each) => !servesReads(each?.inventory));
 
-const describe = ({ versions }: Facts): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;
+const describe = ({ versions }: ObservedDatabase): string => `Postgres ${[...new Set(Object.values(versions))].sort().join(' and ')}`;
 
 async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
   const { name, id, nodes, version: from } = run.database;
   const extensions = await prepareMove(run, 'major');
-  await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true });
-  await run.prepare(nodes, { ...needsOf(run.database), extensions, tools: true, version: to });
+  await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, tools: true });
+  await run.prepare(nodes, { ...programsNeededBy(run.database), extensions, tools: true, version: to });
   await run.untilReady(nodes);
-  const node = primaryIn(run, await run.readFacts());
+  const node = requirePrimary(run, await run.readFacts());
 
   const upgrade = async (): Promise<void> => {
-    await long.checkDatabaseUpgrade.executeWithOptions(run.step(`check whether Postgres ${to} can take the database`), [
+    await longActivity.checkDatabaseUpgrade.executeWithOptions(run.step(`check whether Postgres ${to} can take the database`), [
       { database: run.database, to },
     ]);
     await run.change({ state: 'closed' });
@@ -79,7 +79,7 @@ async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
     await run.change({ upgrade: { to, node, begun: true } });
     const problem = await run.until(`make the files of Postgres ${to}`, { kind: 'upgraded', node });
     if (problem !== null) throw failure('PostgresFailed', problem);
-    await quick.forgetDatabaseVersion.executeWithOptions({ summary: 'forget earlier attempts' }, [{ id, version: to }]);
+    await quickActivity.forgetDatabaseVersion.executeWithOptions({ summary: 'forget earlier attempts' }, [{ id, version: to }]);
     await run.change({ version: to, oldVersion: from, upgrade: null });
     await run.until(`start Postgres ${to}`, { kind: 'ready', nodes });
   };
@@ -94,7 +94,7 @@ async function upgradeMajor(run: DatabaseRun, to: number): Promise<string> {
 
   await run.change({ state: 'open' });
   await run.until('let the clients in', { kind: 'ready', nodes });
-  await quick.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
+  await quickActivity.forgetDatabaseVersion.executeWithOptions({ summary: `forget Postgres ${from}` }, [{ id, version: from }]);
   await run.collectNotes();
   const summary = `${name} runs ${describe(await run.readFacts())}`;
   const problem = await run.backUp({ isNew: false }).catch((error) => rootCauseOf(error).message);

@@ -18,14 +18,14 @@ import { schemaProblems } from '../../services/base/problems.ts';
 import { formatBytes } from '../../services/base/units.ts';
 import { PANGU_WORKFLOWS } from '../../services/pangu/work-contract.ts';
 import { type RemedyPlan, type RemedyProgress, type Trouble, troubleSchema } from '../../services/shennong/remedy-contract.ts';
-import { agentOf } from '../dayu/agent-requests.ts';
+import { activitiesOnNode } from '../dayu/agent-requests.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from '../dayu/search-attributes.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { progressQuery } from '../long-work.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 
 const retry = { initialInterval: '1 second', maximumInterval: '10 seconds' } as const;
-const quick = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: { ...retry, maximumAttempts: 10 } });
+const shortActivities = proxyActivities<Activities>({ startToCloseTimeout: '30 seconds', retry: { ...retry, maximumAttempts: 10 } });
 const { awaitAlertEnd } = proxyActivities<Activities>({ startToCloseTimeout: '365 days', heartbeatTimeout: '30 seconds', retry });
 
 const DAY_MS = 86_400_000;
@@ -53,7 +53,7 @@ export async function shennongRemedy(document: unknown): Promise<RemedyProgress>
   setHandler(defineUpdate('abort'), () => void (isApproved = false), { validator, description: 'Do nothing' });
 
   try {
-    const { action, text, risk } = await quick.planRemedy.executeWithOptions({ summary: 'plan the remedy' }, [trouble]);
+    const { action, text, risk } = await shortActivities.planRemedy.executeWithOptions({ summary: 'plan the remedy' }, [trouble]);
     if (action.kind === 'none') return enter('left', text);
     if (risk !== undefined) {
       enter('waiting', `${text}. It needs an approval, because ${risk}`);
@@ -77,11 +77,11 @@ async function untilAlertEnds(trouble: Trouble, orUntil: () => boolean): Promise
 /** Carries out the action. @returns a suffix for the plan's text */
 async function applyRemedy(action: Exclude<RemedyPlan['action'], { kind: 'none' }>): Promise<string> {
   const { workflowId } = workflowInfo();
-  if (action.kind === 'restart') await quick.killProcess({ pid: action.pid });
-  else if (action.kind === 'retireDisk') await quick.retireDisk({ node: action.node, path: action.path });
-  else if (action.kind === 'drainJobs') await quick.drainSickNode({ node: action.node, reason: `it is sick, see ${workflowId}` });
+  if (action.kind === 'restart') await shortActivities.killProcess({ pid: action.pid });
+  else if (action.kind === 'retireDisk') await shortActivities.retireDisk({ node: action.node, path: action.path });
+  else if (action.kind === 'drainJobs') await shortActivities.drainSickNode({ node: action.node, reason: `it is sick, see ${workflowId}` });
   else if (action.kind === 'drainFiles')
     await executeChild(PANGU_WORKFLOWS.drain, { workflowId: `${workflowId}-drain`, args: [{ nodes: [action.node], user: 'shennong' }] });
-  else return `: ${formatBytes(await agentOf(action.node).cleanLogs({ olderThanMs: DAY_MS }))} freed`;
+  else return `: ${formatBytes(await activitiesOnNode(action.node).cleanLogs({ olderThanMs: DAY_MS }))} freed`;
   return '';
 }

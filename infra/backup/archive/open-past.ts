@@ -15,8 +15,8 @@ import type { OpenReplayRequest } from '../../../services/ots/host.ts';
 import { databasePrograms } from '../../setup/database-programs.ts';
 import { postgresPrograms, publicDirectory } from '../../setup/postgres.ts';
 import { canEnter, postgresUser } from '../../setup/postgres-user.ts';
-import { startPastPostgres } from './past-postgres.ts';
-import { makeScratch, removeAbandonedScratch, removeScratch } from './scratch-directory.ts';
+import { startPostgresOnCopy } from './past-postgres.ts';
+import { makeScratchDirectory, removeAbandonedScratch, removeScratchDirectory } from './scratch-directory.ts';
 
 /** Disk space to leave free. The original database may share the disk, and drops its WAL when less than 512 MiB is free. */
 const FREE_BYTES_MIN = 1024 * 1_048_576;
@@ -28,7 +28,7 @@ export async function removeAbandonedCopies(directory: string): Promise<void> {
 }
 
 /** The copy is stored in `directory` if the Postgres user can enter it, and otherwise next to its socket, in a directory open to other users. */
-export async function openPast(directory: string, { span, moment, user, database, ...request }: OpenReplayRequest): Promise<OpenDatabase> {
+export async function openDatabaseAtTime(directory: string, { span, moment, user, database, ...request }: OpenReplayRequest): Promise<OpenDatabase> {
   const closers = new Closers();
   const isFull = new AbortController();
   const signal = AbortSignal.any([request.signal, isFull.signal]);
@@ -38,22 +38,22 @@ export async function openPast(directory: string, { span, moment, user, database
     const manifest = await readManifest(request.store, span);
     const [bin, runAs] = await Promise.all([binDirectoryOf(Number.parseInt(manifest.postgres, 10)), postgresUser()]);
     const scratchIn = async (parent: string): Promise<string> => {
-      const path = await makeScratch(parent, runAs);
-      closers.add(() => removeScratch(path));
+      const path = await makeScratchDirectory(parent, runAs);
+      closers.add(() => removeScratchDirectory(path));
       return path;
     };
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    const sockets = await scratchIn(await publicDirectory());
-    const home = !runAs || (await canEnter(directory, runAs)) ? await scratchIn(directory) : sockets;
+    const socketDir = await scratchIn(await publicDirectory());
+    const home = !runAs || (await canEnter(directory, runAs)) ? await scratchIn(directory) : socketDir;
     await assertFreeSpace(
       home,
       manifest.files.reduce((sum, { bytes }) => sum + bytes, 0),
     );
     diskCheckTimer = setInterval(() => assertFreeSpace(home, 0).catch((error) => isFull.abort(error)), DISK_CHECK_INTERVAL_MS);
-    const [store, dataDir] = [untilAborted(request.store, signal), join(home, 'data')];
+    const [store, dataDir] = [abortableStore(request.store, signal), join(home, 'data')];
     await unpackBase(store, span, dataDir, runAs);
     const opened = await replayLog({ store, span, moment, dataDir, runAs }, (recovery) =>
-      startPastPostgres({ bin, dataDir, sockets, runAs, user, database, signal }, recovery),
+      startPostgresOnCopy({ bin, dataDir, sockets: socketDir, runAs, user, database, signal }, recovery),
     );
     closers.add(opened.close);
     return { db: opened.db, close: () => closers.close() };
@@ -74,15 +74,15 @@ async function binDirectoryOf(version: number): Promise<string> {
 async function assertFreeSpace(path: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(path);
   if (bavail * bsize >= bytes + FREE_BYTES_MIN) return;
-  const lack = `${dirname(path)} on ${hostname()} has only ${formatBytes(bavail * bsize)} free`;
+  const shortage = `${dirname(path)} on ${hostname()} has only ${formatBytes(bavail * bsize)} free`;
   throw new ArchiveError(
     'NotPossible',
-    `a restore needs space for a copy of the database and ${formatBytes(FREE_BYTES_MIN)} more, but ${lack}`,
+    `a restore needs space for a copy of the database and ${formatBytes(FREE_BYTES_MIN)} more, but ${shortage}`,
   );
 }
 
 /** A store whose reads fail once the signal has aborted. */
-function untilAborted(store: BackupStore, signal: AbortSignal): BackupStore {
+function abortableStore(store: BackupStore, signal: AbortSignal): BackupStore {
   async function* get(name: string, start?: number): AsyncIterable<Uint8Array> {
     for await (const piece of store.get(name, start)) {
       signal.throwIfAborted();

@@ -1,7 +1,7 @@
 /** Parses the target time of a point-in-time restore, as users write it. */
 const UNITS_MS: Readonly<Record<string, number>> = { second: 1_000, minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 const AGO = /^(\d+) (second|minute|hour|day)s? ago$/;
-const CLOCK = /^\d{1,2}:\d\d(:\d\d)?$/;
+const TIME_OF_DAY = /^\d{1,2}:\d\d(:\d\d)?$/;
 const DATE = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d{1,2}):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?(Z|[+-]\d\d:?\d\d)?$/;
 
 export const TARGET_TIME_EXAMPLES = '"2026-12-21 10:30", 2026-12-21T10:30:00Z, 10:30, "10 minutes ago" or latest';
@@ -12,7 +12,7 @@ export function parseTargetTime(text: string, nowMs: number): number | 'latest' 
   if (given === 'latest') return 'latest';
   const [, count, unit] = AGO.exec(given) ?? [];
   if (unit) return nowMs - Number(count) * UNITS_MS[unit]!;
-  return parseDate(CLOCK.test(given) ? `${localDay(nowMs)} ${given}` : text.trim());
+  return parseDate(TIME_OF_DAY.test(given) ? `${localDay(nowMs)} ${given}` : text.trim());
 }
 
 function parseDate(text: string): number | undefined {
@@ -30,13 +30,13 @@ function parseDate(text: string): number | undefined {
   const zone = found[8];
   const utc = Date.UTC(year, month - 1, day, hour, minute, second, ms);
   // `Date` would roll an out-of-range day or hour over into the next month or day.
-  const isReal = new Date(utc).toISOString().startsWith(`${found[1]}-${found[2]}-${found[3]}`) && hour < 24 && minute < 60 && second < 60;
-  if (!isReal) return undefined;
+  const exists = new Date(utc).toISOString().startsWith(`${found[1]}-${found[2]}-${found[3]}`) && hour < 24 && minute < 60 && second < 60;
+  if (!exists) return undefined;
   if (zone === undefined) return new Date(year, month - 1, day, hour, minute, second, ms).getTime();
-  return utc - zoneMs(zone);
+  return utc - zoneOffsetMs(zone);
 }
 
-function zoneMs(zone: string): number {
+function zoneOffsetMs(zone: string): number {
   if (zone === 'Z') return 0;
   const digits = zone.replaceAll(/\D/g, '');
   const minutes = Number(digits.slice(0, 2)) * 60 + Number(digits.slice(2));

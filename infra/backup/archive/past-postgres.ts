@@ -10,7 +10,7 @@ import { lastLines, type UserIds } from '../../../services/base/run-program.ts';
 import { postgresEnvironment } from '../../cluster/postgres.ts';
 import { startGuarded } from '../guarded-process.ts';
 
-export interface PastPostgresOptions {
+export interface PostgresOnCopyOptions {
   bin: string;
   dataDir: string;
   sockets: string;
@@ -41,8 +41,8 @@ const SETTINGS = {
 };
 
 /** Starts Postgres on a temporary copy of a database (open-past.ts) and waits for its WAL replay. Errors: RecoveryFailed, or the abort reason. */
-export async function startPastPostgres(past: PastPostgresOptions, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
-  const { bin, dataDir, sockets, runAs, user, database, signal } = past;
+export async function startPostgresOnCopy(copy: PostgresOnCopyOptions, recovery: Readonly<Record<string, string>>): Promise<OpenDatabase> {
+  const { bin, dataDir, sockets, runAs, user, database, signal } = copy;
   // The original's configuration may refer to files and libraries that this host lacks.
   const files = { 'postgresql.conf': '', 'postgresql.auto.conf': '', 'pg_ident.conf': '', 'pg_hba.conf': 'local all all trust\n' };
   for (const [name, text] of Object.entries(files)) {

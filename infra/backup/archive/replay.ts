@@ -26,32 +26,32 @@ export interface ReplayOptions {
 }
 
 /** @returns the time of the last replayed commit. Errors: RecoveryFailed, NotPossible. */
-export async function replay(options: ReplayOptions): Promise<number | undefined> {
+export async function replayClusterWal(options: ReplayOptions): Promise<number | undefined> {
   const { dataDir, programs } = options.home;
   const { runAs } = programs;
   // The path of a socket can have at most 104 bytes, so it can't be in the data directory.
-  const sockets = await mkdtemp(join(await publicDirectory(), 'restore-'));
+  const socketDir = await mkdtemp(join(await publicDirectory(), 'restore-'));
   try {
-    await writeFile(join(sockets, 'hba.conf'), 'local all all trust\n');
-    if (runAs) await chown(sockets, runAs.uid, runAs.gid);
+    await writeFile(join(socketDir, 'hba.conf'), 'local all all trust\n');
+    if (runAs) await chown(socketDir, runAs.uid, runAs.gid);
     return await replayLog({ ...options, dataDir, runAs }, async (recovery, target) => {
-      const replayedMs = await run(options, sockets, recovery);
+      const replayedMs = await runRecovery(options, socketDir, recovery);
       // Postgres does not record the time of the commit at which recovery stops.
       return target ? target.atMs : replayedMs;
     });
   } finally {
-    await rm(sockets, { recursive: true, force: true });
+    await rm(socketDir, { recursive: true, force: true });
   }
 }
 
-async function run({ home, log }: ReplayOptions, sockets: string, recovery: Readonly<Record<string, string>>): Promise<number | undefined> {
+async function runRecovery({ home, log }: ReplayOptions, socketDir: string, recovery: Readonly<Record<string, string>>): Promise<number | undefined> {
   const { size } = await stat(log).catch(() => ({ size: 0 }));
-  const socketOnly = { listen_addresses: '', unix_socket_directories: sockets, hba_file: join(sockets, 'hba.conf') };
+  const socketOnly = { listen_addresses: '', unix_socket_directories: socketDir, hba_file: join(socketDir, 'hba.conf') };
   const settings = { ...socketOnly, max_logical_replication_workers: '0', ...recovery };
   const { ended, stop } = await startGuardedPostgres(home, { port: PORT, settings, logFile: log });
   try {
-    const lastTransactionMs = await awaitRecovery(home, sockets, ended);
-    await adoptCollations(inDatabaseAt(sockets));
+    const lastTransactionMs = await awaitRecovery(home, socketDir, ended);
+    await adoptCollations(inDatabaseAt(socketDir));
     await stop();
     if ((await ended) === 0) return lastTransactionMs;
   } catch (error) {
@@ -81,19 +81,19 @@ const connect = (host: string, database: string): postgres.Sql =>
   });
 
 const inDatabaseAt =
-  (sockets: string): InDatabase =>
+  (socketDir: string): InDatabase =>
   (database, use) => {
-    const sql = connect(sockets, database);
+    const sql = connect(socketDir, database);
     return use(sql).finally(() => sql.end({ timeout: 1 }));
   };
 
 /** Waits, without a timeout, until the WAL is replayed, and sets the cluster's password. @returns the time of the last replayed commit */
-async function awaitRecovery({ password }: PostgresHome, sockets: string, ended: Promise<unknown>): Promise<number | undefined> {
+async function awaitRecovery({ password }: PostgresHome, socketDir: string, ended: Promise<unknown>): Promise<number | undefined> {
   const rejectsOnExit = ended.then(() => {
     throw ENDED;
   });
   rejectsOnExit.catch(() => {});
-  const sql = connect(sockets, 'postgres');
+  const sql = connect(socketDir, 'postgres');
   const pollUntilReady = async (): Promise<number | undefined> => {
     for (;;) {
       try {

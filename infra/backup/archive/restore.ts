@@ -17,26 +17,26 @@ import { unpackBase } from '../../../services/archive/unpack-base.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { lockHolder } from '../../../services/base/file-lock.ts';
 import { quantity } from '../../../services/base/units.ts';
-import { acceptParts } from '../../cluster/check-parts.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { acceptPartsAtNextStart } from '../../cluster/check-parts.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { ensurePasswordFile } from '../../cluster/password-file.ts';
 import type { PostgresHome } from '../../cluster/postgres.ts';
 import {
-  finishRestore,
-  moveData,
-  moveDataBack,
+  finishInterruptedMove,
+  movePostgresData,
+  movePostgresDataBack,
   oldDatabaseName,
-  RESTORED,
-  removeLinkedData,
-  replaceContents,
+  RESTORED_DATABASE_DIR,
+  removeLinkedPostgresData,
+  replaceMountContents,
   resolveDataDirectory,
   restoreWorkDirectory,
-  returningPath,
+  moveBackTempPath,
 } from '../../cluster/postgres-data-directory.ts';
-import { readRecord } from '../../cluster/record.ts';
+import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { postgresPrograms } from '../../setup/postgres.ts';
 import { formatTime } from '../../terminal/units.ts';
-import { replay } from './replay.ts';
+import { replayClusterWal } from './replay.ts';
 
 export interface PointInTimeOptions {
   /** Directory of a stopped cluster. Its `postgres` may be missing. */
@@ -80,10 +80,10 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
   await assertDown(clusterDir);
   const span = await planPointInTimeRestore(options);
   const path = join(clusterDir, 'postgres');
-  await finishRestore(clusterDir);
+  await finishInterruptedMove(clusterDir);
   await mkdir(clusterDir, { recursive: true, mode: 0o700 });
   const workDir = await restoreWorkDirectory(clusterDir);
-  const [restoring, restored] = [join(workDir, 'postgres.restoring'), join(workDir, RESTORED)];
+  const [restoring, restored] = [join(workDir, 'postgres.restoring'), join(workDir, RESTORED_DATABASE_DIR)];
   await discard(restoring);
   const programs = await postgresPrograms();
   const home: PostgresHome = {
@@ -98,12 +98,12 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
     onStep(`replaying up to ${quantity(span.segments.length, 'file')} of the log`);
     const logs = join(clusterDir, 'logs');
     await mkdir(logs, { recursive: true, mode: 0o700 });
-    const lastTransactionMs = await replay({ home, store, span, moment, log: join(logs, 'postgres-restore.log') });
+    const lastTransactionMs = await replayClusterWal({ home, store, span, moment, log: join(logs, 'postgres-restore.log') });
     // The database is now older than the data of Nuwa, Temporal and the disks. That is intended, so tell the next start to accept it.
-    acceptParts(layoutOf(clusterDir), ['postgres']);
-    await moveDataBack(restoring);
-    await moveData(restoring, restored);
-    const before = workDir === path ? await replaceContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
+    acceptPartsAtNextStart(clusterLayoutOf(clusterDir), ['postgres']);
+    await movePostgresDataBack(restoring);
+    await movePostgresData(restoring, restored);
+    const before = workDir === path ? await replaceMountContents(path, oldDatabaseName(Date.now())) : await replaceDirectory(restored, path);
     return { ...(lastTransactionMs === undefined ? {} : { lastTransactionMs }), ...(before ? { before } : {}) };
   } finally {
     await discard(restoring);
@@ -114,21 +114,21 @@ export async function restoreToPointInTime(options: PointInTimeOptions): Promise
 async function replaceDirectory(restored: string, path: string): Promise<string | undefined> {
   const before = (await lstat(path).catch(() => undefined)) ? join(dirname(path), oldDatabaseName(Date.now())) : undefined;
   if (before) {
-    await moveDataBack(path); // after a crash, `path` may be a link to data in another directory
-    await moveData(path, before);
+    await movePostgresDataBack(path); // after a crash, `path` may be a link to data in another directory
+    await movePostgresData(path, before);
   }
-  await moveData(restored, path);
+  await movePostgresData(restored, path);
   return before;
 }
 
 async function assertDown(clusterDir: string): Promise<void> {
-  const { lockFile, recordFile } = layoutOf(clusterDir);
-  const isUp = (await lockHolder(lockFile)) !== undefined || (await readRecord(recordFile)) !== undefined;
+  const { lockFile, recordFile } = clusterLayoutOf(clusterDir);
+  const isUp = (await lockHolder(lockFile)) !== undefined || (await readLauncherRecord(recordFile)) !== undefined;
   if (isUp)
     throw new ArchiveError('NotPossible', `the cluster in ${clusterDir} is running, or was killed; stop it first with: feitian down`);
 }
 
 async function discard(path: string): Promise<void> {
-  await removeLinkedData(path);
-  for (const each of [path, returningPath(path)]) await rm(each, { recursive: true, force: true });
+  await removeLinkedPostgresData(path);
+  for (const each of [path, moveBackTempPath(path)]) await rm(each, { recursive: true, force: true });
 }

@@ -14,7 +14,7 @@ async function prefixOf(pid: number): Promise<string> {
 }
 
 /** Creates a directory that only the Postgres user can enter. */
-export async function makeScratch(parent: string, runAs: UserIds | undefined): Promise<string> {
+export async function makeScratchDirectory(parent: string, runAs: UserIds | undefined): Promise<string> {
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const path = await mkdtemp(join(parent, await prefixOf(process.pid)));
   if (runAs) await chown(path, runAs.uid, runAs.gid);
@@ -22,12 +22,12 @@ export async function makeScratch(parent: string, runAs: UserIds | undefined): P
 }
 
 /** Retries, because a Postgres that is shutting down may still write there. */
-export const removeScratch = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 10 });
+export const removeScratchDirectory = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 10 });
 
 /** Removes the scratch directories of processes that have exited. */
 export async function removeAbandonedScratch(parent: string): Promise<void> {
   for (const name of await readdir(parent).catch(() => [])) {
     const pid = NAME.exec(name)?.[1];
-    if (pid !== undefined && !name.startsWith(await prefixOf(Number(pid)))) await removeScratch(join(parent, name));
+    if (pid !== undefined && !name.startsWith(await prefixOf(Number(pid)))) await removeScratchDirectory(join(parent, name));
   }
 }

@@ -18,7 +18,7 @@ const settingsSchema = z.object({
 });
 export type ArchiveSettings = z.output<typeof settingsSchema>;
 
-export const settingsFile = (clusterDir: string): string => join(clusterDir, 'archive.json');
+export const archiveSettingsFile = (clusterDir: string): string => join(clusterDir, 'archive.json');
 
 /** `undefined` if archiving is off. Synchronous, because each start of Postgres builds its command line from this. */
 export function readArchiveSettings(clusterDir: string): ArchiveSettings | undefined {
@@ -30,7 +30,7 @@ export function readArchiveSettings(clusterDir: string): ArchiveSettings | undef
 
 function readFrom(clusterDir: string): ArchiveSettings | undefined {
   try {
-    return settingsSchema.parse(JSON.parse(readFileSync(settingsFile(clusterDir), 'utf8')));
+    return settingsSchema.parse(JSON.parse(readFileSync(archiveSettingsFile(clusterDir), 'utf8')));
   } catch (error) {
     if (hasErrno(error, 'ENOENT')) return undefined;
     throw error;
@@ -38,20 +38,20 @@ function readFrom(clusterDir: string): ArchiveSettings | undefined {
 }
 
 export function writeArchiveSettings(clusterDir: string, settings: Omit<ArchiveSettings, 'clusterDir'>): void {
-  writePrivateFile(settingsFile(clusterDir), `${JSON.stringify({ ...settings, clusterDir }, undefined, 2)}\n`);
+  writePrivateFile(archiveSettingsFile(clusterDir), `${JSON.stringify({ ...settings, clusterDir }, undefined, 2)}\n`);
 }
 
 /** Postgres archives the current WAL segment at least this often, even if it is not full. Bounds the data lost with a disk. */
-const CLOSE_AFTER_S = 60;
+const ARCHIVE_TIMEOUT_S = 60;
 
 /** The Postgres settings that turn WAL archiving on. */
 export const ARCHIVE_SETTINGS: Readonly<Record<string, string>> = {
   wal_level: 'replica',
   archive_mode: 'on',
   archive_command: archiveCommand(),
-  archive_timeout: `${CLOSE_AFTER_S}s`,
+  archive_timeout: `${ARCHIVE_TIMEOUT_S}s`,
 };
 
 /** Extra settings for the command line of this cluster's Postgres: none while archiving is off. */
-export const postgresSettings = (clusterDir: string): Readonly<Record<string, string>> =>
+export const postgresArchiveSettings = (clusterDir: string): Readonly<Record<string, string>> =>
   readArchiveSettings(clusterDir) ? ARCHIVE_SETTINGS : {};

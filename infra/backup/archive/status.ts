@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { type ArchiveStatus, archiveStatusSchema } from '../../../services/archive/contract.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 
-export const statusFile = (clusterDir: string): string => join(clusterDir, 'archive-status.json');
+export const archiveStatusFile = (clusterDir: string): string => join(clusterDir, 'archive-status.json');
 
 export function writeArchiveStatus(clusterDir: string, status: ArchiveStatus): void {
-  writePrivateFile(statusFile(clusterDir), `${JSON.stringify(status)}\n`);
+  writePrivateFile(archiveStatusFile(clusterDir), `${JSON.stringify(status)}\n`);
 }
 
 /** `undefined` before the archiver has written its first status. */
 export async function readArchiveStatus(clusterDir: string): Promise<ArchiveStatus | undefined> {
-  const text = await readFile(statusFile(clusterDir), 'utf8').catch(() => undefined);
+  const text = await readFile(archiveStatusFile(clusterDir), 'utf8').catch(() => undefined);
   return text === undefined ? undefined : archiveStatusSchema.parse(JSON.parse(text));
 }

@@ -3,17 +3,17 @@ import { rm } from 'node:fs/promises';
 import { MARKER, markerSchema } from '../../../services/archive/stored-series.ts';
 import { openStore, readJson, writeJson } from '../../../services/backup/client.ts';
 import { reasonOf } from '../../../services/base/errors.ts';
-import type { Layout } from '../../cluster/layout.ts';
+import type { ClusterLayout } from '../../cluster/layout.ts';
 import { GRACE_MS } from '../../cluster/leftovers.ts';
 import type { StartedCluster } from '../../cluster/start.ts';
 import type { Supervisor } from '../../cluster/supervisor.ts';
 import { ClusterError } from '../../errors.ts';
 import { ARCHIVER } from './archiver-process.ts';
-import { readArchiveSettings, settingsFile, writeArchiveSettings } from './settings.ts';
-import { statusFile } from './status.ts';
+import { readArchiveSettings, archiveSettingsFile, writeArchiveSettings } from './settings.ts';
+import { archiveStatusFile } from './status.ts';
 
 export interface ArchivedCluster {
-  layout: Layout;
+  layout: ClusterLayout;
   cluster: StartedCluster;
   supervisor: Supervisor;
 }
@@ -30,21 +30,21 @@ export async function switchArchive(
     throw new ClusterError('BadConfig', 'the cluster uses the database of FEITIAN_DATABASE_URL, which Feitian cannot archive');
   const before = readArchiveSettings(layout.dir);
   if (directory !== undefined) {
-    await claim(layout.dir, directory);
+    await claimArchiveDirectory(layout.dir, directory);
     const continuesSeries = before?.directory === directory && before.series !== undefined;
     writeArchiveSettings(layout.dir, { directory, keepMs, ...(continuesSeries ? { series: before.series } : {}) });
   } else {
-    await rm(settingsFile(layout.dir), { force: true });
+    await rm(archiveSettingsFile(layout.dir), { force: true });
   }
   const isOn = directory !== undefined;
   if (isOn !== (before !== undefined)) await supervisor.find('postgres').restart();
   await supervisor.removeRole(ARCHIVER, GRACE_MS);
-  await rm(statusFile(layout.dir), { force: true });
+  await rm(archiveStatusFile(layout.dir), { force: true });
   if (isOn) await cluster.startArchiver();
 }
 
 /** Marks the directory as the archive of this cluster. This also checks that it is writable before anything changes. Errors: BadConfig. */
-async function claim(clusterDir: string, directory: string): Promise<void> {
+async function claimArchiveDirectory(clusterDir: string, directory: string): Promise<void> {
   const store = openStore(directory);
   try {
     const owner = (await readJson(store, MARKER, markerSchema))?.clusterDir;

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { CronError } from '../../../services/base/cron.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { userName } from '../shared/user-name.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { existingApp } from './existing-app.ts';
+import { requireApp } from './existing-app.ts';
 import { omittedSecretsWarning } from './omitted-secrets.ts';
 import { createSchedule, removeSchedule, scheduleSpecOf, schedulesOf } from './schedules.ts';
 
@@ -25,7 +25,7 @@ export function registerCron(app: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (application: string, schedule: string, command: string[], options: VerbOptions & { user: string }) => {
       assertCronSchedule(schedule);
-      const app = await inCluster(options.dir, (member) => existingApp(member, application));
+      const app = await withClusterConnection(options.dir, (member) => requireApp(member, application));
       const crontabAdvice = `run it beside an instance, from a crontab: feitian dayu exec ${application} -- ${shellWords(command)}`;
       await withTemporal(options.dir, async (client, cluster) => {
         if (cluster.requireSubmitter)

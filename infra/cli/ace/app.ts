@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Application } from '../../../services/dayu/contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { action, print, printJson, say } from '../../terminal/action.ts';
@@ -12,8 +12,8 @@ import { type AppStatus, appStatus, appTable } from './app-view.ts';
 import { bindApp } from './bind-app.ts';
 import { changeDomains } from './change-domains.ts';
 import { changeVariables } from './change-variables.ts';
-import { addDayuVerb, defaultToWebRole, forceWatch, withTimes } from './dayu-verbs.ts';
-import { addressOf, existingApp, runtimeOf } from './existing-app.ts';
+import { addDayuVerb, defaultToWebRole, forceWatch, showTimesByDefault } from './dayu-verbs.ts';
+import { appUrl, requireApp, runtimeOf } from './existing-app.ts';
 import { pushApp } from './push-app.ts';
 import { removeSchedule, schedulesOf } from './schedules.ts';
 
@@ -55,7 +55,7 @@ export function register(program: Command): void {
     .option('--user <name>', 'user name to record', userName())
     .answer(async (name: string, changes: string[], options: VerbOptions & { user: string }) => {
       if (changes.length > 0) return await changeVariables(name, changes, options);
-      const { values } = (await inCluster(options.dir, (member) => existingApp(member, name))).configuration;
+      const { values } = (await withClusterConnection(options.dir, (member) => requireApp(member, name))).configuration;
       if (options.json) printJson(values);
       else for (const [variable, value] of Object.entries(values)) print(`${variable}=${sanitizeText(value)}`);
     });
@@ -81,7 +81,7 @@ export function register(program: Command): void {
   ).answer(changeDomains);
 
   addDayuVerb(app, 'split', 'give versions that run side by side a percentage of the requests each', 'feitian app split shop v2=10');
-  withTimes(
+  showTimesByDefault(
     addDayuVerb(
       app,
       'logs',
@@ -122,9 +122,9 @@ export function register(program: Command): void {
 const isInactive = ({ placements, desired, rollout }: Application): boolean =>
   !desired && placements.length === 0 && rollout?.state !== 'running';
 
-async function listApps(member: Membership): Promise<AppStatus[]> {
+async function listApps(member: ClusterConnection): Promise<AppStatus[]> {
   const { applications } = await dayuMasterOf(member).applications({});
   const apps = applications.filter((each) => runtimeOf(each) !== undefined && !isInactive(each));
   const { instances } = await instancesOf(member);
-  return apps.map((each) => appStatus(each, instances, addressOf(member.cluster, each.application)));
+  return apps.map((each) => appStatus(each, instances, appUrl(member.cluster, each.application)));
 }

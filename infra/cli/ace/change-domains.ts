@@ -1,16 +1,16 @@
 import { domainToASCII } from 'node:url';
 import { domainSchema } from '../../../services/dayu/contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import type { VerbOptions } from '../shared/verb.ts';
-import { existingApp } from './existing-app.ts';
+import { requireApp } from './existing-app.ts';
 
 /** `feitian app domains`: adds custom domains to an app, or removes those that end in `-`. Prints the resulting list. */
 export async function changeDomains(app: string, changes: readonly string[], { dir, json }: VerbOptions): Promise<void> {
   const changed = changes.map(parseChange);
-  const domains = await inCluster(dir, async (member) => {
-    const wanted = new Set((await existingApp(member, app)).domains);
+  const domains = await withClusterConnection(dir, async (member) => {
+    const wanted = new Set((await requireApp(member, app)).domains);
     for (const { domain, isRemoved } of changed) {
       if (isRemoved && !wanted.has(domain)) throw new Error(`${domain} does not lead to ${app}`);
       if (isRemoved) wanted.delete(domain);

@@ -1,12 +1,12 @@
 import { currentVersion } from '../../../services/ace/core/current-version.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 import { dayuVerb } from './dayu-verbs.ts';
-import { existingApp } from './existing-app.ts';
+import { requireApp } from './existing-app.ts';
 import { rollOutApp } from './roll-out.ts';
 
 type Options = VerbOptions & { user: string };
@@ -17,12 +17,12 @@ type Options = VerbOptions & { user: string };
  */
 export async function changeVariables(app: string, changes: readonly string[], options: Options): Promise<void> {
   const { dir, json, user } = options;
-  const before = await inCluster(dir, (member) => existingApp(member, app));
+  const before = await withClusterConnection(dir, (member) => requireApp(member, app));
   assertNoSecret(before, changes);
   await dayuVerb('configure').parseAsync([app, ...changes, '--dir', dir, '--user', user, ...(json ? ['--json'] : [])], { from: 'user' });
   if (process.exitCode) return;
   try {
-    await startWithVariables(before, options);
+    await restartWithVariables(before, options);
   } catch (error) {
     if (!before.desired) throw error;
     await restoreVariables(before, options);
@@ -39,7 +39,7 @@ function assertNoSecret({ application, configuration }: Application, changes: re
 }
 
 /** Restarts an app so that it gets its latest variables. Does nothing if the app was removed. */
-export async function startWithVariables(app: Application, { dir, user }: Options): Promise<void> {
+export async function restartWithVariables(app: Application, { dir, user }: Options): Promise<void> {
   if (!isRemoved(app)) await withTemporal(dir, (client) => rollOutApp(client, app.application, currentVersion(app), { user }));
 }
 
@@ -49,8 +49,8 @@ function isRemoved({ placements, desired, rollout }: Application): boolean {
 }
 
 async function restoreVariables({ application, configuration }: Application, { dir, user }: Options): Promise<void> {
-  await inCluster(dir, async (member) => {
-    const { values: now } = (await existingApp(member, application)).configuration;
+  await withClusterConnection(dir, async (member) => {
+    const { values: now } = (await requireApp(member, application)).configuration;
     const changed = Object.keys({ ...configuration.values, ...now }).filter((name) => configuration.values[name] !== now[name]);
     const values = Object.fromEntries(changed.map((name) => [name, configuration.values[name] ?? null]));
     await dayuMasterOf(member).configure({ application, values, user });

@@ -35,7 +35,7 @@ export function defaultToWebRole(command: Command): void {
   });
 }
 
-export function withTimes(command: Command): void {
+export function showTimesByDefault(command: Command): void {
   command.options.find(({ long }) => long === '--times')!.hideHelp();
   command.option('--no-times', 'print the lines as they were written').setOptionValue('times', true);
 }

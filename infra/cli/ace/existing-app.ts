@@ -3,11 +3,11 @@ import { APP_ROLE, RUNTIME_VARIABLE } from '../../../services/ace/contract.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { Application } from '../../../services/dayu/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 
 /** The app's URL at the router, for users and for other apps. */
-export function addressOf({ router }: ClusterInfo, app: string): string {
+export function appUrl({ router }: ClusterInfo, app: string): string {
   if (!router) throw new Error('this cluster has no router, so apps have no address; start one with: feitian run router');
   return `http://${app}.localhost:${router.http.slice(router.http.lastIndexOf(':') + 1)}`;
 }
@@ -18,7 +18,7 @@ export function runtimeOf({ releases }: Application): string | undefined {
 }
 
 /** Returns undefined if no service has this name. Throws for a service that `feitian app push` did not create. */
-export async function findApp(member: Membership, app: string): Promise<Application | undefined> {
+export async function findApp(member: ClusterConnection, app: string): Promise<Application | undefined> {
   try {
     const found = await dayuMasterOf(member).application({ application: app });
     if (runtimeOf(found) !== undefined) return found;
@@ -29,7 +29,7 @@ export async function findApp(member: Membership, app: string): Promise<Applicat
   throw new Error(`${app} is a service that was not made by \`feitian app push\`; see it with: feitian dayu status ${app}`);
 }
 
-export async function existingApp(member: Membership, app: string): Promise<Application> {
+export async function requireApp(member: ClusterConnection, app: string): Promise<Application> {
   const found = await findApp(member, app);
   if (!found) throw new Error(`there is no app ${app}; see them with: feitian app ls`);
   return found;

@@ -1,13 +1,13 @@
 /** Shows the progress of a Fuxi job that `feitian app push` runs: the build, or the Procfile's release command. */
 import type { WorkflowHandle } from '@temporalio/client';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { followWorkflow } from '../../temporal/follow-workflow.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { type AttemptLog, attemptLogs } from '../fuxi/attempt-logs.ts';
 
 const POLL_MS = 1_000;
-const LINES_MAX = 40;
+const FAILURE_LINES_MAX = 40;
 /** Log lines to show while the job runs: build steps, such as `$ npm ci`, and notes for the user. */
 const PROGRESS_LINE = /^(?:\$|feitian:) .*$/gm;
 
@@ -21,22 +21,22 @@ export interface AppJob {
   advice: string;
 }
 
-export interface Following {
-  member: Membership;
+export interface FollowContext {
+  member: ClusterConnection;
   /** Prints a line about the progress. */
   say(line: string): void;
   signal: AbortSignal;
 }
 
 /** Follows the job until it ends or the signal aborts. If the job fails, prints the end of its log and throws. */
-export async function followAppJob(job: AppJob, following: Following): Promise<void> {
+export async function followAppJob(job: AppJob, following: FollowContext): Promise<void> {
   const { handle, runId, what, advice } = job;
   await showSteps(job, following);
   if (following.signal.aborted) return;
   await handle.result().catch(async (error) => {
     const logs = await logsOf(runId, following.member);
     const lines = logs.flatMap(({ text }) => text.trimEnd().split('\n'));
-    if (lines.length > 0) process.stderr.write(`${sanitizeText(lines.slice(-LINES_MAX).join('\n'))}\n`);
+    if (lines.length > 0) process.stderr.write(`${sanitizeText(lines.slice(-FAILURE_LINES_MAX).join('\n'))}\n`);
     const { type, message } = explainFailure(error);
     // The message of a failed program repeats the end of its log.
     const why = type === 'ProgramFailed' ? message.split('\n', 1)[0]! : describeFailure(explainFailure(error));
@@ -45,7 +45,7 @@ export async function followAppJob(job: AppJob, following: Following): Promise<v
 }
 
 /** Prints each build step once, when it appears in the log. */
-async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Following): Promise<void> {
+async function showSteps({ handle, runId }: AppJob, { member, say, signal }: FollowContext): Promise<void> {
   const printed = new Set<string>();
   const poll = async (): Promise<undefined> => {
     for (const { text, attempt } of await logsOf(runId, member)) {
@@ -60,6 +60,6 @@ async function showSteps({ handle, runId }: AppJob, { member, say, signal }: Fol
 }
 
 /** Returns no logs if fetching them fails, because the job itself is not affected. */
-async function logsOf(runId: string, member: Membership): Promise<AttemptLog[]> {
+async function logsOf(runId: string, member: ClusterConnection): Promise<AttemptLog[]> {
   return (await attemptLogs(member, { runId }).catch(() => ({ logs: [] }))).logs;
 }

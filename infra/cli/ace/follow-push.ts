@@ -6,20 +6,20 @@ import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress, followWorkflow } from '../../temporal/follow-workflow.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatBytes } from '../../terminal/units.ts';
-import { type Following, followAppJob } from './follow-app-job.ts';
+import { type FollowContext, followAppJob } from './follow-app-job.ts';
 import { followAppRollout } from './roll-out.ts';
 
-interface Services extends Omit<Following, 'signal'> {
+interface Services extends Omit<FollowContext, 'signal'> {
   client: Client;
   pangu: PanguClient;
 }
 
 /** @returns undefined if interrupted */
 export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
-  let last: PushStep | undefined;
+  let lastStep: PushStep | undefined;
   /** `releaseBeside`: the release command runs next to a live instance, not as a job. It has no live log, so its output is shown when it ends. */
   const printReleaseOutput = async (): Promise<void> => {
-    if (last?.kind !== 'releaseBeside') return;
+    if (lastStep?.kind !== 'releaseBeside') return;
     const path = releaseLogPath(push.app);
     const output = await services.pangu.readFile(path).catch(() => '');
     // The output may contain secrets.
@@ -27,12 +27,12 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
     for (const line of `${output}`.trimEnd().split('\n')) services.say(`  ${line}`);
   };
   let shown = 0;
-  const isOver = await untilInterrupted(async (signal) => {
+  const hasEnded = await untilInterrupted(async (signal) => {
     const onProgress = async (progress: PushProgress): Promise<undefined> => {
       for (const step of progress.steps.slice(shown)) {
         await printReleaseOutput();
         shown++;
-        last = step;
+        lastStep = step;
         await followStep(step, { push, progress, ...services, signal });
       }
     };
@@ -44,26 +44,26 @@ export async function followPush(handle: WorkflowHandle, push: Push, services: S
     if (ended) await printReleaseOutput();
     return ended;
   });
-  if (isOver)
+  if (hasEnded)
     return await handle.result().catch((error) => {
       throw new Error(explainFailure(error).message);
     });
   const goesOn = `the push of ${push.app} goes on`;
-  services.say(isJob(last) ? `${goesOn}; to end it: feitian job cancel ${last.workflowId}` : goesOn);
+  services.say(isJob(lastStep) ? `${goesOn}; to end it: feitian job cancel ${lastStep.workflowId}` : goesOn);
   return undefined;
 }
 
 const isJob = (step: PushStep | undefined): step is PushStep & { kind: 'build' | 'release' } =>
   step?.kind === 'build' || step?.kind === 'release';
 
-interface Step extends Services {
+interface StepContext extends Services {
   push: Push;
   progress: PushProgress;
   signal: AbortSignal;
 }
 
 /** Follows one step of the push until it ends or the signal aborts. */
-async function followStep(step: PushStep, { push, progress, client, ...following }: Step): Promise<void> {
+async function followStep(step: PushStep, { push, progress, client, ...following }: StepContext): Promise<void> {
   const { say, signal } = following;
   const { app, release } = push;
   if (step.kind === 'releaseBeside') {

@@ -8,7 +8,7 @@ import { type Archive, makeArchive } from '../../../services/dayu/package/make-a
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import type { Sources } from './find-sources.ts';
 
-const RUNTIME = new URL('../../../services/ace/runtime/', import.meta.url);
+const RUNTIME_DIRECTORY = new URL('../../../services/ace/runtime/', import.meta.url);
 const RUNTIME_FILES = [
   'run.sh',
   'localhost-names.cjs',
@@ -21,7 +21,7 @@ const RUNTIME_FILES = [
   'bin/python',
 ];
 /** Re-encoded as plain UTF-8, since their tools misread the UTF-16 or byte-order mark of Windows editors. pip reads requirements.txt in any encoding. */
-const PLAIN_TEXTS = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
+const UTF8_FILES = ['package.json', 'pnpm-lock.yaml', 'yarn.lock', 'pyproject.toml', 'Pipfile'];
 
 /** For `feitian app push`: packs an app's sources with its descriptor (Dayu's service definition), its build script and the runtime's helpers. */
 export async function packSources(directory: string, sources: Sources, plan: AppPlan, descriptor: object): Promise<Archive> {
@@ -29,8 +29,8 @@ export async function packSources(directory: string, sources: Sources, plan: App
     [DESCRIPTOR_FILE]: Buffer.from(`${JSON.stringify(descriptor, null, 2)}\n`),
     [`${APP_DIRECTORY}/build.sh`]: Buffer.from(buildScript(plan.build, { entries: ENTRIES_MAX, unpackedBytes: UNPACKED_BYTES_MAX })),
   };
-  for (const name of RUNTIME_FILES) added[`${APP_DIRECTORY}/${name}`] = await readFile(new URL(name, RUNTIME));
-  const texts = PLAIN_TEXTS.flatMap((path) => (sources.texts[path] === undefined ? [] : [[path, Buffer.from(sources.texts[path])]]));
+  for (const name of RUNTIME_FILES) added[`${APP_DIRECTORY}/${name}`] = await readFile(new URL(name, RUNTIME_DIRECTORY));
+  const texts = UTF8_FILES.flatMap((path) => (sources.texts[path] === undefined ? [] : [[path, Buffer.from(sources.texts[path])]]));
   const entries = Object.entries(added).map(
     ([path, { length }]): FoundEntry => ({ path, kind: 'file', bytes: length, executable: path.startsWith(`${APP_DIRECTORY}/bin/`) }),
   );

@@ -11,14 +11,14 @@ import { type Application, applicationName, type Descriptor, healthPath } from '
 import { DESCRIPTOR_NAME } from '../../../services/dayu/package/read-descriptor.ts';
 import { FEITIAN_QUEUE, SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { inCluster, usePangu } from '../../connect/cluster.ts';
+import { withClusterConnection, usePangu } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandIdentity } from '../../connect/identity.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
 import { sendArchives } from '../fuxi/local-programs.ts';
-import { addressOf, findApp } from './existing-app.ts';
+import { appUrl, findApp } from './existing-app.ts';
 import { findSources, type Sources } from './find-sources.ts';
 import { followPush } from './follow-push.ts';
 import { omittedSecretsWarning } from './omitted-secrets.ts';
@@ -36,14 +36,14 @@ export interface PushOptions {
   say(line: string): void;
 }
 
-export interface Pushed extends BuiltPackage {
+export interface PushResult extends BuiltPackage {
   app: string;
   version: string;
   address: string;
 }
 
 /** `feitian app push`: uploads sources, and starts a workflow that builds and deploys them. @returns undefined after Ctrl-C, which doesn't stop it */
-export async function pushApp({ directory, name, health, user, dir, say }: PushOptions): Promise<Pushed | undefined> {
+export async function pushApp({ directory, name, health, user, dir, say }: PushOptions): Promise<PushResult | undefined> {
   if (health !== undefined && health !== 'default' && !healthPath.safeParse(health).success)
     throw new UsageError(`--health must be a path such as /healthz, "none" or "default", not ${health}`);
   const sources = await findSources(directory);
@@ -54,11 +54,11 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       `${app ? `"${app}"` : 'the name of the directory'} can't be the name of an app: use 1 to 40 lower-case letters, digits and "-", with --name`,
     );
 
-  return await inCluster(dir, async (member) => {
+  return await withClusterConnection(dir, async (member) => {
     const { cluster } = member;
-    const address = addressOf(cluster, app);
-    const before = await findApp(member, app);
-    const version = nextVersion(before);
+    const address = appUrl(cluster, app);
+    const existing = await findApp(member, app);
+    const version = nextVersion(existing);
     say(`${app} ${version}: ${plan.title}, starts with: ${plan.start}`);
     for (const [role, command] of Object.entries(plan.others)) say(`  ${role}: ${command}`);
     for (const note of plan.notes) say(note);
@@ -66,15 +66,15 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       say(`not sent: ${sources.secrets.join(', ')}. Set what the app needs with: feitian app env ${app} NAME=VALUE`);
 
     // Check that the release command can run before starting the slow build.
-    if (before && plan.release !== undefined)
-      await instanceForRelease(before, plan.release, async () => (await instancesOf(member, app)).instances);
-    const kept = healthOf(before && descriptorOf(before));
-    if (health === undefined && kept !== 'default') say(`keeps --health ${kept}`);
-    const descriptor = appDescriptor(app, version, plan, health ?? kept);
+    if (existing && plan.release !== undefined)
+      await instanceForRelease(existing, plan.release, async () => (await instancesOf(member, app)).instances);
+    const currentHealth = healthOf(existing && descriptorOf(existing));
+    if (health === undefined && currentHealth !== 'default') say(`keeps --health ${currentHealth}`);
+    const descriptor = appDescriptor(app, version, plan, health ?? currentHealth);
     const { archive, digest } = await packSources(directory, sources, plan, descriptor);
     const path = `pangu://${cluster.name}${SENT_PROGRAMS_DIRECTORY}/${digest}.tgz`;
     // An app that does not run yet has no users, so it needs no canary.
-    const isFirst = !before || before.placements.length === 0;
+    const isFirst = !existing || existing.placements.length === 0;
     const flags = isFirst ? { canary: 0, waveSize: '100%', maxUnavailable: '100%' } : {};
     const push = pushSchema.parse({
       cluster: cluster.name,
@@ -91,7 +91,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       await sendArchives(pangu, [{ path, archive, names: [] }]);
       return await withTemporal(dir, async (client) => {
         const handle = await startPush(client, push, cluster);
-        say((before && omittedSecretsWarning(before, 'building')) ?? 'building');
+        say((existing && omittedSecretsWarning(existing, 'building')) ?? 'building');
         const built = await followPush(handle, push, { client, member, pangu, say });
         return built && { app, version, address, ...built };
       });
@@ -130,7 +130,7 @@ function descriptorOf(app: Application): Descriptor | undefined {
   return app.releases.find(({ version }) => version === currentVersion(app))?.descriptor;
 }
 
-function nextVersion(before: Application | undefined): string {
-  const numbers = (before?.releases ?? []).map(({ version }) => Number(/^v(\d+)$/.exec(version)?.[1] ?? 0));
+function nextVersion(existing: Application | undefined): string {
+  const numbers = (existing?.releases ?? []).map(({ version }) => Number(/^v(\d+)$/.exec(version)?.[1] ?? 0));
   return `v${Math.max(0, ...numbers) + 1}`;
 }

@@ -58,13 +58,13 @@ export async function schedulesOf(client: Client, app?: string): Promise<AppSche
 function appSchedule({ scheduleId, memo, info, state }: ScheduleSummary): AppSchedule {
   const [next] = info.nextActionTimes;
   const last = info.recentActions.at(-1)?.action;
-  const { isRead, ...own } = memo as unknown as Memo;
+  const { isRead, ...fields } = memo as unknown as Memo;
   return {
     id: scheduleId,
-    ...own,
+    ...fields,
     ...(state.paused ? { paused: true } : next ? { next: next.toISOString() } : {}),
     ...(last ? { last: `${last.workflow.workflowId}-job` } : {}),
-    ...(isRead || temporalAgreesWithCron(own.cron) ? {} : { differs: true }),
+    ...(isRead || temporalAgreesWithCron(fields.cron) ? {} : { differs: true }),
   };
 }
 

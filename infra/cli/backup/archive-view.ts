@@ -17,9 +17,9 @@ export async function readArchive(clusterDir: string): Promise<ArchiveView | und
 
 /** One line with the restorable time ranges (`moments`), and the archiver's problem if it has one. */
 export function describeArchive({ directory, moments = [], problem, waitingBytes = 0 }: ArchiveView): string {
-  const has = moments.length > 0 ? `can restore ${describeRanges(moments)}` : 'can restore nothing yet';
-  if (!problem) return `${directory} ${has}`;
+  const restorable = moments.length > 0 ? `can restore ${describeRanges(moments)}` : 'can restore nothing yet';
+  if (!problem) return `${directory} ${restorable}`;
   const waiting = waitingBytes > 0 ? `; ${formatBytes(waitingBytes)} of log are waiting on the disk of Postgres` : '';
   const what = problem.isBase ? 'has had no new base backup since' : 'has not been written since';
-  return `${directory} ${pc.red(`${what} ${formatTime(problem.sinceMs)}: ${problem.message}${waiting}`)}; ${has}`;
+  return `${directory} ${pc.red(`${what} ${formatTime(problem.sinceMs)}: ${problem.message}${waiting}`)}; ${restorable}`;
 }

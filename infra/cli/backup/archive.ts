@@ -4,9 +4,9 @@ import { describeRanges, mergeSpans, spansOf } from '../../../services/archive/s
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { openStore, storeAddress } from '../../../services/backup/client.ts';
 import { runArchiver } from '../../backup/archive/archiver-process.ts';
-import { askControl } from '../../cluster/control.ts';
+import { callLauncher } from '../../cluster/control.ts';
 import { attachCluster } from '../../cluster/launch.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { SilentFailure } from '../../terminal/action.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -28,14 +28,14 @@ export function register(program: Command): void {
   )
     .addOption(durationOption('--keep <time>', 'how far back you can restore', '7d'))
     .answer(
-      start,
+      startArchiving,
       ({ archive }) => describeArchive(archive),
       ({ archive }) => !archive.problem,
     );
 
   verb(archive, 'stop', 'stop archiving; the archive stays', 'feitian archive stop').answer(
     async ({ dir }: VerbOptions) => {
-      await askControl(layoutOf((await attachCluster(dir)).dir).controlSocket, { method: 'archive' });
+      await callLauncher(clusterLayoutOf((await attachCluster(dir)).dir).controlSocket, { method: 'archive' });
       return { archive: null };
     },
     () => 'the database is no longer archived; the archive stays',
@@ -55,9 +55,9 @@ export function register(program: Command): void {
   });
 }
 
-async function start(directory: string, { dir, keep: keepMs }: VerbOptions & { keep: number }) {
+async function startArchiving(directory: string, { dir, keep: keepMs }: VerbOptions & { keep: number }) {
   const cluster = await attachCluster(dir);
-  await askControl(layoutOf(cluster.dir).controlSocket, { method: 'archive', directory: storeAddress(directory), keepMs });
+  await callLauncher(clusterLayoutOf(cluster.dir).controlSocket, { method: 'archive', directory: storeAddress(directory), keepMs });
   for (;;) {
     const archive = await readArchive(cluster.dir);
     if (!archive) throw new SilentFailure(); // another command stopped the archive meanwhile

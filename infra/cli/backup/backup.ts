@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { assertStore, findSets, openStore, storeAddress } from '../../../services/backup/client.ts';
 import { BACKUP_ID, BACKUP_SCHEDULE_ID, BACKUP_WORKFLOW, type BackupDocument } from '../../../services/backup/contract.ts';
-import type { Verified } from '../../backup/verify-backup.ts';
+import type { VerificationReport } from '../../backup/verify-backup.ts';
 import { withTemporal } from '../../connect/temporal.ts';
-import { type Started, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { type StartedWorkflow, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
 import { answer } from '../../terminal/answer.ts';
 import { formatBytes, formatMs, formatTime, quantity } from '../../terminal/units.ts';
 import { positiveDuration, positiveNumber, positiveSize } from '../shared/arguments.ts';
@@ -65,24 +65,24 @@ A backup holds keys: keep it as safe as the cluster.`,
 
 /** Picks the action for the given flags. Each action has its own result type and text. */
 function actionOf({ list: lists, verify: verifies, every }: BackupOptions): ReturnType<typeof answer> {
-  if (lists) return answer(list, ({ backups }) => backupsTable(backups));
+  if (lists) return answer(listBackups, ({ backups }) => backupsTable(backups));
   if (verifies) return answer(verify, describeVerified, ({ differences }) => differences.length === 0);
   if (every === 'off') return answer(unschedule, ({ ended }) => (ended ? 'scheduled backups are off' : 'there were no scheduled backups'));
-  return every === undefined ? answer(start, ({ ui, id }) => ui ?? id) : answer(schedule, describeSchedule);
+  return every === undefined ? answer(startBackup, ({ ui, id }) => ui ?? id) : answer(schedule, describeSchedule);
 }
 
-async function list(location: string) {
+async function listBackups(location: string) {
   const store = openStore(storeAddress(location));
   await assertStore(store);
   return { backups: (await findSets(store)).map(({ set, manifest }) => manifest ?? { set, unfinished: true as const }) };
 }
 
-async function verify(location: string, { backup: set }: BackupOptions): Promise<Verified> {
+async function verify(location: string, { backup: set }: BackupOptions): Promise<VerificationReport> {
   const { verifyBackup } = await import('../../backup/verify-backup.ts');
   return await verifyBackup({ from: storeAddress(location), set, onStep: printRestoreStep });
 }
 
-function describeVerified({ set, tables, rows, nodes, chunks, bytes, differences }: Verified): string {
+function describeVerified({ set, tables, rows, nodes, chunks, bytes, differences }: VerificationReport): string {
   const verdict = differences.length === 0 ? 'good: all saved data can be restored' : 'differs from what was saved';
   const read = `${quantity(tables, 'table')} with ${quantity(rows, 'row')}, ${quantity(nodes, 'node')} of Nuwa, ${quantity(chunks, 'chunk')} (${formatBytes(bytes)})`;
   return [...differences, `backup ${set} ${verdict}`, read].join('\n');
@@ -108,14 +108,14 @@ function describeSchedule({ schedule: id, everyMs, next }: Awaited<ReturnType<ty
 }
 
 /** @returns undefined if it waited for the backup and has already printed the outcome */
-async function start(location: string, options: BackupOptions): Promise<Started | undefined> {
+async function startBackup(location: string, options: BackupOptions): Promise<StartedWorkflow | undefined> {
   const document = documentOf(location, options);
   return await withTemporal(options.dir, async (client, cluster) => {
     const handle = await startWorkflow(client, BACKUP_WORKFLOW, BACKUP_ID, document, {
       workflowIdConflictPolicy: 'FAIL',
       staticSummary: `backup to ${document.to}`,
     });
-    const started = startedOf(cluster, handle);
+    const started = startedWorkflowOf(cluster, handle);
     if (!options.wait) return started;
     if (started.ui && !options.json) process.stderr.write(`${started.ui}\n`);
     await BACKUP_WORK.untilEnd(handle, started, { ...options, watch: true }, { client, cluster });

@@ -3,16 +3,16 @@ import { resolve } from 'node:path';
 import { BACKUP_WORKFLOW } from '../../../services/backup/contract.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import { shellWords } from '../../../services/base/shell-words.ts';
-import { readRestored } from '../../backup/restored-file.ts';
+import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { readClusterInfo } from '../../cluster/cluster-file.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
-import { scheduledJob } from '../../temporal/job-schedules.ts';
+import { jobNameOfSchedule } from '../../temporal/job-schedules.ts';
 import { type PausedWork, pausedWork } from '../../temporal/paused-work.ts';
 
 /** The id under which `feitian restored resume` accepts data expiry (lifecycle rules, TTLs), which a restore pauses too. */
 export const EXPIRY = 'expiry';
 
-export const LEFT_OUT_SINCE_BACKUP =
+export const SKIPPED_RUNS_NOTICE =
   'scheduled times since the backup are left out. For those that the original has not run, see: feitian job schedules backfill --help';
 
 /** Timeout for Temporal, so that `status` answers even while Temporal hangs. */
@@ -22,12 +22,12 @@ const command = (dir: string, ...words: string[]): string => `feitian ${shellWor
 
 export function pausedProblems({ schedules, workflows }: PausedWork, dir: string): { problem: string; advice: string }[] {
   const ofSchedules = schedules.map((schedule) => {
-    const job = scheduledJob(schedule);
+    const job = jobNameOfSchedule(schedule);
     const resume = job === undefined ? ['restored', 'resume', schedule.scheduleId] : ['job', 'schedules', 'resume', job];
-    const first = schedule.workflowType === BACKUP_WORKFLOW ? 'take over the backup store (feitian backup STORE --take-over), then ' : '';
+    const precondition = schedule.workflowType === BACKUP_WORKFLOW ? 'take over the backup store (feitian backup STORE --take-over), then ' : '';
     return {
       problem: `the schedule ${job === undefined ? schedule.scheduleId : `of ${job}`} is paused since the restore`,
-      advice: `if the original is gone, ${first}resume it: ${command(dir, ...resume)}`,
+      advice: `if the original is gone, ${precondition}resume it: ${command(dir, ...resume)}`,
     };
   });
   const ofWorkflows = workflows.map(({ workflowId, type }) => ({
@@ -45,7 +45,7 @@ export const describeExpiry = (dir: string): string =>
 
 /** One line for each thing that is still paused in a running cluster. None if the cluster was not restored. */
 export async function describeStillPaused(dir: string): Promise<string[]> {
-  const restored = await readRestored(dir);
+  const restored = await readRestoreRecord(dir);
   if (!restored) return [];
   const ask = async (): Promise<PausedWork> => {
     const { lazyClient } = await import('../../temporal/connect.ts');

@@ -5,9 +5,9 @@ import { isLeftOut } from '../../../services/backup/core/manifest.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
 import { describeRestored, restoreToPointInTime } from '../../backup/archive/restore.ts';
 import { loadTableBeside } from '../../backup/load-table.ts';
-import { chooseSet, restoreCluster, restoreLostDatabase } from '../../backup/restore-cluster.ts';
+import { chooseBackup, restoreCluster, restoreLostDatabase } from '../../backup/restore-cluster.ts';
 import { restoreFile } from '../../backup/restore-file.ts';
-import { clusterIn } from '../../connect/cluster.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type ResultWithText, resultWithText, textOf } from '../../terminal/answer.ts';
 import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
@@ -26,7 +26,7 @@ interface RestoreFlags extends VerbOptions {
   database?: true;
 }
 
-const NOT_PAUSED =
+const TEMPORAL_WARNING =
   "Temporal is not in this backup. If you restore its database too, pause its schedules and workflows before this cluster's workers start.";
 
 /** `feitian restore`: needs only the backup, nothing of the old cluster. `set` is a backup's id; `moment` is the point in time to recover to. */
@@ -92,7 +92,7 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
   );
   text.push(
     'The original may still run, so services, guests and databases stay down until you start them.',
-    ...(paused ? describePaused(paused, dir) : [NOT_PAUSED]),
+    ...(paused ? describePaused(paused, dir) : [TEMPORAL_WARNING]),
     ...unpausable,
     describeExpiry(dir),
   );
@@ -101,12 +101,12 @@ async function restore(location: string, flags: RestoreFlags): Promise<ResultWit
 
 async function restoreTable(from: string, table: string, { dir, backup, as }: RestoreFlags): Promise<ResultWithText> {
   const store = openStore(from);
-  const manifest = await chooseSet(store, backup);
+  const manifest = await chooseBackup(store, backup);
   const { tables } = manifest.parts.postgres;
   const found = tables.find(({ schema, name }) => `${schema}.${name}` === table);
   if (!found)
     throw new UsageError(`the backup has no table ${table}; it has ${tables.map(({ schema, name }) => `${schema}.${name}`).join(', ')}`);
-  const { postgres } = await clusterIn(dir);
+  const { postgres } = await readClusterFile(dir);
   const target = await loadTableBeside(postgres.url, store, found, as);
   const text = `${target}: ${quantity(found.rows, 'row')} of ${table} as they were at ${manifest.parts.postgres.takenAt}`;
   return resultWithText(text, { set: manifest.set, table: target, rows: found.rows });
@@ -114,7 +114,7 @@ async function restoreTable(from: string, table: string, { dir, backup, as }: Re
 
 async function restoreOneFile(from: string, path: string, { backup, to }: RestoreFlags): Promise<ResultWithText> {
   const store = openStore(from);
-  const manifest = await chooseSet(store, backup);
+  const manifest = await chooseBackup(store, backup);
   const plain = path.replace(/^pangu:\/\/[^/]+/, '');
   const target = resolve(to ?? basename(plain));
   const bytes = await restoreFile(store, manifest, plain, target).catch((error: NodeJS.ErrnoException) => {

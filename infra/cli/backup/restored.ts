@@ -4,7 +4,7 @@ import { onTemporal, type Temporal } from '../../connect/temporal.ts';
 import { pausedWork, resumeSchedule, resumeWorkflow, terminateWorkflow } from '../../temporal/paused-work.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { describeExpiry, describePaused, EXPIRY, LEFT_OUT_SINCE_BACKUP } from './paused-view.ts';
+import { describeExpiry, describePaused, EXPIRY, SKIPPED_RUNS_NOTICE } from './paused-view.ts';
 
 const NOTHING = 'nothing is paused by a restore';
 
@@ -65,7 +65,7 @@ async function resume({ client }: Temporal, ids: string[], { dir, all }: VerbOpt
   );
   const chosen = steps.filter(({ id }) => all || ids.includes(id));
   for (const { run } of chosen) await run();
-  if (schedules.some(({ scheduleId }) => all || ids.includes(scheduleId))) say(`feitian: ${LEFT_OUT_SINCE_BACKUP}`);
+  if (schedules.some(({ scheduleId }) => all || ids.includes(scheduleId))) say(`feitian: ${SKIPPED_RUNS_NOTICE}`);
   return { resumed: chosen.map(({ id }) => id) };
 }
 

@@ -10,7 +10,7 @@ import { joinCluster } from '../../../services/nuwa/client.ts';
 import { isLoopback, TABLE_FRONTENDS } from '../../../services/router/core/table-frontends.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { bypassProxyFor } from '../../cluster/foreign-settings.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
 import { commandIdentity } from '../../connect/identity.ts';
@@ -32,32 +32,32 @@ export function register(program: Command): void {
       'after',
       `\nIt needs ${REQUIRED_VARIABLES.join(', ')}. It also reads FEITIAN_CLUSTER, FEITIAN_TEMPORAL_UI and FEITIAN_TLS_….`,
     )
-    .answer(write, ({ file }) => `wrote ${file}`);
+    .answer(writeClusterFile, ({ file }) => `wrote ${file}`);
 }
 
 const REQUIRED_VARIABLES = ['FEITIAN_NUWA', 'FEITIAN_DATABASE_URL', 'TEMPORAL_ADDRESS'];
 
-async function write({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
-  const layout = layoutOf(dir);
+async function writeClusterFile({ dir, key }: VerbOptions & { key?: string }): Promise<{ file: string }> {
+  const layout = clusterLayoutOf(dir);
   if (existsSync(layout.homeFile))
     throw new UsageError(`${layout.dir} has a local cluster, whose cluster.json "feitian up" writes; choose another --dir`);
-  const known = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
-  bypassProxyFor(known.nuwa.kuafu);
-  const identity = await commandIdentity(known);
+  const baseInfo = await fromEnvironment(layout.dir, resolve(key ?? layout.adminKey));
+  bypassProxyFor(baseInfo.nuwa.kuafu);
+  const identity = await commandIdentity(baseInfo);
   const { nuwa, leave } = await joinCluster({
-    cluster: known.name,
-    nuwa: known.nuwa.kuafu,
+    cluster: baseInfo.name,
+    nuwa: baseInfo.nuwa.kuafu,
     creator: 'feitian',
     identity,
     log: silentLogger,
   }).catch((cause) => {
     if (identity || !hasCode(cause, 'Unauthenticated')) throw cause;
-    throw new UsageError(`there is no key at ${known.admin.keyFile}; name the administrator's with --key`);
+    throw new UsageError(`there is no key at ${baseInfo.admin.keyFile}; name the administrator's with --key`);
   });
   const [processes, nodes] = await Promise.all([registeredProcesses(nuwa), childrenOf(nuwa, NODES_PATH)]).finally(leave);
   const info: ClusterInfo = {
-    ...known,
-    nuwa: { ...known.nuwa, zookeeper: processes.flatMap(({ addresses }) => addresses.zookeeper?.address ?? []) },
+    ...baseInfo,
+    nuwa: { ...baseInfo.nuwa, zookeeper: processes.flatMap(({ addresses }) => addresses.zookeeper?.address ?? []) },
     nodes: nodes.map(({ path, value }) => ({
       id: path.slice(NODES_PATH.length + 1),
       rack: JSON.parse(Buffer.from(value).toString()).rack,
@@ -93,7 +93,7 @@ async function fromEnvironment(dir: string, keyFile: string): Promise<ClusterInf
 const addressesOf = (processes: readonly RegisteredProcess[], role: string) => processes.flatMap(({ addresses }) => addresses[role] ?? []);
 
 /** With several OTS frontends, finds a router that can reach them all. A router needs plain HTTP, and cannot reach another host's loopback. */
-export function routerForTables(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
+export function routerForOts(processes: readonly RegisteredProcess[]): RegisteredProcess['addresses'][string] | undefined {
   const frontends = processes.flatMap(({ host, addresses: { ots } }) => (ots ? [{ host, ...ots }] : []));
   if (frontends.length < 2) return undefined;
   const reachesAll = (router: RegisteredProcess): boolean =>
@@ -107,7 +107,7 @@ function endpointsOf(processes: readonly RegisteredProcess[]): Record<string, ob
   for (const { name, endpoint } of ROLES.values()) {
     if (!endpoint?.shown) continue;
     const all = addressesOf(processes, name);
-    const router = name === TABLE_FRONTENDS.role ? routerForTables(processes) : undefined;
+    const router = name === TABLE_FRONTENDS.role ? routerForOts(processes) : undefined;
     if (router) say(`${name}: the file has the router ${router.address}, which leads to all ${all.length} frontends`);
     const [first, ...others] = router ? [router] : all;
     if (!first) {

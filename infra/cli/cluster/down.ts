@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import type { Command } from 'commander';
 import { attachCluster, deleteClusterData, stopCluster } from '../../cluster/launch.ts';
-import { clusterDirectory, layoutOf } from '../../cluster/layout.ts';
-import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { clusterDirectory, clusterLayoutOf } from '../../cluster/layout.ts';
+import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
 import { print, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { formatMs } from '../../terminal/units.ts';
@@ -17,7 +17,7 @@ const LIST_JOBS_MS_MAX = 2_000;
 const JOBS_MAX = 1_000;
 const JOBS_SHOWN_MAX = 10;
 
-/** `feitian down`: stops the local cluster. `isWrittenByHand` detects the cluster.json of a multi-host cluster, which it cannot stop. */
+/** `feitian down`: stops the local cluster. `hasHandWrittenClusterFile` detects the cluster.json of a multi-host cluster, which it cannot stop. */
 export function register(program: Command): void {
   verb(
     program,
@@ -42,18 +42,18 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
   }
   if (!deleteData) await shutDownGuests(directory);
   const stopped = await stopCluster(directory);
-  if (isWrittenByHand(directory))
+  if (hasHandWrittenClusterFile(directory))
     throw new Error(
       `${directory}/cluster.json describes a cluster that was not started with "feitian up": stop its processes where they run. Nothing was ${stopped ? 'deleted' : 'changed'}`,
     );
   // A cluster that has ever started has its own database here, or a link to it, unless it uses an external one.
-  const isDatabaseElsewhere = existsSync(layoutOf(directory).homeFile) && !readdirSync(directory).includes('postgres');
-  const others = deleteData ? await deleteClusterData(directory) : [];
+  const isDatabaseElsewhere = existsSync(clusterLayoutOf(directory).homeFile) && !readdirSync(directory).includes('postgres');
+  const otherFiles = deleteData ? await deleteClusterData(directory) : [];
   const ms = Math.round(performance.now() - startedMs);
   if (json) printJson({ dir: directory, stopped, deleted: deleteData, ms, ...(jobs.length > 0 ? { jobs } : {}) });
   else {
     print(stopped ? `stopped after ${formatMs(ms)}; no process is left and all ports are free` : `no cluster is running in ${directory}`);
-    if (deleteData) print(describeDeleted(directory, others));
+    if (deleteData) print(describeDeleted(directory, otherFiles));
     if (deleteData && isDatabaseElsewhere) print('its tables are still in the database of FEITIAN_DATABASE_URL');
   }
 }
@@ -61,7 +61,7 @@ async function down({ dir, json, deleteData = false }: Flags): Promise<void> {
 /** Ids of the running jobs. Empty if Temporal does not answer quickly, because a broken cluster must be stoppable too. */
 async function runningJobs(dir: string): Promise<string[]> {
   try {
-    if (isWrittenByHand(dir) || !existsSync(layoutOf(dir).recordFile)) return [];
+    if (hasHandWrittenClusterFile(dir) || !existsSync(clusterLayoutOf(dir).recordFile)) return [];
     const { info } = await attachCluster(dir);
     const [{ lazyClient }, { listJobs }] = await Promise.all([import('../../temporal/connect.ts'), import('../fuxi/job-list.ts')]);
     const client = await lazyClient(await temporalConfig(dir, info));
@@ -72,7 +72,7 @@ async function runningJobs(dir: string): Promise<string[]> {
   }
 }
 
-function describeDeleted(directory: string, others: readonly string[]): string {
-  if (others.length > 0) return `removed the cluster from ${directory}, which also has other files: ${others.slice(0, 5).join(', ')}`;
+function describeDeleted(directory: string, otherFiles: readonly string[]): string {
+  if (otherFiles.length > 0) return `removed the cluster from ${directory}, which also has other files: ${otherFiles.slice(0, 5).join(', ')}`;
   return existsSync(directory) ? `${directory} has no data of a cluster any more` : `removed ${directory}`;
 }

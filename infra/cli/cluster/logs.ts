@@ -5,9 +5,9 @@ import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import { parseMs } from '../../../services/base/units.ts';
 import { parseTargetTime } from '../../backup/archive/parse-target-time.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { type LogLine, LogsReader } from '../../cluster/read-logs.ts';
-import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { isRoleName, roleOf } from '../../roles/all.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -37,13 +37,13 @@ export function register(program: Command): void {
 }
 
 async function printLogs(given: readonly string[], { dir, json, job, since, follow }: Options, signal: AbortSignal): Promise<void> {
-  const { logs } = layoutOf(dir);
-  if (isWrittenByHand(dir))
+  const { logs } = clusterLayoutOf(dir);
+  if (hasHandWrittenClusterFile(dir))
     throw new Error("the logs of this cluster are on its hosts; under systemd, on each one: journalctl -u 'feitian-*' --since -10m");
   if (!existsSync(logs)) throw new Error(`there is no cluster in ${dir}`);
   const sinceMs = since === undefined && job !== undefined ? 0 : parseSince(since ?? '10m');
   const isNamed = (process: string, name: string): boolean => `-${process}-`.includes(`-${name}-`);
-  const names = existsSync(layoutOf(dir).logOf('masters')) ? given.flatMap(withSharedLog) : given;
+  const names = existsSync(clusterLayoutOf(dir).logOf('masters')) ? given.flatMap(withSharedLog) : given;
   const reader = new LogsReader(logs, (process) => names.length === 0 || names.some((name) => isNamed(process, name)));
   const all = await reader.processes();
   const unknown = given.find(

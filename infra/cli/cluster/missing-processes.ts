@@ -4,7 +4,7 @@ import { NODES_PATH } from '../../../services/fuxi/contract.ts';
 import type { ProcessStatus } from '../../cluster/events.ts';
 import { processName } from '../../cluster/process-run.ts';
 import type { RegisteredProcess } from '../../cluster/registered-processes.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { isRoleName, type RoleName } from '../../roles/all.ts';
 
 const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
@@ -16,7 +16,7 @@ const EFFECT_IF_MISSING: Partial<Record<RoleName, string>> = {
 };
 
 /** Checks a multi-host cluster, which has no launcher (the supervisor of a local one) to ask. @returns one line per missing process, with advice */
-export async function describeMissingProcesses({ cluster, nuwa }: Membership, processes: readonly RegisteredProcess[]): Promise<string[]> {
+export async function describeMissingProcesses({ cluster, nuwa }: ClusterConnection, processes: readonly RegisteredProcess[]): Promise<string[]> {
   const runs = (role: string, node?: string): boolean =>
     processes.some((each) => each.roles.includes(role) && (node === undefined || each.node === node));
   const needed = {

@@ -15,7 +15,7 @@ import { describeError } from '../../terminal/action.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { VERSION } from '../../version.ts';
 
-export interface RunRoles<Name extends string> {
+export interface RunRolesOptions<Name extends string> {
   roles: readonly Name[];
   /** One config per role, in the same order. */
   configs: RoleConfig[];
@@ -25,7 +25,7 @@ export interface RunRoles<Name extends string> {
   log: Logger;
 }
 
-export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRoles<Name>): Promise<void> {
+export async function runRoles<Name extends string>({ roles, configs, start, stopMsMax, log }: RunRolesOptions<Name>): Promise<void> {
   const names: readonly string[] = roles;
   const { cluster, nuwa: nuwaServers, security: given, proxy } = configs[0]!;
   bypassProxyFor(nuwaServers);
@@ -84,7 +84,7 @@ export async function runRoles<Name extends string>({ roles, configs, start, sto
   log.info({ address, startMs: Math.round(performance.now()) }, 'role.ready');
   notifyLauncher({ kind: 'ready', ...(address ? { address } : {}) });
   reportKuafu();
-  const addresses = nuwaOf(roles, configs, running);
+  const addresses = nuwaAddresses(roles, configs, running);
   if (security) hostTls?.renewBy(renewThroughNuwa({ cluster, nuwa: addresses, creator, identity: security.identity, log }));
   // In a local cluster, the launcher renews the tokens instead.
   if (given && !process.env.FEITIAN_LAUNCH_ID)
@@ -106,7 +106,7 @@ function notifyLauncher(message: ProcessMessage): void {
 }
 
 /** The Nuwa addresses to use. A process that runs a Nuwa server itself, and was given none, uses that server and the other members of its group. */
-function nuwaOf(roles: readonly string[], configs: RoleConfig[], running: RunningRole[]): string[] {
+function nuwaAddresses(roles: readonly string[], configs: RoleConfig[], running: RunningRole[]): string[] {
   const at = roles.indexOf('nuwa');
   const own = running[at]?.address;
   if (configs[0]!.nuwa.length > 0 || !own) return configs[0]!.nuwa;

@@ -8,7 +8,7 @@ import { ALIASES, ALL_SETTINGS, spellingsOf } from '../../settings.ts';
 import { roleUnit, type Unit } from '../../systemd/units.ts';
 import { action, UsageError } from '../../terminal/action.ts';
 import { runRoles } from './run-roles.ts';
-import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from './systemd.ts';
+import { printOrInstall, type SystemdFlags, collectUnitInputs, checkUserAndPaths, withSystemdOptions } from './systemd.ts';
 
 /** After this time a role is considered stuck. Exit before a supervisor would kill the process. */
 const STOP_MS_MAX = 10_000;
@@ -25,7 +25,7 @@ export function register(program: Command): void {
   for (const setting of ALL_SETTINGS) {
     const { flags, variables } = spellingsOf(setting);
     const named = variables.join(' or ');
-    if (setting.repeats) command.option(flags, `${setting.about}; repeat for each (${named}, separated by commas)`, joined);
+    if (setting.repeats) command.option(flags, `${setting.about}; repeat for each (${named}, separated by commas)`, appendWithComma);
     else command.option(flags, `${setting.about} (${named})`);
   }
   withSystemdOptions(command);
@@ -46,20 +46,20 @@ async function run(names: string[], flags: RoleFlags & SystemdFlags): Promise<vo
 /** Builds the systemd unit. Flags become environment variables, so that no password appears on a command line. */
 function unitFor(roles: readonly RoleName[], configs: readonly RoleConfig[], flags: RoleFlags & SystemdFlags): Unit {
   const directories = [...new Set(configs.flatMap(({ dataDir, disks = [] }) => [dataDir, ...disks]))];
-  const facts = unitFacts(
+  const unitInputs = collectUnitInputs(
     flags,
     directories,
     ALL_SETTINGS.map(({ variable }) => variable),
   );
   const { security } = configs[0]!;
-  warnOfOwners(facts.user, directories, security ? [security.identityFile, security.trustFile] : []);
+  checkUserAndPaths(unitInputs.user, directories, security ? [security.identityFile, security.trustFile] : []);
   const given = ALL_SETTINGS.flatMap(({ flag, variable }) => {
     const value = flags[new Option(flag).attributeName()];
     return value === undefined ? [] : [[variable, value === true ? 'on' : String(value)]];
   });
-  return roleUnit(roles, { ...facts, settings: { ...facts.settings, ...Object.fromEntries(given) } });
+  return roleUnit(roles, { ...unitInputs, settings: { ...unitInputs.settings, ...Object.fromEntries(given) } });
 }
 
-function joined(text: string, before?: string): string {
+function appendWithComma(text: string, before?: string): string {
   return before === undefined ? text : `${before},${text}`;
 }

@@ -2,15 +2,15 @@ import type { Command } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
 import { isSameProcess } from '../../../services/base/process.ts';
 import { attachCluster, type ClusterHandle, type ClusterInfo, type ClusterStatus, type ProcessStatus } from '../../cluster/launch.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { processName } from '../../cluster/process-run.ts';
-import { readRecord } from '../../cluster/record.ts';
+import { readLauncherRecord } from '../../cluster/launcher-record.ts';
 import { type RegisteredProcess, registeredProcesses } from '../../cluster/registered-processes.ts';
-import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
+import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { askGroup, type GroupView, viewAsJson, viewOf } from '../../connect/nuwa-group.ts';
-import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { askNuwaServers, type GroupView, viewAsJson, groupViewOf } from '../../connect/nuwa-group.ts';
+import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
 import { renderTable, right } from '../../terminal/table.ts';
@@ -36,31 +36,31 @@ export function register(program: Command): void {
 async function status({ dir }: VerbOptions) {
   const cluster = await attachCluster(dir);
   const { info } = cluster;
-  const current = isWrittenByHand(cluster.dir) ? EXTERNAL_STATUS : await askLauncher(cluster);
-  const renewAll = current === EXTERNAL_STATUS ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
+  const launcherStatus = hasHandWrittenClusterFile(cluster.dir) ? EXTERNAL_STATUS : await askLauncher(cluster);
+  const renewAdvice = launcherStatus === EXTERNAL_STATUS ? 'feitian key roles, then copy the files to their hosts' : 'feitian down, feitian up';
   const { invalidatedIdentities, revokedIssuer } = await import('../zhongkui/issuer-guard.ts');
   const { ADMIN } = await import('../../../services/zhongkui/client.ts');
-  const revoked = await revokedIssuer(layoutOf(dir).keys, Date.now());
+  const revoked = await revokedIssuer(clusterLayoutOf(dir).keys, Date.now());
   if (revoked !== undefined) {
     process.stderr.write(
-      `feitian: the issuer's key ${revoked} is revoked, so processes refuse each other's calls. To repair it: feitian key rotate issuer, ${renewAll}\n`,
+      `feitian: the issuer's key ${revoked} is revoked, so processes refuse each other's calls. To repair it: feitian key rotate issuer, ${renewAdvice}\n`,
     );
     process.exitCode = 1;
   }
   const processes = info.processes.map(({ role, node, instance }) => `service/${processName(role, node ?? instance)}`);
-  for (const { name, fromMs, because } of await invalidatedIdentities(layoutOf(dir).keys, Date.now(), [ADMIN, ...processes])) {
+  for (const { name, fromMs, because } of await invalidatedIdentities(clusterLayoutOf(dir).keys, Date.now(), [ADMIN, ...processes])) {
     const since = fromMs > 0 ? ` since ${formatTime(fromMs)}` : '';
-    const isOwn = name === ADMIN || name.startsWith('service/');
+    const isBuiltIn = name === ADMIN || name.startsWith('service/');
     process.stderr.write(
-      `feitian: ${name} is refused everywhere${since}: ${because}. To get a new token: ${isOwn ? renewAll : `feitian key grant ${name.replace(/^user\//, '')} …`}\n`,
+      `feitian: ${name} is refused everywhere${since}: ${because}. To get a new token: ${isBuiltIn ? renewAdvice : `feitian key grant ${name.replace(/^user\//, '')} …`}\n`,
     );
     if (name.startsWith('service/')) process.exitCode = 1;
   }
   const group = await nuwaGroup(info);
   // Without a launcher to ask, the cluster counts as running if its Nuwa servers have a leader.
-  if (group.refusal !== undefined || (current === EXTERNAL_STATUS && group.leader === undefined)) process.exitCode = 1;
+  if (group.refusal !== undefined || (launcherStatus === EXTERNAL_STATUS && group.leader === undefined)) process.exitCode = 1;
   const archive = await readArchive(cluster.dir);
-  const known = group.leader === undefined || group.refusal !== undefined ? undefined : await findMissing(dir, current);
+  const findings = group.leader === undefined || group.refusal !== undefined ? undefined : await findMissing(dir, launcherStatus);
   const paused = await describeStillPaused(cluster.dir);
   return {
     ...info,
@@ -68,26 +68,26 @@ async function status({ dir }: VerbOptions) {
     nuwa: { ...info.nuwa, ...viewAsJson(group) },
     archive,
     dir: cluster.dir,
-    ...current,
-    ...known,
+    ...launcherStatus,
+    ...findings,
   };
 }
 
 /** Finds the processes and services that should run but do not. `registered` is set only for a cluster without a launcher. */
-async function findMissing(dir: string, current: typeof EXTERNAL_STATUS): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
+async function findMissing(dir: string, launcherStatus: typeof EXTERNAL_STATUS): Promise<{ registered?: RegisteredProcess[]; missing: string[] }> {
   const unknown = (what: string) => (error: unknown) =>
     hasCode(error, 'PermissionDenied') ? [] : [`the state of ${what} is unknown: ${messageOf(error)}`];
-  const ask = async (member: Membership) => {
+  const ask = async (member: ClusterConnection) => {
     const registered = await registeredProcesses(member.nuwa);
-    const silent = unregisteredProcesses(current.processes, registered);
+    const silent = unregisteredProcesses(launcherStatus.processes, registered);
     for (const each of silent) each.state = 'silent';
     const missingProcesses =
-      current === EXTERNAL_STATUS ? await describeMissingProcesses(member, registered) : silent.map(describeUnregistered);
+      launcherStatus === EXTERNAL_STATUS ? await describeMissingProcesses(member, registered) : silent.map(describeUnregistered);
     const hasMaster = registered.some(({ roles }) => roles.includes('dayu-master'));
     const missingServices = hasMaster ? await describeMissingServices(member, dir).catch(unknown('the services')) : [];
-    return { ...(current === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
+    return { ...(launcherStatus === EXTERNAL_STATUS ? { registered } : {}), missing: [...missingProcesses, ...missingServices] };
   };
-  return await inCluster(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
+  return await withClusterConnection(dir, ask).catch((error) => ({ missing: unknown('the processes')(error) }));
 }
 
 /** Status of a cluster that `feitian up` did not start. It has no launcher, so only its services can be queried. */
@@ -109,9 +109,9 @@ const NUWA_MS_MAX = 1_000;
 
 async function nuwaGroup(info: ClusterInfo): Promise<GroupView> {
   const { nuwa } = info;
-  return callingServers(await commandIdentity(info), async (kuafu) =>
-    viewOf(
-      await askGroup(
+  return withDirectRpc(await commandIdentity(info), async (kuafu) =>
+    groupViewOf(
+      await askNuwaServers(
         kuafu,
         nuwa.kuafu.map((address) => asAddress(address)),
         NUWA_MS_MAX,
@@ -122,10 +122,10 @@ async function nuwaGroup(info: ClusterInfo): Promise<GroupView> {
 
 /** The cluster keeps working when its launcher is dead, but processes that crash are not restarted. */
 async function withoutLauncher(dir: string, info: ClusterInfo): Promise<Pick<ClusterStatus, 'state' | 'processes'>> {
-  const started = (await readRecord(layoutOf(dir).recordFile))?.processes ?? [];
+  const started = (await readLauncherRecord(clusterLayoutOf(dir).recordFile))?.processes ?? [];
   const processes = info.processes.map(async ({ role, node, instance, pid, log }) => {
-    const known = started.find((each) => each.pid === pid);
-    const alive = known !== undefined && (await isSameProcess(pid, known.startTime));
+    const findings = started.find((each) => each.pid === pid);
+    const alive = findings !== undefined && (await isSameProcess(pid, findings.startTime));
     return {
       role,
       node,

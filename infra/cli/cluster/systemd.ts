@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { replaceFile } from '../../../services/base/replace-file.ts';
-import type { Unit, UnitFacts } from '../../systemd/units.ts';
+import type { Unit, UnitOptions } from '../../systemd/units.ts';
 import { print, printJson, say } from '../../terminal/action.ts';
 import { requiresOption } from '../shared/requires-option.ts';
 
@@ -27,7 +27,7 @@ export function withSystemdOptions<C extends Command>(command: C): C {
 const FEITIAN = [process.execPath, fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url))];
 
 /** Collects the inputs for a systemd unit. `variables` names the environment variables to copy into it, besides Temporal's. */
-export function unitFacts({ systemd }: SystemdFlags, directories: readonly string[], variables: readonly string[]): UnitFacts {
+export function collectUnitInputs({ systemd }: SystemdFlags, directories: readonly string[], variables: readonly string[]): UnitOptions {
   const isKept = (name: string): boolean =>
     [...variables, 'FEITIAN_LOG_LEVEL', 'PATH', 'LANG'].includes(name) || name.startsWith('TEMPORAL_');
   const settings = Object.entries(process.env).filter((entry): entry is [string, string] => isKept(entry[0]) && !!entry[1]);
@@ -62,7 +62,7 @@ export async function printOrInstall({ name, files }: Unit, { install, json }: S
 }
 
 /** Checks the unit's user and paths. Only warns, because they may be created later. The unit creates missing directories itself. */
-export function warnOfOwners(user: string, directories: readonly string[], files: readonly string[]): void {
+export function checkUserAndPaths(user: string, directories: readonly string[], files: readonly string[]): void {
   const { status, stdout } = spawnSync('id', ['-u', '--', user], { encoding: 'utf8' });
   if (status !== 0) say(`feitian: the unit will not start yet: this host has no user ${user}`);
   for (const path of [...directories, ...files]) {

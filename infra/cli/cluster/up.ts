@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { hasCode, messageOf } from '../../../services/base/errors.ts';
-import { readRestored } from '../../backup/restored-file.ts';
+import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { TAKE_OVER_STEP } from '../../cluster/events.ts';
 import { PARTS, type PartName } from '../../cluster/judge-parts.ts';
 import { type ClusterInfo, type StartOptions, startCluster } from '../../cluster/launch.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { findCluster } from '../../connect/find-cluster.ts';
 import { SHOWN_ENDPOINTS } from '../../settings.ts';
 import { localClusterUnit, type Unit } from '../../systemd/units.ts';
@@ -14,11 +14,11 @@ import { colors as pc } from '../../terminal/colors.ts';
 import { formatMs, quantity } from '../../terminal/units.ts';
 import { describeStillPaused } from '../backup/paused-view.ts';
 import { describeMissingServices } from '../dayu/missing-services.ts';
-import { cores, positiveNumber } from '../shared/arguments.ts';
+import { parseCores, positiveNumber } from '../shared/arguments.ts';
 import { stepLine } from '../shared/step-line.ts';
 import { clusterCreatingVerb, DIRECTORY_DEFAULT, type Verb, type VerbOptions } from '../shared/verb.ts';
 import { shownAddresses } from './shown-addresses.ts';
-import { printOrInstall, type SystemdFlags, unitFacts, warnOfOwners, withSystemdOptions } from './systemd.ts';
+import { printOrInstall, type SystemdFlags, collectUnitInputs, checkUserAndPaths, withSystemdOptions } from './systemd.ts';
 
 /** Flags of `feitian up`, plus a `<role>Port` for each user-facing role. `accept`: stores (such as Postgres) to use although lost or outdated. */
 interface Flags extends VerbOptions, SystemdFlags, Record<`${string}Port`, number | undefined> {
@@ -75,7 +75,7 @@ export function register(program: Command): void {
     .option(
       '--cpu-per-node <count>',
       'CPUs that each node offers for containers (default: the CPUs of this host, divided by the nodes)',
-      cores,
+      parseCores,
     )
     .option(
       '--memory-per-node <MiB>',
@@ -127,21 +127,21 @@ export function register(program: Command): void {
 /** Builds a systemd unit that starts the cluster with the options given on this command line. */
 function unitFor(command: Command, flags: Flags): Unit {
   const dir = resolve(flags.dir);
-  const typed = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  const givenOptions = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
   if (flags.accept.length > 0) throw new UsageError('--accept is for one start, and must not be in a unit');
-  const options = typed.flatMap((option): string[] => {
+  const options = givenOptions.flatMap((option): string[] => {
     const [flag, value] = [option.long!, command.getOptionValue(option.attributeName())];
     if (['--systemd', '--install', '--json', '--dir'].includes(flag)) return [];
     if (typeof value === 'boolean') return [flag];
     return flag === '--shared-directory' ? value.flatMap((each: string) => [flag, each]) : [flag, String(value)];
   });
-  const facts = unitFacts(
+  const unitInputs = collectUnitInputs(
     flags,
     [dir, ...(Array.isArray(flags.disks) ? flags.disks : [])],
     ['FEITIAN_DATABASE_URL', 'FEITIAN_TEMPORAL_UI'],
   );
-  warnOfOwners(facts.user, [dir], []);
-  return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], facts);
+  checkUserAndPaths(unitInputs.user, [dir], []);
+  return localClusterUnit(flags.name ?? 'local', dir, [...options, '--dir', dir], unitInputs);
 }
 
 async function up(flags: Flags): Promise<void> {
@@ -212,8 +212,8 @@ async function up(flags: Flags): Promise<void> {
     if (cluster.wasUp) say(`a cluster is already running in ${cluster.dir}`);
     else say(`ready after ${formatMs(performance.now() - startedMs)}`);
     if (flags.json) printJson(info);
-    else say(addresses(info, cluster.dir));
-    if (info.router && (await readRestored(cluster.dir))) await warnMissingServices(cluster.dir);
+    else say(describeAddresses(info, cluster.dir));
+    if (info.router && (await readRestoreRecord(cluster.dir))) await warnMissingServices(cluster.dir);
     for (const line of await describeStillPaused(cluster.dir)) console.error(withNpxPrefix(`feitian: ${line}`));
     process.exit(0);
   } catch (error) {
@@ -226,13 +226,13 @@ async function up(flags: Flags): Promise<void> {
 
 /** Lists the services that do not run. A restored cluster starts none by itself, because the original may still run them. */
 async function warnMissingServices(dir: string): Promise<void> {
-  const lines = await inCluster(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
+  const lines = await withClusterConnection(dir, (member) => describeMissingServices(member, dir)).catch((error) => [
     `services may not run; see feitian status: ${messageOf(error)}`,
   ]);
   for (const line of lines) console.error(`feitian: ${line}`);
 }
 
-function addresses(info: ClusterInfo, dir: string): string {
+function describeAddresses(info: ClusterInfo, dir: string): string {
   const { name, temporal, nuwa, nodes, grafana, prometheus, alertmanager } = info;
   const racks = new Set(nodes.map(({ rack }) => rack)).size;
   return [

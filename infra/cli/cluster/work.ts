@@ -4,7 +4,7 @@ import { NODES_WORKFLOWS, type NodesProgress } from '../../../services/dayu/node
 import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onTemporal } from '../../connect/temporal.ts';
 import { sendUpdate } from '../../temporal/follow-workflow.ts';
-import { hasEnded, OPEN, quoted } from '../../temporal/running-workflows.ts';
+import { hasEnded, OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../../temporal/running-workflows.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
 import { positiveSize } from '../shared/arguments.ts';
@@ -96,7 +96,7 @@ interface ListedWork {
 }
 
 async function listWork(client: Client): Promise<ListedWork[]> {
-  const query = `${OPEN} AND WorkflowType IN (${[...LONG_WORK.keys()].map(quoted).join(', ')})`;
+  const query = `${OPEN_WORKFLOWS_QUERY} AND WorkflowType IN (${[...LONG_WORK.keys()].map(quotedForQuery).join(', ')})`;
   const all: ListedWork[] = [];
   for await (const { workflowId: id, type, startTime } of client.workflow.list({ query }))
     all.push({ id, type, startedAtMs: startTime.getTime() });

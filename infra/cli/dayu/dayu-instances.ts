@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { withPackages } from '../../../services/ace/core/app-descriptor.ts';
 import { DAYU_AGENT_SERVICE, dayuAgentService, type Instance } from '../../../services/dayu/contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { dayuMasterOf, downNodes, instancesOf, warnUnreachable } from '../../connect/dayu.ts';
 import { print, UsageError } from '../../terminal/action.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -11,7 +11,7 @@ import { formatMs } from '../../terminal/units.ts';
 import { runtimeOf } from '../ace/existing-app.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { chosenInstances, type InstanceFilter, instanceName, printLogs } from './instance-logs.ts';
+import { matchingInstances, type InstanceFilter, instanceName, printLogs } from './instance-logs.ts';
 
 const LOG_LINES_DEFAULT = 50;
 
@@ -46,7 +46,7 @@ export function registerInstanceVerbs(dayu: Command): void {
         const { dir, json, lines, follow = false, times, role, node } = options;
         if (json) throw new UsageError('logs are text, so --json has no meaning here');
         return untilInterrupted((signal) =>
-          inCluster(dir, (member) => printLogs(member, { application, role, node }, { lines, follow, times, signal, print })),
+          withClusterConnection(dir, (member) => printLogs(member, { application, role, node }, { lines, follow, times, signal, print })),
         );
       },
     );
@@ -68,7 +68,7 @@ async function exec(application: string, command: string[], options: VerbOptions
   const { role, node } = options;
   if (options.json) throw new UsageError('the output is that of the command, so --json has no meaning here');
   await untilInterrupted(async (signal) => {
-    process.exitCode = await inCluster(options.dir, (member) => execInInstance(member, { application, role, node }, command, signal));
+    process.exitCode = await withClusterConnection(options.dir, (member) => execInInstance(member, { application, role, node }, command, signal));
   });
 }
 
@@ -99,13 +99,13 @@ function instanceTable(instances: readonly Instance[], nowMs: number): string {
 }
 
 /** Runs a command in the environment of the first instance that matches, connected to this process's stdio. @returns its exit code */
-async function execInInstance(member: Membership, choice: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
+async function execInInstance(member: ClusterConnection, filter: InstanceFilter, command: string[], signal: AbortSignal): Promise<number> {
   const { cluster, kuafu } = member;
-  const [instance] = await chosenInstances(member, choice);
-  if (!instance) throw new Error(`no instance of ${choice.application} is running there; see: feitian dayu ps`);
+  const [instance] = await matchingInstances(member, filter);
+  if (!instance) throw new Error(`no instance of ${filter.application} is running there; see: feitian dayu ps`);
   const agent = kuafu.service(dayuAgentService, `nuwa://${cluster.name}/${DAYU_AGENT_SERVICE}/${instance.node}`);
-  const isApp = runtimeOf(await dayuMasterOf(member).application({ application: choice.application })) !== undefined;
-  const request = { application: choice.application, instance: instanceName(instance), command: isApp ? withPackages(command) : command };
+  const isApp = runtimeOf(await dayuMasterOf(member).application({ application: filter.application })) !== undefined;
+  const request = { application: filter.application, instance: instanceName(instance), command: isApp ? withPackages(command) : command };
   const call = agent.exec(request, { signal });
   const sendInput = async (): Promise<void> => {
     // A terminal is not forwarded: the command would wait forever for the end of its input.

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { describeProblems, type Problem } from '../../../services/base/problems.ts';
 import { parseExpand, parseShrink } from '../../../services/dayu/core/nodes-documents.ts';
 import { type ExpandDocument, NODES_WORKFLOWS } from '../../../services/dayu/nodes-contract.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { NODES_WORK } from '../shared/long-work.ts';
 import { userName } from '../shared/user-name.ts';
@@ -25,7 +25,7 @@ export function registerNodeVerbs(dayu: Command): void {
   withSharedOptions(expand).answer(
     ({ nodes, user, balance, ...options }: NodesOptions & { nodes: ExpandDocument['nodes']; balance: boolean }) => {
       const document = { nodes, user, balance };
-      return run(NODES_WORKFLOWS.expand, shortId('expand', nodes[0]!.id), document, parseExpand(document), options);
+      return runNodesWorkflow(NODES_WORKFLOWS.expand, shortId('expand', nodes[0]!.id), document, parseExpand(document), options);
     },
   );
 
@@ -37,12 +37,12 @@ export function registerNodeVerbs(dayu: Command): void {
   );
   withSharedOptions(shrink).answer((nodes: string[], { user, ...options }: NodesOptions) => {
     const document = { nodes, user };
-    return run(NODES_WORKFLOWS.shrink, shortId('shrink', nodes[0]!), document, parseShrink(document), options);
+    return runNodesWorkflow(NODES_WORKFLOWS.shrink, shortId('shrink', nodes[0]!), document, parseShrink(document), options);
   });
 }
 
 function withSharedOptions(command: Verb): Verb {
-  return withFollowing(
+  return withWaitOptions(
     command
       .option('--user <name>', 'user name to record', userName())
       .option('--id <id>', 'workflow id (default: the operation, the first node and a short random id)'),
@@ -58,7 +58,7 @@ function nodesWithRacks(text: string): ExpandDocument['nodes'] {
 }
 
 /** Starts the workflow and follows it. `parsed` only validates the document, which is sent as it was given. */
-async function run(
+async function runNodesWorkflow(
   type: string,
   defaultId: string,
   document: object,

@@ -12,7 +12,7 @@ import {
   type RolloutResult,
 } from '../../../services/dayu/contract.ts';
 import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { followProgress, sendUpdate } from '../../temporal/follow-workflow.ts';
@@ -20,11 +20,11 @@ import { isRunning, runStatus } from '../../temporal/running-workflows.ts';
 import { startRollout } from '../../temporal/start-rollout.ts';
 import {
   createEndReporter,
-  type Following,
+  type WaitStrategy,
   type StartOptions,
   startAndFollow,
   startWorkflow,
-  withFollowing,
+  withWaitOptions,
 } from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, say, UsageError } from '../../terminal/action.ts';
 import { quantity } from '../../terminal/units.ts';
@@ -71,9 +71,9 @@ export function registerRolloutVerbs(dayu: Command): void {
       const { set } = options;
       if (set) {
         const user = options.user ?? document.user ?? 'default';
-        await inCluster(options.dir, (member) => dayuMasterOf(member).configure({ application: document.application, values: set, user }));
+        await withClusterConnection(options.dir, (member) => dayuMasterOf(member).configure({ application: document.application, values: set, user }));
       }
-      await start(document, options);
+      await startAndReport(document, options);
     });
 
   startVerb(
@@ -110,7 +110,7 @@ export function registerRolloutVerbs(dayu: Command): void {
         options,
       );
       // Scaling does not restart the instances that stay, so all nodes can change at once.
-      await start({ ...allNodesRollout(application, deployed, options), instances }, options);
+      await startAndReport({ ...allNodesRollout(application, deployed, options), instances }, options);
     });
 
   startVerb(
@@ -120,7 +120,7 @@ export function registerRolloutVerbs(dayu: Command): void {
     'feitian dayu stop hello --wait',
   ).answer(async (application: string, options: UserOptions) => {
     const { version } = await currentDeployment(application, options);
-    await start({ ...allNodesRollout(application, { version }, options), stop: true }, options);
+    await startAndReport({ ...allNodesRollout(application, { version }, options), stop: true }, options);
   });
 
   startVerb(dayu, 'start <application>', 'start the instances again that `stop` has ended', 'feitian dayu start hello --wait').answer(
@@ -128,7 +128,7 @@ export function registerRolloutVerbs(dayu: Command): void {
       const { roles: _roles, scaling: _scaling, versions, ...deployed } = await currentDeployment(application, options);
       if (versions.length > 1)
         throw new Error(`${application} has nodes with ${versions.join(' and ')}; deploy the version that all of them should run`);
-      await start(allNodesRollout(application, deployed, options), options);
+      await startAndReport(allNodesRollout(application, deployed, options), options);
     },
   );
 
@@ -140,7 +140,7 @@ export function registerRolloutVerbs(dayu: Command): void {
   ).answer(async (application: string, options: UserOptions) => {
     const { version } = await currentDeployment(application, options);
     const flags = { canary: 0, bake: 0, user: options.user };
-    await start({ ...rolloutDocument(application, version, flags), restart: true }, options);
+    await startAndReport({ ...rolloutDocument(application, version, flags), restart: true }, options);
   });
 
   startVerb(
@@ -152,7 +152,7 @@ export function registerRolloutVerbs(dayu: Command): void {
   )
     .option('--to <version>', 'roll back to this version')
     .answer(async (application: string, options: UserOptions & { to?: string }) => {
-      const { state, entries } = await inCluster(options.dir, async (member) => {
+      const { state, entries } = await withClusterConnection(options.dir, async (member) => {
         const master = dayuMasterOf(member);
         return { state: await master.application({ application }), ...(await master.history({ application, limit: 1_000 })) };
       });
@@ -170,9 +170,9 @@ export function registerRolloutVerbs(dayu: Command): void {
       // No health check: a rollback must work even while every version answers with errors.
       const document = rolloutDocument(application, version, { user: options.user, health: 'none' });
       const request = { application, version, user: document.user ?? 'default' };
-      const { configuration, changes } = await inCluster(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
+      const { configuration, changes } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).prepareRollback(request));
       if (changes.length > 0) say([`${application} returns to ${version}:`, ...changes].join('\n  '));
-      await start({ ...document, configuration }, options);
+      await startAndReport({ ...document, configuration }, options);
     });
 
   verb(
@@ -181,13 +181,13 @@ export function registerRolloutVerbs(dayu: Command): void {
     'show the running or last rollout until it has ended; exit code 1 if it failed',
     'feitian dayu watch hello',
   ).answer(async (application: string, options: VerbOptions) => {
-    const { rollout } = await inCluster(options.dir, (member) => dayuMasterOf(member).application({ application }));
+    const { rollout } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).application({ application }));
     if (!rollout) throw new Error(`${application} has no rollout yet; start one with: feitian dayu deploy ${application} <version>`);
     await withTemporal(options.dir, async (client, cluster) => {
       const { workflowId, runId } = rollout;
       if ((await runStatus(client, workflowId, runId)) === undefined) return printStoredRollout(rollout, options);
       const handle = client.workflow.getHandle(workflowId, runId);
-      await ROLLOUT.untilEnd(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
+      await ROLLOUT_REPORTER.untilEnd(handle, { id: workflowId }, { ...options, watch: true }, { client, cluster });
     });
   });
 
@@ -202,7 +202,7 @@ export function registerRolloutVerbs(dayu: Command): void {
       const document: RemovalDocument = { application, user };
       const id = newId(`remove-${application}`);
       const handle = await startWorkflow(client, REMOVAL_WORKFLOW_TYPE, id, document, { staticSummary: application });
-      await ROLLOUT.untilEnd(handle, { id }, options, { client, cluster });
+      await ROLLOUT_REPORTER.untilEnd(handle, { id }, options, { client, cluster });
     });
 
   const updates = {
@@ -218,14 +218,14 @@ export function registerRolloutVerbs(dayu: Command): void {
 }
 
 function startVerb(dayu: Command, usage: string, description: string, ...examples: string[]): Verb {
-  return withFollowing(
+  return withWaitOptions(
     verb(dayu, usage, description, ...examples)
       .option('--id <id>', 'workflow id (default: rollout-<application>-<short random id>)')
       .option('--user <name>', 'user name to record', userName()),
   );
 }
 
-const ROLLOUT: Following = {
+const ROLLOUT_REPORTER: WaitStrategy = {
   untilEnd: createEndReporter<RolloutProgress, RolloutResult>({
     watch: watchRollout,
     describe: ({ progress, result }) => {
@@ -239,10 +239,10 @@ const ROLLOUT: Following = {
   hasEndedEarly: (handle) => followProgress<RolloutProgress>(handle, ({ phase }) => phase !== 'planning' && phase !== 'failed'),
 };
 
-const start = (document: RolloutDocument, options: StartOptions): Promise<void> =>
-  startAndFollow(options, (client) => startOnce(client, options.id ?? newRolloutId(document.application), document), ROLLOUT);
+const startAndReport = (document: RolloutDocument, options: StartOptions): Promise<void> =>
+  startAndFollow(options, (client) => startUnlessRunning(client, options.id ?? newRolloutId(document.application), document), ROLLOUT_REPORTER);
 
-async function startOnce(client: Client, workflowId: string, document: RolloutDocument) {
+async function startUnlessRunning(client: Client, workflowId: string, document: RolloutDocument) {
   try {
     return await startRollout(client, workflowId, document);
   } catch (error) {
@@ -267,7 +267,7 @@ function stillRuns({ workflowId, runId }: RolloutRecord, { dir }: VerbOptions): 
 
 /** Sends an update to the running rollout. */
 async function updateRollout(application: string, update: string, options: StartOptions): Promise<void> {
-  const { rollout } = await inCluster(options.dir, (member) => dayuMasterOf(member).application({ application }));
+  const { rollout } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).application({ application }));
   if (rollout?.state !== 'running')
     throw new Error(`no rollout of ${application} is running; see the last one with: feitian dayu status ${application}`);
   const { workflowId, runId } = rollout;
@@ -280,7 +280,7 @@ async function updateRollout(application: string, update: string, options: Start
     await sendUpdate(handle, update);
     const sent = { id: workflowId, runId, update };
     if (!options.json) print(`${workflowId}: ${update}`);
-    if (options.watch || options.wait) await ROLLOUT.untilEnd(handle, sent, options, { client, cluster });
+    if (options.watch || options.wait) await ROLLOUT_REPORTER.untilEnd(handle, sent, options, { client, cluster });
     else if (options.json) printJson(sent);
   });
 }
@@ -314,7 +314,7 @@ function allNodesRollout(
 async function removeScalingRules(application: string, roles: readonly string[], { dir }: VerbOptions): Promise<void> {
   if (roles.length === 0) return;
   const rules = Object.fromEntries(roles.map((role) => [role, null]));
-  await inCluster(dir, (member) => dayuMasterOf(member).setScaling({ application, rules }));
+  await withClusterConnection(dir, (member) => dayuMasterOf(member).setScaling({ application, rules }));
   process.stderr.write(`feitian: the rule for ${roles.join(' and ')} has ended\n`);
 }
 
@@ -328,7 +328,7 @@ interface CurrentDeployment extends Pick<Application, 'scaling'> {
 
 /** The version that runs now or ran last, with its roles. */
 async function currentDeployment(application: string, { dir }: VerbOptions): Promise<CurrentDeployment> {
-  const { placements, desired, releases, rollout, scaling } = await inCluster(dir, (member) =>
+  const { placements, desired, releases, rollout, scaling } = await withClusterConnection(dir, (member) =>
     dayuMasterOf(member).application({ application }),
   );
   const deployed = placements[0] ?? desired;

@@ -4,7 +4,7 @@ import { Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { variable } from '../../../services/dayu/data-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { EXIT_INTERRUPTED } from '../../terminal/interrupt.ts';
@@ -52,7 +52,7 @@ export function registerSecretVerbs(dayu: Command): void {
 }
 
 async function secretsOf(application: string, { dir }: VerbOptions): Promise<string[]> {
-  const { configuration } = await inCluster(dir, (member) => dayuMasterOf(member).application({ application }));
+  const { configuration } = await withClusterConnection(dir, (member) => dayuMasterOf(member).application({ application }));
   return Object.keys(configuration.secrets ?? {}).sort();
 }
 
@@ -63,7 +63,7 @@ interface Changed {
 }
 
 async function change(application: string, name: string, value: string | null, { dir, user }: ChangeOptions): Promise<Changed> {
-  const { version, secrets = {} } = await inCluster(dir, (member) =>
+  const { version, secrets = {} } = await withClusterConnection(dir, (member) =>
     dayuMasterOf(member).configure({ application, values: {}, secrets: { [name]: value }, user }),
   );
   return { version, secrets: Object.keys(secrets).sort() };

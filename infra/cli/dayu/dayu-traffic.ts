@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Application, Shares } from '../../../services/dayu/contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -20,7 +20,7 @@ export function registerTrafficVerbs(dayu: Command): void {
       (application: string, texts: string[], { dir, end }: VerbOptions & { end?: boolean }) => {
         if (end && texts.length > 0) throw new UsageError('give either shares or --end');
         const wanted = parseShares(texts);
-        return inCluster(dir, async (member) => {
+        return withClusterConnection(dir, async (member) => {
           const master = dayuMasterOf(member);
           const state = await master.application({ application });
           if (texts.length === 0 && !end) return state.shares ?? {};

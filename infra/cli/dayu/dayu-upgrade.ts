@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { whileUpgrading } from '../../../services/dayu/client.ts';
 import { attachCluster, type ClusterStatus, upgradeCluster } from '../../cluster/launch.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeError, print, printJson, UsageError } from '../../terminal/action.ts';
@@ -14,7 +14,7 @@ import { stepLine } from '../shared/step-line.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { waitForServiceRecovery } from './service-recovery.ts';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
+const THIS_PROGRAM = fileURLToPath(new URL('../../bin/feitian.mjs', import.meta.url));
 const FAILURES_SHOWN = 10;
 /** Enough for a lost instance to be replaced after a failed attempt. */
 const SERVICE_RECOVERY_MS_MAX = 120_000;
@@ -49,28 +49,28 @@ async function upgrade({ dir, json, check }: UpgradeOptions, signal: AbortSignal
       else print(`the cluster runs this version already: ${VERSION}`);
       return;
     }
-    const from = running && upgradableVersion(running);
+    const oldVersion = running && upgradableVersion(running);
     const workflows = await replayWorkflows(dir, say, signal);
-    if (from !== undefined) {
+    if (oldVersion !== undefined) {
       say('upgrading the cluster, one process after the other:');
-      const down = await inCluster(dir, async (member) => {
+      const unrecovered = await withClusterConnection(dir, async (member) => {
         const { instances } = await instancesOf(member);
         await whileUpgrading(member.nuwa, () =>
           upgradeCluster({ dir, onStep: (step) => say(stepLine(step)), signal }).catch((error) => {
             if (signal.aborted) throw error;
-            throw new Error(`${describeError(error)}\nThe cluster runs ${from} again`, { cause: error });
+            throw new Error(`${describeError(error)}\nThe cluster runs ${oldVersion} again`, { cause: error });
           }),
         );
         isUpgraded = true;
         if (instances.length > 0) say('checking that the services are healthy');
         return await waitForServiceRecovery(member, instances, { dir, withinMs: SERVICE_RECOVERY_MS_MAX, signal });
       });
-      if (down.length > 0)
-        throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...down].join('\n  '));
+      if (unrecovered.length > 0)
+        throw new Error([`services that ran before the upgrade are not back. The cluster runs ${VERSION}`, ...unrecovered].join('\n  '));
     }
     const ms = Math.round(performance.now() - startedMs);
-    if (json) printJson({ from, version: VERSION, workflows, ms });
-    else if (from !== undefined) print(`upgraded from ${from} to ${VERSION} after ${formatMs(ms)}`);
+    if (json) printJson({ from: oldVersion, version: VERSION, workflows, ms });
+    else if (oldVersion !== undefined) print(`upgraded from ${oldVersion} to ${VERSION} after ${formatMs(ms)}`);
   } catch (error) {
     if (!signal.aborted || isUpgraded) throw error;
     const how = check ? '' : '; the cluster runs the version that it ran before. To upgrade it, run this command again';
@@ -86,7 +86,7 @@ async function attachedStatus(dir: string): Promise<ClusterStatus> {
 }
 
 const isThisBuild = ({ state, program, build }: ClusterStatus): boolean =>
-  state === 'ready' && program === PROGRAM && build === process.env.FEITIAN_BUILD;
+  state === 'ready' && program === THIS_PROGRAM && build === process.env.FEITIAN_BUILD;
 
 /** Returns the version that the cluster runs. Throws if this installation cannot upgrade that cluster. */
 function upgradableVersion({ state, version, program }: ClusterStatus): string {
@@ -95,7 +95,7 @@ function upgradableVersion({ state, version, program }: ClusterStatus): string {
     throw new UsageError(
       'the version that runs cannot be upgraded while it runs; stop it with its own "feitian down" and start this one with: feitian up',
     );
-  if (program !== PROGRAM) return version;
+  if (program !== THIS_PROGRAM) return version;
   throw new UsageError(
     'the cluster was started from this directory, whose files have changed since, so there would be no way back. Install the new version in another directory, or restart the cluster with: feitian down, feitian up',
   );

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
-import { childrenOf, parseSet } from '../../../services/dayu/agent/volume-sets.ts';
+import { childrenOf, parseVolumeSet } from '../../../services/dayu/agent/volume-sets.ts';
 import { copiesDirectory, removedSet, type VolumeSet, volumeSetsPath } from '../../../services/dayu/core/volumes.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
-import { type Membership, onCluster, withPangu } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withPangu } from '../../connect/cluster.ts';
 import { instancesOf } from '../../connect/dayu.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -24,7 +24,7 @@ export function registerVolumeVerbs(dayu: Command): void {
     onCluster,
     async ({ nuwa }, application: string) =>
       (await volumesOf(nuwa, application)).map(({ path: _path, version: _version, ...volume }) => volume),
-    (known, application) => (known.length > 0 ? volumeTable(known) : `${application} has no volumes`),
+    (volumeSets, application) => (volumeSets.length > 0 ? volumeTable(volumeSets) : `${application} has no volumes`),
   );
   volumes.addCommand(list.copyInheritedSettings(volumes), { isDefault: true });
 
@@ -46,9 +46,9 @@ export function registerVolumeVerbs(dayu: Command): void {
   );
 }
 
-async function removeVolumes(member: Membership, application: string, ids: readonly string[]): Promise<void> {
-  const known = await volumesOf(member.nuwa, application);
-  const chosen = ids.map((id) => find(known, id, application));
+async function removeVolumes(member: ClusterConnection, application: string, ids: readonly string[]): Promise<void> {
+  const volumeSets = await volumesOf(member.nuwa, application);
+  const chosen = ids.map((id) => find(volumeSets, id, application));
   const { instances, silent } = await instancesOf(member, application);
   for (const { id, node, instance } of chosen) {
     const isUsed = instances.some((each) => each.node === node && instanceName(each) === instance);
@@ -58,10 +58,10 @@ async function removeVolumes(member: Membership, application: string, ids: reado
   for (const { path, version, ...set } of chosen) await member.nuwa.set(path, Buffer.from(JSON.stringify(removedSet(set))), { version });
 }
 
-function find(known: readonly StoredVolumeSet[], id: string, application: string): StoredVolumeSet {
-  const found = known.find((each) => each.id === id);
+function find(volumeSets: readonly StoredVolumeSet[], id: string, application: string): StoredVolumeSet {
+  const found = volumeSets.find((each) => each.id === id);
   if (found) return found;
-  const there = known.length > 0 ? `its volumes are ${known.map((each) => each.id).join(', ')}` : 'it has none';
+  const there = volumeSets.length > 0 ? `its volumes are ${volumeSets.map((each) => each.id).join(', ')}` : 'it has none';
   throw new UsageError(`${application} has no volume ${id}; ${there}`);
 }
 
@@ -78,14 +78,14 @@ async function volumesOf(nuwa: NuwaClient, application: string): Promise<StoredV
   const roles = await childrenOf(nuwa, volumeSetsPath(application));
   const records = await Promise.all(roles.map(({ path }) => childrenOf(nuwa, path)));
   return records.flat().flatMap(({ path, value, version }) => {
-    const set = parseSet(value);
+    const set = parseVolumeSet(value);
     return set.node === undefined ? [] : [{ ...set, id: path.split('/').slice(-2).join('/'), path, version }];
   });
 }
 
-function volumeTable(known: readonly Omit<StoredVolumeSet, 'path' | 'version'>[]): string {
+function volumeTable(volumeSets: readonly Omit<StoredVolumeSet, 'path' | 'version'>[]): string {
   const columns = ['volume', 'name', 'node', 'used by', right('size'), right('files'), 'last copy'] as const;
-  const rows = known.flatMap(({ id, node = '', instance, inUse, copies, problems = {} }) => {
+  const rows = volumeSets.flatMap(({ id, node = '', instance, inUse, copies, problems = {} }) => {
     const names = [...new Set([...Object.keys(copies), ...Object.keys(problems)])];
     const common = [node, inUse ? instance : '(nobody)'];
     if (names.length === 0) return [[id, '', ...common, '', '', '(none)']];
@@ -95,7 +95,7 @@ function volumeTable(known: readonly Omit<StoredVolumeSet, 'path' | 'version'>[]
       return [id, name, ...common, ...of];
     });
   });
-  const problemLines = known.flatMap(({ id, problems = {} }) =>
+  const problemLines = volumeSets.flatMap(({ id, problems = {} }) =>
     Object.entries(problems).map(([name, problem]) => `${id} ${name} is not copied now: ${sanitizeLine(problem)}`),
   );
   return [renderTable(columns, rows), ...problemLines].join('\n');

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { packDirectory, uploadPackage } from '../../../services/dayu/client.ts';
 import { type Application, packagePath, type RolloutProgress } from '../../../services/dayu/contract.ts';
-import { inCluster, withPangu } from '../../connect/cluster.ts';
+import { withClusterConnection, withPangu } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf, onDayu, warnUnreachable } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
@@ -77,7 +77,7 @@ export function register(program: Command): void {
     .answer(
       (application: string, changes: string[], { dir, user }: VerbOptions & { user: string }) => {
         const values = Object.fromEntries(changes.map(parseChange));
-        return inCluster(dir, (member) => dayuMasterOf(member).configure({ application, values, user }));
+        return withClusterConnection(dir, (member) => dayuMasterOf(member).configure({ application, values, user }));
       },
       (configuration, application) =>
         [`configuration ${configuration.version} of ${application}`, ...variablesOf(configuration)].join('\n'),
@@ -111,7 +111,7 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
   if (options.out) await writeFile(options.out, packed.archive);
   await withPangu(options.dir, (pangu) => uploadPackage(pangu, packed));
   const { digest, bytes, descriptor } = packed;
-  const { release, created } = await inCluster(options.dir, (member) =>
+  const { release, created } = await withClusterConnection(options.dir, (member) =>
     dayuMasterOf(member).registerRelease({ descriptor, digest, bytes }),
   );
   const { application, version } = release;
@@ -120,7 +120,7 @@ async function pack(directory: string, options: VerbOptions & { out?: string }) 
 
 /** Lists all services, or returns the full status of the named one. */
 function status(name: string | undefined, { dir, json }: VerbOptions): Promise<ListedApplication[] | ApplicationStatus> {
-  return inCluster(dir, async (member) => {
+  return withClusterConnection(dir, async (member) => {
     const master = dayuMasterOf(member);
     const withProblems = async (applications: Application[]): Promise<ListedApplication[]> => {
       const differences = await findMissingServices(member, dir, applications);

@@ -2,12 +2,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Instance, LogMark } from '../../../services/dayu/contract.ts';
 import { instanceName, roleIn } from '../../../services/dayu/core/instances.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuAgentOf, instancesOf, listInstanceLogs } from '../../connect/dayu.ts';
 import { formatTime } from '../../terminal/units.ts';
-import { startOfLines } from '../shared/tail.ts';
+import { startOfLastLines } from '../shared/tail.ts';
 
-const PIECE_BYTES = 1 << 20;
+const READ_BYTES = 1 << 20;
 const POLL_EVERY_MS = 500;
 
 export interface InstanceFilter {
@@ -19,7 +19,7 @@ export interface InstanceFilter {
 export { instanceName };
 
 /** Identifies the log of one instance. */
-interface Writer {
+interface LogSource {
   node: string;
   instance: string;
 }
@@ -35,7 +35,7 @@ interface FollowedLog {
  * prints the logs of the last ones. Each line is prefixed with its instance, unless there is only one.
  */
 export async function printLogs(
-  member: Membership,
+  member: ClusterConnection,
   filter: InstanceFilter,
   {
     lines,
@@ -47,14 +47,14 @@ export async function printLogs(
 ): Promise<void> {
   const known = new Map<string, FollowedLog>();
   for (let first = true; ; first = false) {
-    const running = (await chosenInstances(member, filter)).map((each) => ({ node: each.node, instance: instanceName(each) }));
-    const writers = first && running.length === 0 ? await endedWriters(member, filter) : running;
-    const withNames = writers.length > 1 || follow;
-    for (const writer of writers) {
-      const name = `${writer.node} ${writer.instance}`;
+    const running = (await matchingInstances(member, filter)).map((each) => ({ node: each.node, instance: instanceName(each) }));
+    const sources = first && running.length === 0 ? await endedInstances(member, filter) : running;
+    const withNames = sources.length > 1 || follow;
+    for (const source of sources) {
+      const name = `${source.node} ${source.instance}`;
       let followed = known.get(name);
       if (!followed) {
-        followed = await open(member, filter.application, writer, first ? lines : Number.POSITIVE_INFINITY, times);
+        followed = await openLog(member, filter.application, source, first ? lines : Number.POSITIVE_INFINITY, times);
         known.set(name, followed);
       }
       for (const line of await newLines(followed, !follow)) print(withNames ? `${name} | ${line}` : line);
@@ -65,25 +65,25 @@ export async function printLogs(
   }
 }
 
-export async function chosenInstances(member: Membership, filter: InstanceFilter): Promise<Instance[]> {
+export async function matchingInstances(member: ClusterConnection, filter: InstanceFilter): Promise<Instance[]> {
   const { instances } = await instancesOf(member, filter.application);
-  return instances.filter((each) => isChosen(filter, { node: each.node, instance: instanceName(each) }));
+  return instances.filter((each) => matchesFilter(filter, { node: each.node, instance: instanceName(each) }));
 }
 
-const isChosen = ({ role, node }: InstanceFilter, writer: Writer): boolean =>
-  (node === undefined || writer.node === node) && (role === undefined || writer.instance === role || roleIn(writer.instance) === role);
+const matchesFilter = ({ role, node }: InstanceFilter, source: LogSource): boolean =>
+  (node === undefined || source.node === node) && (role === undefined || source.instance === role || roleIn(source.instance) === role);
 
 /** Instances that have ended but still have logs. */
-async function endedWriters(member: Membership, filter: InstanceFilter): Promise<Writer[]> {
-  const found = (await listInstanceLogs(member, filter.application)).filter((each) => isChosen(filter, each));
+async function endedInstances(member: ClusterConnection, filter: InstanceFilter): Promise<LogSource[]> {
+  const found = (await listInstanceLogs(member, filter.application)).filter((each) => matchesFilter(filter, each));
   if (found.length > 0) return found;
   throw new Error(`no instance of ${filter.application} is running there, and none has left a log; see: feitian dayu ps`);
 }
 
-async function open(
-  member: Membership,
+async function openLog(
+  member: ClusterConnection,
   application: string,
-  { node, instance }: Writer,
+  { node, instance }: LogSource,
   lines: number,
   withMarks: boolean,
 ): Promise<FollowedLog> {
@@ -94,21 +94,21 @@ async function open(
     return { bytes: Buffer.from(attachment), ...body };
   };
   const { totalBytes } = await read(0, 1);
-  return { read, at: await startOfLines({ read: async (offset, length) => (await read(offset, length)).bytes }, totalBytes, lines) };
+  return { read, at: await startOfLastLines({ read: async (offset, length) => (await read(offset, length)).bytes }, totalBytes, lines) };
 }
 
 /** Reads the new complete lines. With `isLast` there is no further read, so an unterminated last line is included. */
 async function newLines(followed: FollowedLog, isLast: boolean): Promise<string[]> {
   const lines: string[] = [];
   for (;;) {
-    const { bytes, totalBytes, marks } = await followed.read(followed.at, PIECE_BYTES);
+    const { bytes, totalBytes, marks } = await followed.read(followed.at, READ_BYTES);
     // The log was rotated.
     if (totalBytes < followed.at) {
       followed.at = 0;
       continue;
     }
     const isAll = followed.at + bytes.length >= totalBytes;
-    const end = (isLast && isAll) || bytes.length === PIECE_BYTES ? bytes.length : bytes.lastIndexOf('\n') + 1;
+    const end = (isLast && isAll) || bytes.length === READ_BYTES ? bytes.length : bytes.lastIndexOf('\n') + 1;
     if (end === 0) return lines;
     lines.push(...linesOf(bytes.subarray(0, end), followed.at, marks));
     followed.at += end;

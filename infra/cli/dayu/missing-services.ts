@@ -7,7 +7,7 @@ import { isAutomatic } from '../../../services/dayu/core/automatic-rollouts.ts';
 import { oneLine } from '../../../services/dayu/core/details.ts';
 import { countInstances, isRemovalUnfinished } from '../../../services/dayu/core/instances.ts';
 import { bindingsIn } from '../../../services/dayu/core/rollback.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { AGENT_TIMEOUT_MS, askAgents, dayuMasterOf } from '../../connect/dayu.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { isRunning } from '../../temporal/running-workflows.ts';
@@ -32,11 +32,11 @@ const CALL_OPTIONS = { timeoutMs: AGENT_TIMEOUT_MS };
 export const describeDifference = ({ problem, advice }: Difference): string => `${problem}; ${advice}`;
 
 /** @returns one line per affected service, with advice */
-export const describeMissingServices = async (member: Membership, dir: string): Promise<string[]> =>
+export const describeMissingServices = async (member: ClusterConnection, dir: string): Promise<string[]> =>
   (await findMissingServices(member, dir)).map(describeDifference);
 
 /** Compares the desired and actual state of the `given` applications, or of all. */
-export async function findMissingServices(member: Membership, dir: string, given?: readonly Application[]): Promise<Difference[]> {
+export async function findMissingServices(member: ClusterConnection, dir: string, given?: readonly Application[]): Promise<Difference[]> {
   const applications = given ?? ((await dayuMasterOf(member).applications({}, CALL_OPTIONS)).applications as Application[]);
   if (applications.length === 0) return [];
   const [{ found: reports }, changing] = await Promise.all([
@@ -66,40 +66,40 @@ export function differenceOf(
   if (stopped || (isChanging && !desired)) return undefined;
   // Include `--dir`: without it, a command could find the original of a restored cluster instead.
   const command = (words: string): string => `feitian ${words} --dir ${shellWords([resolve(dir)])}`;
-  const found = (problem: string, advice: string): Difference => ({ application, problem: `${application} ${problem}`, advice });
+  const differenceWith = (problem: string, advice: string): Difference => ({ application, problem: `${application} ${problem}`, advice });
   const nodes = placements.map(({ node }) => node);
   if (isRemovalUnfinished(rollout))
     return nodes.length === 0
       ? undefined
-      : found(`is not yet removed from ${nodes.join(', ')}`, `when they are up: ${command(`dayu remove ${application}`)}`);
+      : differenceWith(`is not yet removed from ${nodes.join(', ')}`, `when they are up: ${command(`dayu remove ${application}`)}`);
 
-  const unaware = reports.filter(({ node, applications }) => nodes.includes(node) && applications?.includes(application) === false);
-  if (unaware.length > 0 && !isChanging && rollout?.state !== 'running')
-    return found(`does not run on ${unaware.map(({ node }) => node).join(', ')}`, howToStart(service, command));
+  const unawareAgents = reports.filter(({ node, applications }) => nodes.includes(node) && applications?.includes(application) === false);
+  if (unawareAgents.length > 0 && !isChanging && rollout?.state !== 'running')
+    return differenceWith(`does not run on ${unawareAgents.map(({ node }) => node).join(', ')}`, howToStart(service, command));
 
   const instances = reports.flatMap((report) => report.instances).filter((instance) => instance.application === application);
   const counts = Object.entries(countInstances(service, instances));
   const degraded = counts.filter(([, { healthy, wanted }]) => healthy < wanted && !(isChanging && healthy > 0));
   const releases = new Set(placements.map(({ version, configuration }) => `${version} with configuration ${configuration}`));
   const isHalfway = releases.size > 1 && placements.some((placement) => placement.instances) && !isChanging;
-  const finish = `lost instances are not replaced until you choose one: ${command(`dayu deploy ${application} VERSION --wait`)}`;
+  const finishAdvice = `lost instances are not replaced until you choose one: ${command(`dayu deploy ${application} VERSION --wait`)}`;
   if (degraded.length > 0) {
     const numbers = degraded.map(([role, { healthy, wanted }]) => `${healthy} of ${wanted} instances of ${role}`).join(' and ');
     const cause = causeOf(service, reports, instances);
     const advice = held ? howToStart(service, command) : `see: ${command(`dayu status ${application}`)}`;
-    const difference = found(
+    const difference = differenceWith(
       `has ${numbers} healthy${cause ? ` (${cause})` : ''}`,
-      isHalfway ? `it runs several versions, and ${finish}` : advice,
+      isHalfway ? `it runs several versions, and ${finishAdvice}` : advice,
     );
-    return keeperOf(service) ? { ...difference, isOfKeeper: true } : difference;
+    return keeperCommand(service) ? { ...difference, isOfKeeper: true } : difference;
   }
-  if (isHalfway) return found(`runs ${[...releases].join(' and ')}, because a rollout stopped halfway`, finish);
+  if (isHalfway) return differenceWith(`runs ${[...releases].join(' and ')}, because a rollout stopped halfway`, finishAdvice);
   const choosesNodes = Object.values(service.releases.find(({ version }) => version === desired?.version)?.descriptor.roles ?? {}).some(
     (role) => role.instances !== undefined,
   );
   if (!desired || choosesNodes || nodes.length > 0 || isChanging) return undefined;
   const deploy = command(`dayu deploy ${application} ${desired.version} --nodes NODE --wait`);
-  return found('runs nowhere, because its nodes have left the cluster', `remove it, or choose a node: ${deploy}`);
+  return differenceWith('runs nowhere, because its nodes have left the cluster', `remove it, or choose a node: ${deploy}`);
 }
 
 /** Why instances are missing. `held`: the service has not been started since a restore. An automatic rollout is one that Dayu started itself. */
@@ -115,12 +115,12 @@ function causeOf({ placements, rollout, held }: Application, reports: readonly A
 }
 
 /** The `feitian` arguments that run the keeper, if the service is a database or an ECS guest. */
-const keeperOf = ({ releases }: Application): string[] | undefined =>
+const keeperCommand = ({ releases }: Application): string[] | undefined =>
   Object.values(releases[0]!.descriptor.roles).find(({ builtIn }) => builtIn)?.command;
 
 function howToStart(service: Application, command: (words: string) => string): string {
   const { application, placements } = service;
-  const [program, , name] = keeperOf(service) ?? [];
+  const [program, , name] = keeperCommand(service) ?? [];
   if (program === 'ecs') return `it is a guest; to start it: ${command(`ecs start ${name}`)}`;
   if (program !== undefined) return 'it is a database, and its files are not there; see "When all instances are lost" in docs/databases.md';
   const isMixed = placements.some(({ version }) => version !== placements[0]!.version);

@@ -28,7 +28,7 @@ export function messages({ nodes }: NodesProgress): string[] {
   return Object.entries(nodes).flatMap(([id, { message }]) => (message ? [sanitizeLine(`${id}: ${message}`)] : []));
 }
 
-export function nodesLine({ phase, nodes }: NodesProgress): string {
+export function nodesProgressLine({ phase, nodes }: NodesProgress): string {
   const parts = Object.entries(nodes).map(([id, { state, bytesMoved, bytesLeft, message }]) => {
     const bytes = bytesMoved + bytesLeft > 0 ? `, ${formatBytes(bytesMoved)} of ${formatBytes(bytesMoved + bytesLeft)}` : '';
     return `${id} ${state}${bytes}${message ? ` (${sanitizeLine(message)})` : ''}`;

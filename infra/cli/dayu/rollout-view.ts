@@ -75,7 +75,7 @@ function nodeTable({ placements, instances }: ApplicationStatus): string {
     const here = instances.filter((each) => each.node === node);
     const placed = [node, placement?.version ?? '(nothing)', placement ? formatTime(placement.sinceMs) : ''];
     return here.length === 0
-      ? [[...placed, '', '(nothing)', '', whyOf(placement)]]
+      ? [[...placed, '', '(nothing)', '', placementReason(placement)]]
       : here.map((instance) => [...placed, ...instanceCells(instance, placement)]);
   });
   return renderTable(columns, rows);
@@ -84,16 +84,16 @@ function nodeTable({ placements, instances }: ApplicationStatus): string {
 function instanceCells(instance: Instance, placement: Placement | undefined): string[] {
   const { version, state, restarts, message } = instance;
   const restarted = restarts > 0 ? `, ${restarts} restart${restarts === 1 ? '' : 's'}` : '';
-  const well = state === 'healthy';
+  const isHealthy = state === 'healthy';
   return [
     instanceName(instance),
     version,
-    `${well ? pc.green(state) : pc.yellow(state)}${restarted}`,
-    well || !message ? whyOf(placement) : oneLine(message),
+    `${isHealthy ? pc.green(state) : pc.yellow(state)}${restarted}`,
+    isHealthy || !message ? placementReason(placement) : oneLine(message),
   ];
 }
 
-const whyOf = (placement: Placement | undefined): string => oneLine(placement?.why ?? '');
+const placementReason = (placement: Placement | undefined): string => oneLine(placement?.why ?? '');
 
 export function describeRollout(
   { workflowId, version, user, state, reason, startedAtMs, endedAtMs }: RolloutRecord,
@@ -136,8 +136,8 @@ export function rolloutLine(progress: RolloutProgress): string {
   const { nodes, reason } = progress;
   const touched = Object.entries(nodes).flatMap(([node, { state, message }]) => {
     // A healthy node's message summarises its responses. Show it only once, at the end.
-    const answers = state === 'healthy' && message && progress.finishedAtMs !== undefined ? ` (${oneLine(message)})` : '';
-    return state === 'pending' ? [] : [`${node} ${state}${answers}`];
+    const summary = state === 'healthy' && message && progress.finishedAtMs !== undefined ? ` (${oneLine(message)})` : '';
+    return state === 'pending' ? [] : [`${node} ${state}${summary}`];
   });
   return [`${rolloutPhase(progress)}:`, ...touched, ...(reason ? [`(${sanitizeLine(oneLine(reason))})`] : [])].join('  ');
 }

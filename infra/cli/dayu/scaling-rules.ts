@@ -1,7 +1,7 @@
 /** Autoscaling rules for `feitian dayu scale`: builds them from options or reads them from a file, and sends them to the Dayu master. */
 import { describeProblem, schemaProblems } from '../../../services/base/problems.ts';
 import { scalingDocumentSchema } from '../../../services/dayu/scaling-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf } from '../../connect/dayu.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { readDocument } from '../shared/read-document.ts';
@@ -35,7 +35,7 @@ export async function setRules(document: unknown, options: VerbOptions): Promise
     const lines = schemaProblems(parsed.error).map((problem) => `  ${describeProblem(problem)}`);
     throw new UsageError(`these rules cannot be used\n${lines.join('\n')}`);
   }
-  const { scaling } = await inCluster(options.dir, (member) => dayuMasterOf(member).setScaling(parsed.data));
+  const { scaling } = await withClusterConnection(options.dir, (member) => dayuMasterOf(member).setScaling(parsed.data));
   if (options.json) printJson(scaling);
   else print(describeRules(parsed.data.application, scaling));
 }

@@ -3,7 +3,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { pause } from '../../../services/base/pause.ts';
 import type { Application, Instance } from '../../../services/dayu/contract.ts';
 import { countInstances } from '../../../services/dayu/core/instances.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { dayuMasterOf, instancesOf } from '../../connect/dayu.ts';
 import { describeDifference, findMissingServices } from './missing-services.ts';
 
@@ -17,16 +17,16 @@ export function worseThanBefore(
 ): Application[] {
   return applications.filter((service) => {
     if (service.stopped) return false;
-    const earlier = countInstances(service, before);
+    const countsBefore = countInstances(service, before);
     return Object.entries(countInstances(service, now)).some(
-      ([role, { healthy, wanted }]) => healthy < Math.min(wanted, earlier[role]!.healthy),
+      ([role, { healthy, wanted }]) => healthy < Math.min(wanted, countsBefore[role]!.healthy),
     );
   });
 }
 
 /** @returns one line per service that has not recovered in time */
 export async function waitForServiceRecovery(
-  member: Membership,
+  member: ClusterConnection,
   before: readonly Instance[],
   { dir, withinMs, signal }: { dir: string; withinMs: number; signal: AbortSignal },
 ): Promise<string[]> {

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { Duplex } from 'node:stream';
 import { reasonOf } from '../../../services/base/errors.ts';
 import { listenAt } from '../../../services/base/listen-at.ts';
-import { callStream, Guests, type KeeperClient, Keepers } from '../../../services/ecs/client.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import { openTunnel, Guests, type KeeperClient, Keepers } from '../../../services/ecs/client.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
 
 /** Ctrl-], as in telnet. */
@@ -13,7 +13,7 @@ const ESCAPE = 0x1d;
 /** After piped input ends, keep showing the guest's output until the console has been quiet for this long. */
 const QUIET_MS = 2_000;
 
-async function keeperOf(member: Membership, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
+async function keeperOf(member: ClusterConnection, name: string, { hasScreen = false } = {}): Promise<KeeperClient> {
   const guest = await new Guests(member.nuwa).get(name);
   if (hasScreen && guest.engine === 'container') throw new Error(`${name} is a container, which has no screen; leave out --vnc`);
   const keeper = await new Keepers(member).of(guest);
@@ -22,7 +22,7 @@ async function keeperOf(member: Membership, name: string, { hasScreen = false } 
 }
 
 /** Runs until Ctrl-] or the end of the input. */
-export async function attachConsole(member: Membership, name: string, signal: AbortSignal): Promise<void> {
+export async function attachConsole(member: ClusterConnection, name: string, signal: AbortSignal): Promise<void> {
   const keeper = await keeperOf(member, name);
   const { stdin, stdout } = process;
   let quiet: NodeJS.Timeout | undefined;
@@ -47,7 +47,7 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
   }
   stdin.on('data', onInput).once('end', () => (quiet = setTimeout(leave, QUIET_MS)));
   try {
-    await callStream(terminal, keeper.attach({ machine: name, to: 'console' }, { signal }));
+    await openTunnel(terminal, keeper.attach({ machine: name, to: 'console' }, { signal }));
   } catch (error) {
     if ((error as { code?: string }).code === 'PermissionDenied') throw error;
     if (!signal.aborted) throw new Error(`the console of ${name} has ended; the guest may have stopped or moved (${reasonOf(error)})`);
@@ -60,7 +60,7 @@ export async function attachConsole(member: Membership, name: string, signal: Ab
 
 /** Serves the VM's screen to VNC viewers on localhost, until the signal aborts. */
 export async function serveScreen(
-  member: Membership,
+  member: ClusterConnection,
   name: string,
   port: number,
   signal: AbortSignal,
@@ -70,7 +70,7 @@ export async function serveScreen(
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
     socket.on('error', () => {});
     keeperOf(member, name)
-      .then((keeper) => callStream(socket, keeper.attach({ machine: name, to: 'screen' }, { signal })))
+      .then((keeper) => openTunnel(socket, keeper.attach({ machine: name, to: 'screen' }, { signal })))
       .catch((error) => {
         socket.destroy();
         if (!signal.aborted) say(`a viewer's connection has ended: ${reasonOf(error)}`);

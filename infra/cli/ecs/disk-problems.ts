@@ -3,13 +3,13 @@ import { quantity } from '../../../services/base/units.ts';
 import { diskPath, type Guest } from '../../../services/ecs/contract.ts';
 import { connectMasters } from '../../../services/pangu/client/masters.ts';
 import type { FsckProblem } from '../../../services/pangu/healing-contract.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 
 const PAGE = 2_000;
 const PAGE_TIMEOUT_MS = 5_000;
 
 /** Checks the Pangu replicas of a guest's disk, for `ecs status`. The guest notices a lost chunk only when it reads it, maybe weeks later. */
-export async function diskProblems({ cluster, kuafu }: Membership, guest: Guest): Promise<string[]> {
+export async function diskProblems({ cluster, kuafu }: ClusterConnection, guest: Guest): Promise<string[]> {
   const [masters, path] = [connectMasters(kuafu, cluster.name), diskPath(guest)];
   const found: FsckProblem[] = [];
   try {

@@ -1,14 +1,14 @@
 /** Reports the guests (VMs and containers) of a node for `feitian fuxi drain`. */
-import { unless } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { Guests } from '../../../services/ecs/client.ts';
 import { type Kind, kindOf } from '../../../services/ecs/contract.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 
 type GuestsOnNode = { name: string; kind: Kind }[];
 
 /** Lists the guests on a node. Null if the caller may not read them. */
-export async function guestsOn({ nuwa }: Membership, node: string): Promise<GuestsOnNode | null> {
-  const all = await new Guests(nuwa).list().catch(unless('PermissionDenied'));
+export async function guestsOn({ nuwa }: ClusterConnection, node: string): Promise<GuestsOnNode | null> {
+  const all = await new Guests(nuwa).list().catch(ignoreCodes('PermissionDenied'));
   return all?.filter((each) => each.node === node).map(({ name, engine }) => ({ name, kind: kindOf(engine) })) ?? null;
 }
 

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { diskName } from '../../../services/ecs/contract.ts';
 import { type Image, listImages, removeImage } from '../../../services/ecs/images.ts';
-import { objectsOf } from '../../../services/ots/objects.ts';
+import { ossClientOf } from '../../../services/ots/objects.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import { type Membership, onCluster, onPangu, usePangu } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, onPangu, usePangu } from '../../connect/cluster.ts';
 import type { DebianOptions } from '../../images/build-debian.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
@@ -27,9 +27,9 @@ export function registerImages(ecs: Command): void {
     'feitian ecs image add saved pangu://local/disks/saved.raw',
   ).run(
     onCluster,
-    async (member: Membership, name: string, source: string) => {
+    async (member: ClusterConnection, name: string, source: string) => {
       const { addImage } = await import('../../images/add-image.ts');
-      const objects = objectsOf({ kuafu: member.kuafu, cluster: member.cluster.name });
+      const objects = ossClientOf({ kuafu: member.kuafu, cluster: member.cluster.name });
       return usePangu(member, (pangu) => addImage({ pangu, objects }, parseName(name), source));
     },
     addedText,

@@ -3,7 +3,7 @@ import { Guests } from '../../../services/ecs/client.ts';
 import { MIB, type Quota } from '../../../services/ecs/contract.ts';
 import { type QuotaUsage, quotaUsageOf, RESOURCES } from '../../../services/ecs/core/quota.ts';
 import { groupNameSchema } from '../../../services/fuxi/groups-contract.ts';
-import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes } from '../../terminal/units.ts';
@@ -49,7 +49,7 @@ export function registerQuota(ecs: Command): void {
     .run(onCluster, quota, usageTable);
 }
 
-async function quota({ nuwa }: Membership, group: string | undefined, options: QuotaOptions): Promise<GroupUsage[]> {
+async function quota({ nuwa }: ClusterConnection, group: string | undefined, options: QuotaOptions): Promise<GroupUsage[]> {
   const problem = groupNameSchema.optional().safeParse(group).error?.issues[0];
   if (problem) throw new UsageError(`the name of a quota group ${problem.message}`);
   const given = { machines: options.machines, cpu: options.cpu, memoryMiB: options.memory, diskBytes: options.disk };

@@ -5,7 +5,7 @@ import { type GuestResult, ruleSchema } from '../../../services/ecs/work-contrac
 import { UsageError } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { forEachGuest, runWork, summariesOf } from './work.ts';
+import { forEachGuest, runGuestWorkflow, summariesOf } from './work.ts';
 
 type RuleOptions = VerbOptions & { routerPort?: number };
 
@@ -34,13 +34,13 @@ function change(allow: boolean, from: string, target: string, { dir, routerPort 
   if (to === undefined) throw new UsageError(`"${target}" has no port; write it as NAME:PORT, such as db:5432`);
   const rule = { allow, port: Number(digits), routerPort };
   // A rule is stored with its target guest, or with its source if the target is an IP address. Guest names begin with a letter, not a digit.
-  const [own, other] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
-  if (own === OUTSIDE || own === NODES)
-    throw new UsageError(`"${own}" can only reach guests. Guests reach public addresses without a rule`);
+  const [ruleOwner, peer] = /^\d/.test(to) ? [from, { to }] : [to, { from }];
+  if (ruleOwner === OUTSIDE || ruleOwner === NODES)
+    throw new UsageError(`"${ruleOwner}" can only reach guests. Guests reach public addresses without a rule`);
   const choose = (members: Guest[]): Guest[] => {
-    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one guest, and ${own} is a group`);
-    const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...other }));
+    if (routerPort !== undefined && members.length > 1) throw new UsageError(`--router-port leads to one guest, and ${ruleOwner} is a group`);
+    const affected = members.filter((each) => allow || hasRule(each, { ...rule, ...peer }));
     return affected.length > 0 ? affected : members;
   };
-  return forEachGuest(dir, own, (guest) => runWork(dir, 'ecsRule', ruleSchema, { machine: guest, ...rule, ...other }), choose);
+  return forEachGuest(dir, ruleOwner, (guest) => runGuestWorkflow(dir, 'ecsRule', ruleSchema, { machine: guest, ...rule, ...peer }), choose);
 }

@@ -6,19 +6,19 @@ import {
   createSchema,
   migrateSchema,
   namesOf,
-  plainSchema,
+  guestOnlySchema,
   resizeSchema,
   snapshotSchema,
   stopSchema,
 } from '../../../services/ecs/work-contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { say, UsageError } from '../../terminal/action.ts';
 import { formatBytes } from '../../terminal/units.ts';
-import { collect, cores, positiveSize, wholeNumber } from '../shared/arguments.ts';
+import { collect, parseCores, positiveSize, wholeNumber } from '../shared/arguments.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 import { readPublicKeys } from './public-keys.ts';
-import { allStatuses, type GuestStatus, listText } from './status.ts';
-import { forEachGuest, parseDisk, runWork, summariesOf, summaryOf } from './work.ts';
+import { allStatuses, type GuestStatus, guestTable } from './status.ts';
+import { forEachGuest, parseDiskName, runGuestWorkflow, summariesOf, summaryOf } from './work.ts';
 
 interface SizeOptions extends VerbOptions {
   cpu?: number;
@@ -38,7 +38,7 @@ type ForceOptions = VerbOptions & { force?: boolean };
 function withSize(command: Verb, defaults = false): Verb {
   const defaultNote = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
-    .option('--cpu <cores>', `processors${defaultNote('1')}`, cores)
+    .option('--cpu <cores>', `processors${defaultNote('1')}`, parseCores)
     .option('--memory <size>', `memory${defaultNote('1GiB')}`, positiveSize)
     .option('--disk <size>', `size of the disk; only what is written takes space${defaultNote('10GiB')}`, positiveSize);
 }
@@ -57,19 +57,19 @@ const sizeOf = ({ cpu, memory, disk }: SizeOptions) => ({
 
 /** @returns the status of the new guest, or of all guests of the group with --count */
 async function create(
-  own: Pick<Create, 'machine' | 'image' | 'from' | 'kind'>,
+  source: Pick<Create, 'machine' | 'image' | 'from' | 'kind'>,
   options: CreateOptions,
 ): Promise<GuestStatus | GuestStatus[] | undefined> {
   const { dir, key = [], count, quotaGroup } = options;
-  const document = { ...own, ...sizeOf(options), keys: await readPublicKeys(key), count, quotaGroup };
-  const result = await runWork(dir, 'ecsCreate', createSchema, document);
+  const document = { ...source, ...sizeOf(options), keys: await readPublicKeys(key), count, quotaGroup };
+  const result = await runGuestWorkflow(dir, 'ecsCreate', createSchema, document);
   if (!result) return undefined;
   say(result.summary);
-  const made = (await inCluster(dir, (member) => allStatuses(member, dir))).filter(({ name }) => namesOf(document).includes(name));
-  return count === undefined ? made[0] : made;
+  const created = (await withClusterConnection(dir, (member) => allStatuses(member, dir))).filter(({ name }) => namesOf(document).includes(name));
+  return count === undefined ? created[0] : created;
 }
 
-const createdText = (made: GuestStatus | GuestStatus[]): string => listText([made].flat());
+const createdText = (created: GuestStatus | GuestStatus[]): string => guestTable([created].flat());
 
 export function registerCreate(ecs: Command): void {
   const command = verb(
@@ -93,21 +93,21 @@ export function registerCreate(ecs: Command): void {
 
 export function registerChanges(ecs: Command): void {
   const FORCE = 'cut the power, and cancel other changes; the guest loses what it has not synced';
-  const power =
+  const powerHandler =
     (type: string) =>
     (name: string, { dir, force }: ForceOptions) =>
-      forEachGuest(dir, name, (guest) => runWork(dir, type, stopSchema, { machine: guest, force }));
+      forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, type, stopSchema, { machine: guest, force }));
 
   verb(ecs, 'start <name>', 'boot a stopped guest, or all of a group', 'feitian ecs start dev').answer(
-    (name: string, { dir }: VerbOptions) => forEachGuest(dir, name, (guest) => runWork(dir, 'ecsStart', plainSchema, { machine: guest })),
+    (name: string, { dir }: VerbOptions) => forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, 'ecsStart', guestOnlySchema, { machine: guest })),
     summariesOf,
   );
   verb(ecs, 'stop <name>', 'shut down a guest, or all of a group; its disk stays', 'feitian ecs stop dev')
     .option('--force', FORCE)
-    .answer(power('ecsStop'), summariesOf);
+    .answer(powerHandler('ecsStop'), summariesOf);
   verb(ecs, 'restart <name>', 'shut down a guest and boot it again, or each of a group in turn', 'feitian ecs restart dev')
     .option('--force', FORCE)
-    .answer(power('ecsRestart'), summariesOf);
+    .answer(powerHandler('ecsRestart'), summariesOf);
 
   const resize = verb(
     ecs,
@@ -121,7 +121,7 @@ export function registerChanges(ecs: Command): void {
     .answer((name: string, options: SizeOptions & { restart?: boolean }) => {
       const [{ dir, restart }, size] = [options, sizeOf(options)];
       if (Object.values(size).every((value) => value === undefined)) throw new UsageError('say what to change: --cpu, --memory or --disk');
-      return forEachGuest(dir, name, (guest) => runWork(dir, 'ecsResize', resizeSchema, { machine: guest, ...size, restart }));
+      return forEachGuest(dir, name, (guest) => runGuestWorkflow(dir, 'ecsResize', resizeSchema, { machine: guest, ...size, restart }));
     }, summariesOf);
 
   verb(
@@ -131,7 +131,7 @@ export function registerChanges(ecs: Command): void {
     'feitian ecs snapshot dev before-upgrade',
   ).answer(
     (guest: string, snapshot: string | undefined, { dir }: VerbOptions) =>
-      runWork(dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot }),
+      runGuestWorkflow(dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot }),
     summaryOf,
   );
 
@@ -143,7 +143,7 @@ export function registerChanges(ecs: Command): void {
     'feitian ecs clone dev@before-upgrade dev-old',
   );
   withCreateOptions(withSize(clone)).answer(
-    (from: string, guest: string, options: CreateOptions) => create({ machine: guest, from: parseDisk(from) }, options),
+    (from: string, guest: string, options: CreateOptions) => create({ machine: guest, from: parseDiskName(from) }, options),
     createdText,
   );
 
@@ -158,7 +158,7 @@ export function registerChanges(ecs: Command): void {
     .option('--restart', 'shut it down, and boot it on the other node; this works for containers too')
     .answer(
       (guest: string, { dir, to, restart }: VerbOptions & { to?: string; restart?: boolean }) =>
-        runWork(dir, 'ecsMigrate', migrateSchema, { machine: guest, to, restart }),
+        runGuestWorkflow(dir, 'ecsMigrate', migrateSchema, { machine: guest, to, restart }),
       summaryOf,
     );
 
@@ -169,7 +169,7 @@ export function registerChanges(ecs: Command): void {
     'feitian ecs export dev dev.qcow2',
   ).run(
     onCluster,
-    async (member: Membership, disk: string, file: string, { dir }: VerbOptions) =>
+    async (member: ClusterConnection, disk: string, file: string, { dir }: VerbOptions) =>
       await (await import('./export.ts')).exportGuest(member, dir, disk, file),
     ({ file, format, bytes }) => `wrote ${file}: a ${format} disk of ${formatBytes(bytes)}`,
   );
@@ -183,9 +183,9 @@ export function registerChanges(ecs: Command): void {
   )
     .option('--force', FORCE)
     .answer(async (name: string, options: ForceOptions) => {
-      const { machine: guest, snapshot } = parseDisk(name);
-      if (snapshot === undefined) return await power('ecsRemove')(name, options);
-      const result = await runWork(options.dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot, remove: true });
+      const { machine: guest, snapshot } = parseDiskName(name);
+      if (snapshot === undefined) return await powerHandler('ecsRemove')(name, options);
+      const result = await runGuestWorkflow(options.dir, 'ecsSnapshot', snapshotSchema, { machine: guest, snapshot, remove: true });
       return result && [result];
     }, summariesOf);
 }

@@ -3,7 +3,7 @@ import { Guests } from '../../../services/ecs/client.ts';
 import { applicationOf, lockPath } from '../../../services/ecs/contract.ts';
 import { SHUTDOWN_MS_MAX } from '../../../services/ecs/core/service.ts';
 import { KEEPER_SERVICE } from '../../../services/ecs/keeper-contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { print, say, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { activeWorkflow } from '../shared/active-workflow.ts';
@@ -17,8 +17,8 @@ import { registerImages } from './ecs-image.ts';
 import { registerQuota } from './ecs-quota.ts';
 import { registerRules } from './ecs-rules.ts';
 import { registerChanges, registerCreate } from './ecs-work.ts';
-import { loginOf, runSsh } from './ssh.ts';
-import { allStatuses, listText, statusOf, statusText } from './status.ts';
+import { sshLoginOf, runSsh } from './ssh.ts';
+import { allStatuses, guestTable, guestStatus, statusText } from './status.ts';
 
 /** `feitian ecs …`: manages guests, that is VMs and system containers. */
 export function register(program: Command): void {
@@ -27,8 +27,8 @@ export function register(program: Command): void {
 
   verb(ecs, 'ls', 'list the guests, and what is wrong with them', 'feitian ecs ls').run(
     onCluster,
-    (member: Membership, { dir }: VerbOptions) => allStatuses(member, dir),
-    listText,
+    (member: ClusterConnection, { dir }: VerbOptions) => allStatuses(member, dir),
+    guestTable,
   );
 
   verb(
@@ -38,9 +38,9 @@ export function register(program: Command): void {
     'feitian ecs status dev',
   ).run(
     onCluster,
-    async (member: Membership, name: string, { dir }: VerbOptions) => {
+    async (member: ClusterConnection, name: string, { dir }: VerbOptions) => {
       const record = await new Guests(member.nuwa).get(name);
-      const [status, ofDisk] = await Promise.all([statusOf(member, record, dir), diskProblems(member, record)]);
+      const [status, ofDisk] = await Promise.all([guestStatus(member, record, dir), diskProblems(member, record)]);
       return { ...status, problems: [...status.problems, ...ofDisk], work: await activeWorkflow(member, lockPath(name), dir) };
     },
     statusText,
@@ -55,7 +55,7 @@ export function register(program: Command): void {
     'feitian ecs ssh dev -- df -h /',
     'feitian ecs ssh dev -- -L 8080:localhost:80',
   ).answer(async (name: string, words: string[], { dir }: VerbOptions) => {
-    process.exitCode = await runSsh(await inCluster(dir, (member) => loginOf(member, name)), words);
+    process.exitCode = await runSsh(await withClusterConnection(dir, (member) => sshLoginOf(member, name)), words);
   });
 
   verb(
@@ -70,7 +70,7 @@ export function register(program: Command): void {
       'offer the screen of a vm to VNC viewers on this computer, without a password (default port: a free one)',
       wholeNumber,
     )
-    .run(onCluster, async (member: Membership, name: string, { vnc, json }: VerbOptions & { vnc?: number | true }) => {
+    .run(onCluster, async (member: ClusterConnection, name: string, { vnc, json }: VerbOptions & { vnc?: number | true }) => {
       if (vnc === undefined) return await untilInterrupted((signal) => attachConsole(member, name, signal));
       if (vnc !== true && vnc > 65_535) throw new UsageError('--vnc must be a port up to 65535');
       const onReady = (address: string): void => {
@@ -83,7 +83,7 @@ export function register(program: Command): void {
   verb(ecs, 'logs <name>', "print the end of a guest's console (lines with |) and of its keeper's log", 'feitian ecs logs dev -f')
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'how many lines', wholeNumber, 50)
-    .run(onCluster, (member: Membership, name: string, options: LogOptions) =>
+    .run(onCluster, (member: ClusterConnection, name: string, options: LogOptions) =>
       printKeeperLogs(member, applicationOf(name), options, () => new Guests(member.nuwa).get(name)),
     );
 

@@ -2,21 +2,21 @@ import { newId } from '../../../services/base/ids.ts';
 import { Guests, layoutOf } from '../../../services/ecs/client.ts';
 import { diskPath, EcsError, type Guest, snapshotPath } from '../../../services/ecs/contract.ts';
 import { snapshotSchema } from '../../../services/ecs/work-contract.ts';
-import { type Membership, usePangu } from '../../connect/cluster.ts';
+import { type ClusterConnection, usePangu } from '../../connect/cluster.ts';
 import { type ExportedDisk, exportDisk, refuseExisting } from '../../images/export-disk.ts';
 import { say } from '../../terminal/action.ts';
-import { parseDisk, runWork, summaryOf } from './work.ts';
+import { parseDiskName, runGuestWorkflow, summaryOf } from './work.ts';
 
 /** `feitian ecs export`: writes the disk `NAME[@SNAPSHOT]` to a file. A running guest gets a temporary snapshot. @returns undefined after Ctrl-C */
-export async function exportGuest(member: Membership, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
-  const { machine: name, snapshot } = parseDisk(disk);
+export async function exportGuest(member: ClusterConnection, dir: string, disk: string, file: string): Promise<ExportedDisk | undefined> {
+  const { machine: name, snapshot } = parseDiskName(disk);
   const guest = await new Guests(member.nuwa).get(name);
   if (snapshot !== undefined) {
     if (!guest.snapshots.some((each) => each.name === snapshot))
       throw new EcsError('UnknownSnapshot', `${name} has no snapshot ${snapshot}; see: feitian ecs status ${name}`);
-    return await save(member, guest, snapshotPath(guest, snapshot), file);
+    return await saveDisk(member, guest, snapshotPath(guest, snapshot), file);
   }
-  if (guest.node === undefined && !guest.phase) return await save(member, guest, diskPath(guest), file);
+  if (guest.node === undefined && !guest.phase) return await saveDisk(member, guest, diskPath(guest), file);
   await refuseExisting(file);
   const temporary = {
     machine: name,
@@ -25,19 +25,19 @@ export async function exportGuest(member: Membership, dir: string, disk: string,
       .replace(/[^a-z0-9]/g, '')
       .slice(-6)}`,
   };
-  const made = await runWork(dir, 'ecsSnapshot', snapshotSchema, temporary);
-  const stays = `the snapshot stays; remove it with: feitian ecs remove ${name}@${temporary.snapshot}`;
-  if (!made) return void say(`no file is written, and ${stays}`);
+  const made = await runGuestWorkflow(dir, 'ecsSnapshot', snapshotSchema, temporary);
+  const cleanupAdvice = `the snapshot stays; remove it with: feitian ecs remove ${name}@${temporary.snapshot}`;
+  if (!made) return void say(`no file is written, and ${cleanupAdvice}`);
   say(summaryOf(made));
   try {
-    return await save(member, guest, snapshotPath(guest, temporary.snapshot), file);
+    return await saveDisk(member, guest, snapshotPath(guest, temporary.snapshot), file);
   } finally {
-    await runWork(dir, 'ecsSnapshot', snapshotSchema, { ...temporary, remove: true }).catch(() => say(stays));
+    await runGuestWorkflow(dir, 'ecsSnapshot', snapshotSchema, { ...temporary, remove: true }).catch(() => say(cleanupAdvice));
   }
 }
 
 /** A container's file system has grown past its partition, so only the file system is exported, without the partition table. */
-function save(member: Membership, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
+function saveDisk(member: ClusterConnection, guest: Guest, path: string, file: string): Promise<ExportedDisk> {
   return usePangu(member, async (pangu) => {
     const offset = guest.engine === 'container' ? (await layoutOf(pangu, path)).root!.offset : 0;
     return await exportDisk(pangu, path, file, { offset });

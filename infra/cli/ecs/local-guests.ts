@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { say } from '../../terminal/action.ts';
 
 const SHUTDOWN_MS_MAX = 30_000;
@@ -10,11 +10,11 @@ export async function shutDownGuests(dir: string): Promise<void> {
   const remaining = new Set(runningGuests(dir));
   if (remaining.size === 0) return;
   say(`shutting down these guests, which boot again after the next feitian up: ${[...remaining].join(', ')}`);
-  const [{ inCluster }, { Keepers, Guests }] = await Promise.all([
+  const [{ withClusterConnection }, { Keepers, Guests }] = await Promise.all([
     import('../../connect/cluster.ts'),
     import('../../../services/ecs/client.ts'),
   ]);
-  await inCluster(dir, async (member) => {
+  await withClusterConnection(dir, async (member) => {
     const shutDown = async (name: string): Promise<void> => {
       const keeper = await new Keepers(member).of(await new Guests(member.nuwa).get(name));
       if (await keeper?.rest({ machine: name }, { timeoutMs: SHUTDOWN_MS_MAX })) remaining.delete(name);
@@ -26,7 +26,7 @@ export async function shutDownGuests(dir: string): Promise<void> {
 
 /** Names of the guests that run in a local cluster. Reads the agents' files, so it works even if the cluster does not answer. */
 function runningGuests(dir: string): string[] {
-  const layout = layoutOf(dir);
+  const layout = clusterLayoutOf(dir);
   const namesIn = (path: string): string[] => (existsSync(path) ? readdirSync(path) : []);
   if (!existsSync(layout.recordFile)) return [];
   return namesIn(join(dir, 'nodes')).flatMap((node) => {

@@ -8,7 +8,7 @@ import { hasErrno } from '../../../services/base/errno.ts';
 import { Guests, readKeys, sshOptions } from '../../../services/ecs/client.ts';
 import type { GuestKeys } from '../../../services/ecs/core/first-boot.ts';
 import { sshPortOf } from '../../../services/ecs/core/service.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { routerAddress } from './status.ts';
 
 export interface SshLogin {
@@ -17,7 +17,7 @@ export interface SshLogin {
   keys: GuestKeys;
 }
 
-export async function loginOf({ nuwa, cluster }: Membership, name: string): Promise<SshLogin> {
+export async function sshLoginOf({ nuwa, cluster }: ClusterConnection, name: string): Promise<SshLogin> {
   const guest = await new Guests(nuwa).get(name);
   if (guest.wanted === 'stopped') throw new Error(`${name} is stopped; start it with: feitian ecs start ${name}`);
   const port = sshPortOf(guest);
@@ -31,10 +31,10 @@ export async function loginOf({ nuwa, cluster }: Membership, name: string): Prom
 }
 
 /** Runs `ssh` with the guest's keys in a temporary directory. `args` are ssh options, then a command. @returns ssh's exit code */
-export async function runSsh({ host, port, keys }: SshLogin, words: readonly string[]): Promise<number> {
+export async function runSsh({ host, port, keys }: SshLogin, args: readonly string[]): Promise<number> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-ssh-'));
   try {
-    const ssh = spawn('ssh', [...(await sshOptions(keys, directory)), '-p', String(port), host, ...words], { stdio: 'inherit' });
+    const ssh = spawn('ssh', [...(await sshOptions(keys, directory)), '-p', String(port), host, ...args], { stdio: 'inherit' });
     // Forward signals to ssh instead of exiting, so that this process can still delete the key.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => ssh.kill(signal));
     const [code] = (await once(ssh, 'exit')) as [number | null];

@@ -5,7 +5,7 @@ import { applicationOf, type Guest, type Kind, kindOf, lockPath, MIB, OUTSIDE } 
 import { type GuestState, problemsOf, stateOf, unfinishedMessage } from '../../../services/ecs/core/findings.ts';
 import { sshPortOf } from '../../../services/ecs/core/service.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { sanitizeLine, sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
@@ -32,7 +32,7 @@ export function routerAddress({ router }: ClusterInfo, port: number | undefined)
 }
 
 /** Combines a guest's record with the state of its keeper and router ports. A `phase` (creating, removing) without a workflow was abandoned. */
-export async function statusOf(member: Membership, record: Guest, dir: string): Promise<GuestStatus> {
+export async function guestStatus(member: ClusterConnection, record: Guest, dir: string): Promise<GuestStatus> {
   const { name, engine, node = null, address } = record;
   const [keeper, closedPorts] = await Promise.all([
     new Keepers(member).status(record),
@@ -48,13 +48,13 @@ export async function statusOf(member: Membership, record: Guest, dir: string): 
   };
 }
 
-export async function allStatuses(member: Membership, dir: string): Promise<GuestStatus[]> {
-  return await Promise.all((await new Guests(member.nuwa).list()).map((record) => statusOf(member, record, dir)));
+export async function allStatuses(member: ClusterConnection, dir: string): Promise<GuestStatus[]> {
+  return await Promise.all((await new Guests(member.nuwa).list()).map((record) => guestStatus(member, record, dir)));
 }
 
 const kindText = ({ engine }: Guest): string => (engine === 'emulation' ? 'vm (emulated)' : kindOf(engine));
 
-export function listText(guests: readonly GuestStatus[]): string {
+export function guestTable(guests: readonly GuestStatus[]): string {
   if (guests.length === 0) return 'there are no guests; make one with: feitian ecs create NAME --image debian';
   const rows = guests.map(({ name, state, node, address, ssh, record }) => [
     ...[name, state, kindText(record), node ?? '-'],
@@ -74,7 +74,7 @@ export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentB
     ]),
     ...reaches.map(({ network, port }) => `${name} to ${network}:${port}`),
   ];
-  const facts: [string, (string | null | undefined | false)[]][] = [
+  const details: [string, (string | null | undefined | false)[]][] = [
     ['kind', [`${kindText(record)}, from ${record.origin}`]],
     ['node', [node && `${node}${bootedAtMs === undefined ? '' : `, booted ${formatTime(bootedAtMs)}`}`]],
     ['moving to', [record.moveTo && `${record.moveTo}, ${formatBytes(sentBytes ?? 0)} sent`]],
@@ -89,7 +89,7 @@ export function statusText({ name, state, node, ssh, problems, bootedAtMs, sentB
   return sanitizeText(
     [
       `${name}: ${state}${work ? ` (${work.workflowId}: ${work.step ?? 'begins'})` : ''}`,
-      ...facts.flatMap(([what, lines]) => lines.filter(Boolean).map((line, i) => `  ${(i === 0 ? what : '').padEnd(11)}${line}`)),
+      ...details.flatMap(([what, lines]) => lines.filter(Boolean).map((line, i) => `  ${(i === 0 ? what : '').padEnd(11)}${line}`)),
       ...problems.flatMap((problem) => ['', problem]),
     ].join('\n'),
   );

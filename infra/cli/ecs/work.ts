@@ -4,19 +4,19 @@ import { Guests } from '../../../services/ecs/client.ts';
 import type { Guest } from '../../../services/ecs/contract.ts';
 import { hasNameOrGroup } from '../../../services/ecs/core/rules.ts';
 import { type GuestResult, guestWorkflowId, MAINTENANCE_WORKFLOW } from '../../../services/ecs/work-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { say, withNpxPrefix } from '../../terminal/action.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
-import { runSteps } from '../shared/run-steps.ts';
+import { runChangeWorkflow } from '../shared/run-steps.ts';
 
-const FIELDS = {
+const OPTION_NAMES = {
   ...{ machine: 'the name', snapshot: 'the name of the snapshot', 'from.machine': 'the name', 'from.snapshot': 'the name of the snapshot' },
   ...{ memoryMiB: '--memory', diskBytes: '--disk', quotaGroup: '--quota-group', routerPort: '--router-port' },
   ...{ port: 'the port', from: '<from>', to: 'the target' },
 };
 
 /** Runs a workflow on a guest, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
-export function runWork<Schema extends z.ZodType<{ machine: string }>>(
+export function runGuestWorkflow<Schema extends z.ZodType<{ machine: string }>>(
   dir: string,
   type: string,
   schema: Schema,
@@ -24,13 +24,13 @@ export function runWork<Schema extends z.ZodType<{ machine: string }>>(
 ): Promise<GuestResult | undefined> {
   const { machine: name } = given;
   const [workflowId, status] = [guestWorkflowId(name), `feitian ecs status ${name}`];
-  return runSteps(dir, {
+  return runChangeWorkflow(dir, {
     type,
     name,
     workflowId,
     schema,
     given,
-    fields: FIELDS,
+    fields: OPTION_NAMES,
     status,
     waitsFor: MAINTENANCE_WORKFLOW,
     cancels: 'force' in given && given.force === true,
@@ -44,7 +44,7 @@ export async function forEachGuest(
   work: (machine: string) => Promise<GuestResult | undefined>,
   choose = (members: Guest[]): Guest[] => members,
 ): Promise<GuestResult[] | undefined> {
-  const all = await inCluster(dir, ({ nuwa }) => new Guests(nuwa).list());
+  const all = await withClusterConnection(dir, ({ nuwa }) => new Guests(nuwa).list());
   const names = choose(all.filter((each) => hasNameOrGroup(each, name))).map((each) => each.name);
   const results: GuestResult[] = [];
   let isComplete = false;
@@ -65,7 +65,7 @@ export const summaryOf = ({ summary }: GuestResult): string => withNpxPrefix(san
 export const summariesOf = (results: readonly GuestResult[]): string => results.map(summaryOf).join('\n');
 
 /** Parses `NAME` or `NAME@SNAPSHOT`. */
-export function parseDisk(text: string): { machine: string; snapshot?: string } {
+export function parseDiskName(text: string): { machine: string; snapshot?: string } {
   const at = text.indexOf('@');
   return at < 0 ? { machine: text } : { machine: text.slice(0, at), snapshot: text.slice(at + 1) };
 }

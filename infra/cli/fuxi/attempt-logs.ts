@@ -3,7 +3,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { TUBO_SERVICE, tuboService } from '../../../services/fuxi/contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 
 export interface AttemptLog {
   node: string;
@@ -21,10 +21,10 @@ export interface LogFilter {
   instance?: number;
 }
 
-const PIECE_BYTES = 1_048_576;
+const READ_BYTES = 1_048_576;
 
 /** Standard error of all attempts of one run, collected from every registered Tubo. `silent` lists the nodes that did not answer. */
-export async function attemptLogs(member: Membership, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
+export async function attemptLogs(member: ClusterConnection, filter: LogFilter): Promise<{ logs: AttemptLog[]; silent: string[] }> {
   const { children } = await member.nuwa.list(`${SERVICES_PATH}/${TUBO_SERVICE}`);
   const nodes = children.map((child) => child.path.slice(child.path.lastIndexOf('/') + 1));
   const silent: string[] = [];
@@ -41,7 +41,7 @@ export async function attemptLogs(member: Membership, filter: LogFilter): Promis
   return { logs, silent };
 }
 
-async function logsOfNode({ cluster, kuafu }: Membership, node: string, { runId, task, instance }: LogFilter): Promise<AttemptLog[]> {
+async function logsOfNode({ cluster, kuafu }: ClusterConnection, node: string, { runId, task, instance }: LogFilter): Promise<AttemptLog[]> {
   const tubo = kuafu.service(tuboService, `nuwa://${cluster.name}/${TUBO_SERVICE}/${node}`);
   const { attempts } = await tubo.attempts({ runId });
   const wanted = attempts.filter(
@@ -58,11 +58,11 @@ async function logsOfNode({ cluster, kuafu }: Membership, node: string, { runId,
 type AttemptKey = { runId: string; task: string; instance: number; attempt: number };
 
 async function readLog(tubo: ServiceClient<typeof tuboService>, attempt: AttemptKey): Promise<string> {
-  const pieces: Buffer[] = [];
+  const buffers: Buffer[] = [];
   for (let offset = 0; ; ) {
-    const { body, attachment } = await tubo.log({ ...attempt, offset, length: PIECE_BYTES });
-    pieces.push(Buffer.from(attachment));
+    const { body, attachment } = await tubo.log({ ...attempt, offset, length: READ_BYTES });
+    buffers.push(Buffer.from(attachment));
     offset += attachment.length;
-    if (attachment.length === 0 || offset >= body.totalBytes) return Buffer.concat(pieces).toString('utf8');
+    if (attachment.length === 0 || offset >= body.totalBytes) return Buffer.concat(buffers).toString('utf8');
   }
 }

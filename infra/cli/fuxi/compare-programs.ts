@@ -6,7 +6,7 @@ import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import { readDocument } from '../shared/read-document.ts';
 import type { Fields } from './job-values.ts';
 import { type PackedPrograms, packPrograms, withCluster } from './local-programs.ts';
-import type { SentJob } from './send-job.ts';
+import type { PreparedJob } from './send-job.ts';
 
 export type ProgramComparison = {
   /** Whether the tasks or pipes in the document's file have changed since. */
@@ -14,22 +14,22 @@ export type ProgramComparison = {
 } & ({ state: 'same' } | { state: 'changed'; packed: PackedPrograms } | { state: 'unknown'; why: string });
 
 type Tasks = Readonly<Record<string, Fields>>;
-const ARCHIVES = ['package', 'image'];
+const ARCHIVE_FIELDS = ['package', 'image'];
 
-const wasSent = (path: unknown): boolean => typeof path === 'string' && path.includes(`${SENT_PROGRAMS_DIRECTORY}/`);
+const hasUploadPath = (path: unknown): boolean => typeof path === 'string' && path.includes(`${SENT_PROGRAMS_DIRECTORY}/`);
 
-export async function comparePrograms({ document, source }: SentJob, cluster: string): Promise<ProgramComparison> {
-  const written = source?.file === undefined ? undefined : await readCurrentDocument(source.file, cluster);
-  const tasks = withLocalNames(document.tasks as Tasks, written?.tasks as Tasks | undefined);
-  const isEdited = written !== undefined && !isDeepStrictEqual(asJson([written.tasks, written.pipes]), asJson([tasks, document.pipes]));
+export async function comparePrograms({ document, source }: PreparedJob, cluster: string): Promise<ProgramComparison> {
+  const currentDocument = source?.file === undefined ? undefined : await readCurrentDocument(source.file, cluster);
+  const tasks = withLocalNames(document.tasks as Tasks, currentDocument?.tasks as Tasks | undefined);
+  const isEdited = currentDocument !== undefined && !isDeepStrictEqual(asJson([currentDocument.tasks, currentDocument.pipes]), asJson([tasks, document.pipes]));
   const unknown = (why: string): ProgramComparison => ({ isEdited, state: 'unknown', why });
-  if (!wasSent(JSON.stringify(document))) return { isEdited, state: 'same' };
+  if (!hasUploadPath(JSON.stringify(document))) return { isEdited, state: 'same' };
   if (!source) return unknown('the job does not say where its document is');
   if (!existsSync(source.directory)) return unknown(`there is no ${source.directory} here`);
-  if (wasSent(JSON.stringify(tasks))) return unknown('its document no longer names its packages');
+  if (hasUploadPath(JSON.stringify(tasks))) return unknown('its document no longer names its packages');
   const { programs, ...others } = document;
   try {
-    const packed = await packPrograms({ ...(wasSent(programs) ? others : document), tasks }, source.directory, cluster);
+    const packed = await packPrograms({ ...(hasUploadPath(programs) ? others : document), tasks }, source.directory, cluster);
     if (isDeepStrictEqual(asJson(packed.document), document)) return { isEdited, state: 'same' };
     if (packed.missing.length > 0) return unknown(`${source.directory} has no ${packed.missing.join(', ')}`);
     return { isEdited, state: 'changed', packed };
@@ -48,9 +48,9 @@ const readCurrentDocument = (file: string, cluster: string): Promise<Fields | un
   );
 
 /** Replaces the uploaded paths of packages and images by the local names in the document's file. */
-function withLocalNames(tasks: Tasks, written: Tasks | undefined): Tasks {
+function withLocalNames(tasks: Tasks, currentDocument: Tasks | undefined): Tasks {
   const named = Object.entries(tasks).map(([name, task]) => {
-    const local = ARCHIVES.filter((field) => wasSent(task[field])).map((field) => [field, written?.[name]?.[field] ?? task[field]]);
+    const local = ARCHIVE_FIELDS.filter((field) => hasUploadPath(task[field])).map((field) => [field, currentDocument?.[name]?.[field] ?? task[field]]);
     return [name, { ...task, ...Object.fromEntries(local) }];
   });
   return Object.fromEntries(named);

@@ -10,8 +10,8 @@ export async function expectedWait(client: Client, explanation: Explanation): Pr
 }
 
 /** Divides the remaining work of `count` tasks by the number of containers. Tasks without an estimate count as average. */
-export function expectedWaitMs(left: readonly (number | undefined)[], count: number, containers: number): number | undefined {
-  const known = left.filter((ms) => ms !== undefined);
+export function expectedWaitMs(remainingMs: readonly (number | undefined)[], count: number, containers: number): number | undefined {
+  const known = remainingMs.filter((ms) => ms !== undefined);
   if (known.length === 0 || containers === 0) return undefined;
   const average = known.reduce((sum, ms) => sum + ms, 0) / known.length;
   return Math.round((average * count) / containers);
@@ -19,8 +19,8 @@ export function expectedWaitMs(left: readonly (number | undefined)[], count: num
 
 async function timeLeft(client: Client, { taskWorkflowId, task }: { taskWorkflowId: string; task?: string | undefined }) {
   const progress = await queryProgress<JobProgress | TaskProgress>(client.workflow.getHandle(taskWorkflowId));
-  const own = progress && 'tasks' in progress ? progress.tasks[task ?? ''] : progress;
-  return own && timeLeftMs(own);
+  const taskProgress = progress && 'tasks' in progress ? progress.tasks[task ?? ''] : progress;
+  return taskProgress && timeLeftMs(taskProgress);
 }
 
 /** Estimates how long the rest of a task would take in one container. Running instances count as half done. */

@@ -1,24 +1,24 @@
 import type { Client } from '@temporalio/client';
 import type { JobProgress } from '../../../services/fuxi/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { webAddress } from '../../connect/temporal.ts';
+import { workflowRunUrl } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { lastProgress, queryProgress } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import type { Following } from '../../temporal/start-workflow.ts';
+import type { WaitStrategy } from '../../temporal/start-workflow.ts';
 import { print, printJson, SilentFailure, withNpxPrefix } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
-import { existingJob } from './existing-job.ts';
+import { requireJob } from './existing-job.ts';
 import { describeStatus, type JobStatus } from './job-view.ts';
-import { QUIET, watchJob } from './watch-job.ts';
+import { QUIET_DISPLAY, watchJob } from './watch-job.ts';
 
 /** Poll interval for a job that is awaited without a progress display. The poll only checks whether the job can continue. */
 const WAIT_INTERVAL_MS = 3_000;
 
 /** Shows a job's progress, then its status. The exit code is 1 if it did not succeed. Ctrl-C stops the waiting, but not the job. */
-const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
+const untilEnd: WaitStrategy['untilEnd'] = async (handle, { id }, { json, watch }, { client, cluster }) => {
   const interrupted = await untilInterrupted(async (signal) => {
-    await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, picture: QUIET }) });
+    await watchJob(handle, { signal, ...(watch ? {} : { intervalMs: WAIT_INTERVAL_MS, picture: QUIET_DISPLAY }) });
     return signal.aborted;
   });
   if (interrupted) {
@@ -27,7 +27,7 @@ const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, 
     );
     return;
   }
-  const status = await statusOf(client, cluster, id, lastProgress);
+  const status = await jobStatus(client, cluster, id, lastProgress);
   if (json) printJson(status);
   else print(describeStatus({ ...status, failure: undefined }, Date.now()));
   if (status.status === 'COMPLETED') return;
@@ -35,16 +35,16 @@ const untilEnd: Following['untilEnd'] = async (handle, { id }, { json, watch }, 
   throw new SilentFailure();
 };
 
-export const followJob: Following = { untilEnd };
+export const followJob: WaitStrategy = { untilEnd };
 
 /** The status of a job, with its progress if a worker answers, and the reason if it has ended without success. */
-export async function statusOf(
+export async function jobStatus(
   client: Client,
   cluster: ClusterInfo,
   id: string,
   getProgress = queryProgress<JobProgress>,
 ): Promise<JobStatus> {
-  const { runId, status, startTime, closeTime } = await existingJob(client, id);
+  const { runId, status, startTime, closeTime } = await requireJob(client, id);
   const handle = client.workflow.getHandle(id, runId);
   const closed = hasEnded(status.name);
   const [progress, failure] = await Promise.all([
@@ -57,7 +57,7 @@ export async function statusOf(
     status: status.name,
     startedAtMs: startTime.getTime(),
     closedAtMs: closeTime?.getTime(),
-    ui: webAddress(cluster, id, runId),
+    ui: workflowRunUrl(cluster, id, runId),
     progress,
     failure,
   };

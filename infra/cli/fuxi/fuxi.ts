@@ -9,7 +9,7 @@ import {
   groupNameSchema,
   groupsDocumentSchema,
 } from '../../../services/fuxi/groups-contract.ts';
-import { clusterIn, inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { drainedGuestsText, guestsOn } from '../ecs/drain.ts';
@@ -39,7 +39,7 @@ export function register(program: Command): void {
     .option('--reason <text>', 'shown where jobs wait', 'maintenance')
     .run(
       onCluster,
-      async (member: Membership, node: string, { reason }: VerbOptions & { reason: string }) => {
+      async (member: ClusterConnection, node: string, { reason }: VerbOptions & { reason: string }) => {
         const master = fuxiMasterOf(member);
         const found = (await master.nodes({})).nodes.find(({ id }) => id === node);
         if (!found) throw new Error(`there is no node ${node}; see: feitian fuxi nodes`);
@@ -151,7 +151,7 @@ async function setQueue(name: string, { dir, min, max, weight, nodes, querySize 
     ...(nodes ? { nodes } : {}),
     ...(querySize === undefined ? {} : { queryBytesMax: querySize }),
   };
-  return await inCluster(dir, async (member) => {
+  return await withClusterConnection(dir, async (member) => {
     const master = fuxiMasterOf(member);
     const known = (await master.groups({})).groups.find((group) => group.name === name)?.settings;
     const { queryBytesMax = NO_LIMIT, ...others } = { ...known, ...changed };
@@ -166,7 +166,7 @@ async function applyQueues({ dir, file }: VerbOptions & { file: string }) {
   const parsed = groupsDocumentSchema.safeParse(document);
   if (!parsed.success) assertNoProblems({ problems: parsed.error.issues.flatMap(issueProblems) }, name);
   const { groups } = parsed.data!;
-  await inCluster(dir, async (member) => assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
+  await withClusterConnection(dir, async (member) => assertNoProblems(await fuxiMasterOf(member).setGroups({ groups, replace: true }), name));
   return groups;
 }
 
@@ -190,14 +190,14 @@ async function withExpectedWaits(dir: string, explanations: readonly Explanation
 }
 
 async function whatIf(file: string, { dir }: VerbOptions) {
-  const { name } = await clusterIn(dir);
+  const { name } = await readClusterFile(dir);
   const { user, quotaGroup, priority, order, tasks } = (await readJobDocument(file, name)).job;
   const first = order.map((each) => tasks[each]!).filter(({ input }) => input.kind !== 'shuffle');
   const requests = first.map((task) => {
     const { name, resources, labels = {}, gang = false } = task;
     return { name, want: containersOf(task), resources, labels, gang };
   });
-  const forecast = await inCluster(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }));
+  const forecast = await withClusterConnection(dir, (member) => fuxiMasterOf(member).forecast({ user, quotaGroup, priority, tasks: requests }));
   return forecast.tasks.map((task, i) => ({ task: requests[i]!.name, want: requests[i]!.want, ...task }));
 }
 

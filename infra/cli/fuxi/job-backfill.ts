@@ -2,11 +2,11 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
-import { AT_ONCE_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
+import { BACKFILL_CONCURRENCY_MAX, BACKFILL_DATES_MAX, type BackfillProgress, FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import { localTime } from '../../../services/fuxi/core/job-dates.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
 import type { JobSchedule } from '../../temporal/job-schedules.ts';
-import { createEndReporter, type StartOptions, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { createEndReporter, type StartOptions, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
@@ -22,7 +22,7 @@ interface BackfillOptions extends StartOptions {
 }
 
 export function registerBackfill(schedules: Command): void {
-  withFollowing(
+  withWaitOptions(
     verb(
       schedules,
       'backfill <job>',
@@ -64,7 +64,7 @@ export async function startBackfill(
 }
 
 function atOnce(text: string): number {
-  if (positiveNumber(text) > AT_ONCE_MAX) throw new InvalidArgumentError(`more than ${AT_ONCE_MAX}.`);
+  if (positiveNumber(text) > BACKFILL_CONCURRENCY_MAX) throw new InvalidArgumentError(`more than ${BACKFILL_CONCURRENCY_MAX}.`);
   return positiveNumber(text);
 }
 

@@ -5,7 +5,7 @@ import { sendUpdate } from '../../temporal/follow-workflow.ts';
 import { pausedWorkflow, resumeWorkflow } from '../../temporal/paused-work.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { verb } from '../shared/verb.ts';
-import { documentOf, existingJob } from './existing-job.ts';
+import { jobDocumentOf, requireJob } from './existing-job.ts';
 import { progressLine } from './job-view.ts';
 import { assertMayControl } from './may-control.ts';
 
@@ -16,11 +16,11 @@ export function registerControlVerbs(job: Command): void {
     'pause <id> [task]',
     'start no new attempts of a job, or of one task; those that run go on',
     'feitian job pause wordcount-1a2b3c map',
-  ).action(update('pause'));
-  verb(job, 'resume <id> [task]', 'go on after a pause', 'feitian job resume wordcount-1a2b3c map').action(update('resume'));
+  ).action(updateHandler('pause'));
+  verb(job, 'resume <id> [task]', 'go on after a pause', 'feitian job resume wordcount-1a2b3c map').action(updateHandler('resume'));
   verb(job, 'priority <id>', 'change the priority of a job, from 0 to 9; higher goes first', 'feitian job priority wordcount-1a2b3c 9')
     .argument('<priority>', '', wholeNumber)
-    .action(update('setPriority'));
+    .action(updateHandler('setPriority'));
   verb(
     job,
     'retry-instance <id> <task>',
@@ -28,7 +28,7 @@ export function registerControlVerbs(job: Command): void {
     'feitian job retry-instance wordcount-1a2b3c map 3',
   )
     .argument('<instance>', '', wholeNumber)
-    .action(update('retryInstance'));
+    .action(updateHandler('retryInstance'));
   verb(
     job,
     'backup <id> <task>',
@@ -36,7 +36,7 @@ export function registerControlVerbs(job: Command): void {
     'feitian job backup wordcount-1a2b3c map off',
   )
     .argument('<on|off>', '', isOn)
-    .action(update('setBackup'));
+    .action(updateHandler('setBackup'));
 }
 
 function isOn(text: string): boolean {
@@ -45,13 +45,13 @@ function isOn(text: string): boolean {
 }
 
 /** Returns a command handler that sends the named update to the job, with the arguments that follow the id. */
-const update = (name: string) =>
+const updateHandler = (name: string) =>
   onTemporal(
     async ({ client, cluster }, ...passed: unknown[]) => {
       const [id, ...args] = passed.slice(0, -2) as [string, ...unknown[]]; // the last two are the options and the command
-      const run = await existingJob(client, id);
+      const run = await requireJob(client, id);
       const { runId } = run;
-      await assertMayControl(cluster, id, await documentOf(client, run));
+      await assertMayControl(cluster, id, await jobDocumentOf(client, run));
       const handle = client.workflow.getHandle(id, runId);
       const given = args.filter((each) => each !== undefined);
       const pausedByRestore = name === 'resume' && given.length === 0 && run.status.name === 'PAUSED' && (await pausedWorkflow(client, id));

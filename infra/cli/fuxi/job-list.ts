@@ -1,6 +1,6 @@
 import type { Client } from '@temporalio/client';
 import { JOB_WORKFLOW_TYPE } from '../../temporal/job-schedules.ts';
-import { OPEN, quoted } from '../../temporal/running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY, quotedForQuery } from '../../temporal/running-workflows.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatMs, formatTime } from '../../terminal/units.ts';
 
@@ -25,9 +25,9 @@ export interface JobFilter {
 /** Lists jobs from Temporal's search attributes, newest first. The filter `group` is a quota group, and includes its subgroups. */
 export async function listJobs(client: Client, { limit, user, group, running }: JobFilter): Promise<ListedJob[]> {
   const conditions = [`WorkflowType='${JOB_WORKFLOW_TYPE}'`];
-  if (user !== undefined) conditions.push(`FeitianUser=${quoted(user)}`);
-  if (group !== undefined) conditions.push(`(FeitianQuotaGroup=${quoted(group)} OR FeitianQuotaGroup STARTS_WITH ${quoted(`${group}/`)})`);
-  if (running) conditions.push(OPEN);
+  if (user !== undefined) conditions.push(`FeitianUser=${quotedForQuery(user)}`);
+  if (group !== undefined) conditions.push(`(FeitianQuotaGroup=${quotedForQuery(group)} OR FeitianQuotaGroup STARTS_WITH ${quotedForQuery(`${group}/`)})`);
+  if (running) conditions.push(OPEN_WORKFLOWS_QUERY);
   const jobs: ListedJob[] = [];
   for await (const { workflowId: id, runId, status, searchAttributes, ...run } of client.workflow.list({
     query: conditions.join(' AND '),

@@ -3,9 +3,9 @@ import type { Command } from 'commander';
 import { messageOf } from '../../../services/base/errors.ts';
 import { jobSchema } from '../../../services/fuxi/core/document-schema.ts';
 import type { Delivery, Team } from '../../../services/shennong/jobs-contract.ts';
-import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
-import { workflowsAddress } from '../../connect/temporal.ts';
+import { workflowsUrl } from '../../connect/temporal.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -41,11 +41,11 @@ export function registerNotify(job: Command): void {
     );
 }
 
-async function setTeam(member: Membership, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
+async function setTeam(member: ClusterConnection, addresses: string[], options: NotifyOptions): Promise<Delivery[]> {
   const { group } = options;
   if (!jobSchema.shape.quotaGroup.safeParse(group).success) throw new UsageError('--group must be a name such as research/search');
   const { to, smtp } = parseNotify(addresses, options);
-  const team: Team = { to, workflowsUrl: workflowsAddress(member.cluster) };
+  const team: Team = { to, workflowsUrl: workflowsUrl(member.cluster) };
   if (smtp) team.smtp = { host: smtp.host, user: smtp.user, from: smtp.from, password: await readPassword(smtp.passwordFile) };
   return (await shennongOf(member).setTeam({ group, team }, { timeoutMs: TEST_MS_MAX })).sent;
 }

@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import { type Command, Option } from 'commander';
 import { timetableOf } from '../../../services/base/timetable.ts';
-import { describeValues, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
+import { describeParameters, OVERLAPS } from '../../../services/fuxi/core/run-fields.ts';
 import { groupsAbove } from '../../../services/shennong/core/job-message.ts';
-import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { onTemporal, type Temporal, withTemporal } from '../../connect/temporal.ts';
 import {
@@ -18,21 +18,21 @@ import {
 } from '../../temporal/job-schedules.ts';
 import { isPausedByRestore, resumeSchedule } from '../../temporal/paused-work.ts';
 import { runStatus } from '../../temporal/running-workflows.ts';
-import { planChange } from '../../temporal/skipped-runs.ts';
-import { type StartOptions, startAndFollow, withFollowing } from '../../temporal/start-workflow.ts';
+import { planScheduleChange } from '../../temporal/skipped-runs.ts';
+import { type StartOptions, startAndFollow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
 import { quantity } from '../../terminal/units.ts';
-import { LEFT_OUT_SINCE_BACKUP } from '../backup/paused-view.ts';
+import { SKIPPED_RUNS_NOTICE } from '../backup/paused-view.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { registerBackfill, startBackfill } from './job-backfill.ts';
 import type { DocumentTransform } from './job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
 import { assertMayControl, controllableSchedule } from './may-control.ts';
-import { assertTakesSchedules, runnableSchedule } from './runnable-schedule.ts';
-import { backfillCommand, describeSchedule, type ShownSchedule, scheduleTable, shownSchedule } from './schedule-view.ts';
-import { sendJob } from './send-job.ts';
+import { assertSchedulesAllowed, runnableSchedule } from './runnable-schedule.ts';
+import { backfillCommand, describeSchedule, type ScheduleView, scheduleTable, scheduleView } from './schedule-view.ts';
+import { prepareJob } from './send-job.ts';
 
 interface ScheduleOptions extends VerbOptions, ValueOptions {
   overlap?: string;
@@ -60,20 +60,20 @@ export function registerSchedules(job: Command): void {
       const given = Object.entries({ cron, overlap, catchUp }).filter(([, value]) => value !== undefined);
       const withTimes: DocumentTransform = (document) =>
         given.length === 0 ? document : { ...document, schedule: { ...(document.schedule as Fields), ...Object.fromEntries(given) } };
-      return apply(file, options, withTimes);
+      return applyFile(file, options, withTimes);
     }, describeSchedule);
 
   withSetOption(
     verb(job, 'apply <files...>', 'make or change the schedules that documents have in "schedule"', 'feitian job apply jobs/*.yaml'),
   ).answer(
     async (files: string[], options: ScheduleOptions) => {
-      const applied: ShownSchedule[] = [];
+      const applied: ScheduleView[] = [];
       for (const file of files) {
-        const once: DocumentTransform = (document) => {
+        const rejectDuplicate: DocumentTransform = (document) => {
           if (!applied.some(({ name }) => name === document.name)) return document;
           throw new UsageError(`${file} is not applied, nor are the files after it: an earlier one has the name ${document.name} too`);
         };
-        applied.push(await apply(file, options, once));
+        applied.push(await applyFile(file, options, rejectDuplicate));
       }
       return applied;
     },
@@ -95,7 +95,7 @@ export function registerSchedules(job: Command): void {
       const schedule = await controllableSchedule(temporal, name);
       await scheduleHandle(temporal.client, name).pause();
       await reportSkippedRuns(temporal.client, schedule);
-      return shownSchedule((await findSchedule(temporal.client, name))!);
+      return scheduleView((await findSchedule(temporal.client, name))!);
     },
     describeSchedule,
   );
@@ -104,16 +104,16 @@ export function registerSchedules(job: Command): void {
     onTemporal,
     async (temporal, name: string) => {
       const schedule = await runnableSchedule(temporal, name);
-      if (!schedule.described.state.paused) return shownSchedule(schedule);
-      if (isPausedByRestore(schedule.described.state)) say(`feitian: ${LEFT_OUT_SINCE_BACKUP}`);
+      if (!schedule.described.state.paused) return scheduleView(schedule);
+      if (isPausedByRestore(schedule.described.state)) say(`feitian: ${SKIPPED_RUNS_NOTICE}`);
       else await reportSkippedRuns(temporal.client, schedule);
       await resumeSchedule(temporal.client, schedule.described.scheduleId);
-      return shownSchedule((await findSchedule(temporal.client, name))!);
+      return scheduleView((await findSchedule(temporal.client, name))!);
     },
     describeSchedule,
   );
 
-  withFollowing(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
+  withWaitOptions(verb(schedules, 'run <job>', 'run it now, also while it is paused', 'feitian job schedules run report --watch')).answer(
     (job: string, options: StartOptions) => startAndFollow(options, (client, cluster) => runNow({ client, cluster }, job), followJob),
   );
 
@@ -131,10 +131,10 @@ export function registerSchedules(job: Command): void {
 }
 
 /** Creates or replaces a schedule. New times can skip runs (`leftOut`) or add an extra one (`repeated`); the user is told of both. */
-async function apply(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ShownSchedule> {
+async function applyFile(file: string, options: ScheduleOptions, withTimes: DocumentTransform): Promise<ScheduleView> {
   const { dir } = options;
-  assertTakesSchedules(await clusterIn(dir));
-  const sent = await sendJob(file, dir, (written) => {
+  assertSchedulesAllowed(await readClusterFile(dir));
+  const sent = await prepareJob(file, dir, (written) => {
     const document = withValues(withTimes(written), options);
     if (!document.schedule) throw new UsageError(`${file} has no "schedule"; give the times with: feitian job schedule FILE "15 2 * * *"`);
     if (document.date !== undefined) throw new UsageError(`${file} has a "date", which all runs would have; remove it`);
@@ -144,12 +144,12 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Document
     const name = sent.document.name as string;
     const before = await findSchedule(client, name);
     if (before) await assertMayControl(cluster, `the schedule of ${name}`, before.document);
-    const { leftOut = [], repeated, kept = [] } = before ? await planChange(client, before, sent.document) : {};
+    const { leftOut = [], repeated, kept = [] } = before ? await planScheduleChange(client, before, sent.document) : {};
     // Report runs skipped by a pause before the change, because Temporal cannot list the times of the old schedule afterwards.
     if (before?.described.state.paused) await reportSkippedRuns(client, before);
     const memo = { source: sent.source, ...(kept.length > 0 ? { leftOut: kept } : {}) };
     await applySchedule(client, await withUser(sent.document, cluster, false), memo);
-    const values = describeValues(before?.document.parameters as object | undefined);
+    const values = describeParameters(before?.document.parameters as object | undefined);
     if (before) process.stderr.write(`feitian: this replaces the schedule of ${name}${values === '' ? '' : `, which had ${values}`}\n`);
     const schedule = (await findSchedule(client, name))!;
     if (repeated) say(`feitian: ${name} has run at its old time already, and the change adds a run at ${repeated}`);
@@ -157,7 +157,7 @@ async function apply(file: string, options: ScheduleOptions, withTimes: Document
     return schedule;
   });
   await warnIfNoRecipients(dir, sent.document);
-  return shownSchedule(applied);
+  return scheduleView(applied);
 }
 
 async function offerBackfill(client: Client, schedule: JobSchedule, dates: string[], { json }: VerbOptions): Promise<void> {
@@ -168,7 +168,7 @@ async function offerBackfill(client: Client, schedule: JobSchedule, dates: strin
 }
 
 async function warnIfNoRecipients(dir: string, { name, quotaGroup = 'default' }: Fields): Promise<void> {
-  const answer = await inCluster(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(() => undefined);
+  const answer = await withClusterConnection(dir, (member) => shennongOf(member).teams({}, { timeoutMs: WAIT_MS_MAX })).catch(() => undefined);
   if (!answer || answer.teams.some(({ group }) => groupsAbove(quotaGroup as string).includes(group))) return;
   process.stderr.write(withNpxPrefix(`feitian: nobody is told if ${name} fails; see: feitian job notify --help\n`));
 }
@@ -183,11 +183,11 @@ async function reportSkippedRuns(client: Client, schedule: JobSchedule): Promise
   process.stderr.write(withNpxPrefix(`feitian: the pause leaves out ${quantity(dates.length, 'run')} of ${name}; ${advice}\n`));
 }
 
-async function list(client: Client): Promise<ShownSchedule[]> {
+async function list(client: Client): Promise<ScheduleView[]> {
   const shown = (await jobSchedules(client)).map(async (schedule) => {
     const id = schedule.described.info.recentActions.at(-1)?.action.workflow.workflowId;
-    if (id === undefined) return shownSchedule(schedule);
-    return { ...shownSchedule(schedule), last: { id, status: (await runStatus(client, id))?.toLowerCase() ?? 'unknown' } };
+    if (id === undefined) return scheduleView(schedule);
+    return { ...scheduleView(schedule), last: { id, status: (await runStatus(client, id))?.toLowerCase() ?? 'unknown' } };
   });
   return Promise.all(shown);
 }

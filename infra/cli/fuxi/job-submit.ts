@@ -11,26 +11,26 @@ import { type Verb, verb } from '../shared/verb.ts';
 import { followJob } from './follow-job.ts';
 import { newJobId, signJob } from './job-document.ts';
 import { type Fields, type ValueOptions, withSetOption, withUser, withValues } from './job-values.ts';
-import { type RerunOptions, repeatedJob, retriedJob } from './retry-job.ts';
-import { type SentJob, sendJob } from './send-job.ts';
+import { type RerunOptions, prepareRunAgain, prepareRetry } from './retry-job.ts';
+import { type PreparedJob, prepareJob } from './send-job.ts';
 import { printPlanNotes } from './watch-job.ts';
 
 interface SubmitOptions extends StartOptions {
   sign?: boolean;
 }
 
-const withWaiting = (command: Verb): Verb =>
+const withWaitOptions = (command: Verb): Verb =>
   command.option('--wait', 'until it has ended; exit code 1 if it failed').option('--watch', 'the same, and show how it goes');
 
 /** Adds the options shared by `retry` and `run-again`. @param defaultText help text for the default of `--program` */
 function withRerunOptions(command: Verb, defaultText: string): Verb {
   const about = `the programs that are beside the document now, or those that were sent (default: ${defaultText})`;
-  return withWaiting(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
+  return withWaitOptions(command.addOption(new Option('--program <which>', about).choices(['new', 'old'])).option('--sign', 'as with submit'));
 }
 
 /** `feitian job submit`, `retry` and `run-again`: the commands that start a job. */
 export function registerSubmit(job: Command): void {
-  const submitting = verb(
+  const submitVerb = verb(
     job,
     'submit <file>',
     'start a job from a document, in JSON or YAML, with the programs beside it; - is standard input',
@@ -43,9 +43,9 @@ export function registerSubmit(job: Command): void {
       '--sign',
       'say who submits it, for a cluster that asks: FEITIAN_IDENTITY, or else the administrator (default: where cluster.json says so)',
     );
-  withWaiting(withSetOption(submitting)).answer(async (file: string, options: SubmitOptions & ValueOptions) => {
+  withWaitOptions(withSetOption(submitVerb)).answer(async (file: string, options: SubmitOptions & ValueOptions) => {
     // Fill in the date here, because the signature must cover it.
-    const sent = await sendJob(file, options.dir, (document) => withDate(withValues(document, options), Date.now()) as Fields);
+    const sent = await prepareJob(file, options.dir, (document) => withDate(withValues(document, options), Date.now()) as Fields);
     if (hasUnfilledDate(sent.document))
       process.stderr.write(
         'feitian: {date} and {hour} stay plain text here; to fill them in, add --date, or a "timezone" to the document\n',
@@ -55,34 +55,34 @@ export function registerSubmit(job: Command): void {
     await submit(sent, options);
   });
 
-  const retrying = verb(
+  const retryVerb = verb(
     job,
     'retry <id>',
     'run a failed job again from the tasks that had not finished; possible for 24 hours',
     'feitian job retry wordcount-1a2b3c --watch',
   );
-  withRerunOptions(retrying, 'ask if they differ').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
-    submit(await withTemporal(options.dir, (client, cluster) => retriedJob({ client, cluster }, id, options)), { ...options, id }),
+  withRerunOptions(retryVerb, 'ask if they differ').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
+    submit(await withTemporal(options.dir, (client, cluster) => prepareRetry({ client, cluster }, id, options)), { ...options, id }),
   );
 
-  const repeating = verb(
+  const runAgainVerb = verb(
     job,
     'run-again <id>',
     'start a new job with the document and the date of one that has ended',
     'feitian job run-again wordcount-1a2b3c --watch',
   );
-  withRerunOptions(repeating, 'new').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
-    submit(await withTemporal(options.dir, (client, cluster) => repeatedJob({ client, cluster }, id, options)), options),
+  withRerunOptions(runAgainVerb, 'new').answer(async (id: string, options: SubmitOptions & RerunOptions) =>
+    submit(await withTemporal(options.dir, (client, cluster) => prepareRunAgain({ client, cluster }, id, options)), options),
   );
 }
 
-async function submit({ document, source }: SentJob, options: SubmitOptions): Promise<void> {
+async function submit({ document, source }: PreparedJob, options: SubmitOptions): Promise<void> {
   const id = options.id ?? newJobId(document);
   const start = async (client: Client, cluster: ClusterInfo): Promise<WorkflowHandleWithFirstExecutionRunId> => {
     const isSigned = Boolean(options.sign || cluster.requireSubmitter);
     // Don't add the user to a retry or to an already signed document: both need the job unchanged.
-    const own = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
-    const sent = isSigned ? await signJob(own, id, cluster) : own;
+    const withOwner = document.retryOf || document.submitter ? document : await withUser(document, cluster, isSigned);
+    const sent = isSigned ? await signJob(withOwner, id, cluster) : withOwner;
     const more = { staticSummary: document.name as string, ...(source ? { memo: { source } } : {}) };
     return await startWorkflow(client, JOB_WORKFLOW_TYPE, id, sent, more).catch((error: Error) => {
       if (error.name !== 'WorkflowExecutionAlreadyStartedError') throw error;

@@ -87,16 +87,16 @@ export function attemptsIn(events: readonly HistoryEvent[]): TracedAttempt[] {
     if (failed) end(failed.scheduledEventId, atMs, firstPayload(failed.failure?.applicationFailureInfo?.details));
     if (cancelled) end(cancelled.scheduledEventId, atMs, firstPayload(cancelled.details));
     if (event.activityTaskTimedOutEventAttributes) end(event.activityTaskTimedOutEventAttributes.scheduledEventId, atMs);
-    if (signaled?.signalName === 'partial') takePartial(batches, firstPayload<PartialSignal>(signaled.input)!);
+    if (signaled?.signalName === 'partial') applyPartialResults(batches, firstPayload<PartialSignal>(signaled.input)!);
   }
   return [...batches.values()].flatMap(attemptsOf);
 }
 
 /** Applies the signal with which a running batch reports early results, and the instances that it gave back unstarted (`released`). */
-function takePartial(batches: ReadonlyMap<string, TracedBatch>, { container, batch, results, released }: PartialSignal): void {
-  const taken = [...batches.values()].find(({ request }) => request.container.id === container && request.batch === batch);
-  taken?.results.push(...results);
-  for (const instance of released) taken?.released.add(instance);
+function applyPartialResults(batches: ReadonlyMap<string, TracedBatch>, { container, batch, results, released }: PartialSignal): void {
+  const tracedBatch = [...batches.values()].find(({ request }) => request.container.id === container && request.batch === batch);
+  tracedBatch?.results.push(...results);
+  for (const instance of released) tracedBatch?.released.add(instance);
 }
 
 /** The attempts of a batch run in sequence. One without a result did not run, except the first such if the batch was interrupted. */

@@ -3,7 +3,7 @@ import type { Client } from '@temporalio/client';
 import type { Command } from 'commander';
 import { FUXI_BACKFILL } from '../../../services/fuxi/backfill-contract.ts';
 import type { Decision } from '../../../services/fuxi/contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { warnUnreachable } from '../../connect/dayu.ts';
 import { onTemporal, withTemporal } from '../../connect/temporal.ts';
 import { tryQuery } from '../../temporal/follow-workflow.ts';
@@ -14,8 +14,8 @@ import { action, printJson, withNpxPrefix } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { attemptLogs } from './attempt-logs.ts';
-import { documentOf, existingJob } from './existing-job.ts';
-import { followJob, statusOf } from './follow-job.ts';
+import { jobDocumentOf, requireJob } from './existing-job.ts';
+import { followJob, jobStatus } from './follow-job.ts';
 import { untilBackfillEnds } from './job-backfill.ts';
 import { registerControlVerbs } from './job-control.ts';
 import { type JobFilter, jobTable, listJobs } from './job-list.ts';
@@ -55,7 +55,7 @@ export function register(program: Command): void {
     .run(
       onTemporal,
       async ({ client, cluster }, id: string, { check }: VerbOptions & { check?: boolean }) => {
-        const job = await statusOf(client, cluster, id);
+        const job = await jobStatus(client, cluster, id);
         if (check && job.status !== 'COMPLETED') process.exitCode = hasEnded(job.status) ? EXIT_FAILED : EXIT_RUNNING;
         return job;
       },
@@ -71,7 +71,7 @@ export function register(program: Command): void {
   verb(job, 'watch <id>', 'show how a job goes until it has ended; exit code 1 if it failed', 'feitian job watch wordcount-1a2b3c').run(
     onTemporal,
     async ({ client, cluster }, id: string, options: VerbOptions) => {
-      const { type } = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+      const { type } = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
       const untilEnd = type === FUXI_BACKFILL ? untilBackfillEnds : followJob.untilEnd;
       await untilEnd(client.workflow.getHandle(id), { id }, { ...options, watch: true }, { client, cluster });
     },
@@ -82,9 +82,9 @@ export function register(program: Command): void {
     .run(
       onTemporal,
       async ({ client, cluster }, id: string, { wait }: VerbOptions & { wait?: boolean }) => {
-        const run = await existingJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
+        const run = await requireJob(client, id, [JOB_WORKFLOW_TYPE, FUXI_BACKFILL]);
         const { runId, status } = run;
-        const document = await documentOf(client, run);
+        const document = await jobDocumentOf(client, run);
         await assertMayControl(cluster, id, run.type === FUXI_BACKFILL ? (document.job as Fields) : document);
         if (hasEnded(status.name)) throw new Error(`${id} has ended already (${status.name.toLowerCase()})`);
         const handle = client.workflow.getHandle(id);
@@ -123,8 +123,8 @@ export function register(program: Command): void {
     .option('--instance <n>', 'of one instance only', wholeNumber)
     .answer(
       async (id: string, { dir, json, task, instance }: VerbOptions & { task?: string; instance?: number }) => {
-        const { runId } = await withTemporal(dir, (client) => existingJob(client, id));
-        const { logs, silent } = await inCluster(dir, (member) => attemptLogs(member, { runId, task, instance }));
+        const { runId } = await withTemporal(dir, (client) => requireJob(client, id));
+        const { logs, silent } = await withClusterConnection(dir, (member) => attemptLogs(member, { runId, task, instance }));
         if (silent.length > 0) warnUnreachable(silent);
         if (logs.length === 0 && !json)
           process.stderr.write(
@@ -146,7 +146,7 @@ export function register(program: Command): void {
 }
 
 async function traceOf(client: Client, id: string): Promise<Trace> {
-  const { runId, status, startTime, closeTime } = await existingJob(client, id);
+  const { runId, status, startTime, closeTime } = await requireJob(client, id);
   const [attempts, decisions] = await Promise.all([
     traceJob(client, id, runId),
     tryQuery<Decision[]>(client.workflow.getHandle(id, runId), 'why', WHY_QUERY_TIMEOUT_MS),

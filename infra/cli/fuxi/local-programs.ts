@@ -21,8 +21,8 @@ import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
 import { SENT_PROGRAMS_DIRECTORY } from '../../../services/fuxi/contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
-import { panguStat } from '../pangu/pangu-paths.ts';
-import { namedFiles, type ProgramTexts } from './named-files.ts';
+import { statIfExists } from '../pangu/pangu-paths.ts';
+import { findNamedFiles, type ProgramTexts } from './named-files.ts';
 
 export interface SentArchive {
   /** Content-addressed path in Pangu. */
@@ -91,12 +91,12 @@ export async function packPrograms(given: unknown, directory: string, cluster: s
       images.push({ path: sent.image as string, file });
     }
     tasks.push([name, sent]);
-    if (archive === undefined) addTexts(task.run, texts);
+    if (archive === undefined) collectProgramTexts(task.run, texts);
   }
 
   const sent = { ...document, tasks: Object.fromEntries(tasks) };
   const isProgram = ({ bytes }: FoundEntry): boolean => bytes <= NAMED_FILE_BYTES_MAX;
-  const { files: found, warnings } = await namedFiles(texts, directory);
+  const { files: found, warnings } = await findNamedFiles(texts, directory);
   const tooLarge = found.filter((file) => !isProgram(file)).map(({ path }) => path);
   const files = found.filter(isProgram);
   const names = files.map(({ path }) => path);
@@ -136,12 +136,12 @@ export function withCluster(document: unknown, cluster: string): unknown {
 
 /** Writes the archives and images that Pangu doesn't have yet. */
 export async function sendArchives(pangu: PanguClient, archives: readonly SentArchive[], images: readonly SentImage[] = []): Promise<void> {
-  const isFresh = async (path: string): Promise<boolean> =>
-    Date.now() - ((await panguStat(pangu, path))?.modifiedAtMs ?? 0) < REUPLOAD_AFTER_MS;
+  const isUploaded = async (path: string): Promise<boolean> =>
+    Date.now() - ((await statIfExists(pangu, path))?.modifiedAtMs ?? 0) < REUPLOAD_AFTER_MS;
   try {
-    for (const { path, archive } of archives) if (!(await isFresh(path))) await pangu.writeFile(path, archive, { parents: true });
+    for (const { path, archive } of archives) if (!(await isUploaded(path))) await pangu.writeFile(path, archive, { parents: true });
     for (const { path, file } of images) {
-      if (await isFresh(path)) continue;
+      if (await isUploaded(path)) continue;
       const temporary = `${path}.${newId()}`;
       await pipeline(createReadStream(file), pangu.createWriteStream(temporary, { parents: true }));
       await pangu.rename(temporary, path);
@@ -172,7 +172,7 @@ function sideInputsOf(pipes: unknown): string[] {
   return ends.flatMap((end) => (typeof end === 'string' && !end.endsWith(':input') ? end.split(':').slice(1) : []));
 }
 
-function addTexts(run: unknown, { commands, queries }: ProgramTexts): void {
+function collectProgramTexts(run: unknown, { commands, queries }: ProgramTexts): void {
   if (!isObject(run)) return;
   const { module, command, sql } = run;
   if (typeof sql === 'string') queries.push(sql);

@@ -1,7 +1,7 @@
 import { readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasCode, tryOr } from '../../../services/base/errors.ts';
-import { matcherOf } from '../../../services/pangu/client.ts';
+import { globMatcher } from '../../../services/pangu/client.ts';
 import { hasWildcard } from './mentioned-patterns.ts';
 
 /** Hidden files can hold secrets, such as `.env` and the keys in `.feitian`. Python's caches change whenever a program is run. */
@@ -15,7 +15,7 @@ export function* matchingFiles(root: string, pattern: string): Generator<{ path:
 
 function* match(root: string, path: string, [segment, ...rest]: string[]): ReturnType<typeof matchingFiles> {
   if (segment === undefined) {
-    const stats = fileAt(join(root, path));
+    const stats = statFile(join(root, path));
     if (stats) yield { path, stats };
   } else if (!hasWildcard(segment)) yield* match(root, join(path, segment), rest);
   else if (segment === '**') {
@@ -29,7 +29,7 @@ function* match(root: string, path: string, [segment, ...rest]: string[]): Retur
 
 function matcherOrNone(segment: string): (name: string) => boolean {
   try {
-    return matcherOf(segment);
+    return globMatcher(segment);
   } catch (error) {
     if (hasCode(error, 'EINVAL')) return () => false;
     throw error;
@@ -41,7 +41,7 @@ function entriesOf(directory: string): { name: string; isDirectory(): boolean }[
   return tryOr(() => readdirSync(directory, { withFileTypes: true }).filter(({ name }) => !isLeftOut(name)), []);
 }
 
-export function fileAt(path: string): Stats | undefined {
+export function statFile(path: string): Stats | undefined {
   try {
     const found = statSync(path);
     return found.isFile() ? found : undefined;

@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { delimiter, dirname, extname, join } from 'node:path';
 import { insidePath } from '../../../services/base/inside-path.ts';
 import type { FoundEntry } from '../../../services/dayu/package/walk.ts';
-import { fileAt, matchingFiles } from './matching-files.ts';
+import { statFile, matchingFiles } from './matching-files.ts';
 import { computedNames, listsOwnDirectory, mentionedPatterns } from './mentioned-patterns.ts';
 
 /** A larger file counts as data or generated code, and is not scanned. */
@@ -29,7 +29,7 @@ export interface ProgramTexts {
 }
 
 /** @returns files below `directory`, sorted by path, and a warning for each mention whose files are not among them */
-export async function namedFiles(
+export async function findNamedFiles(
   { commands, queries, sideInputs }: ProgramTexts,
   directory: string,
 ): Promise<{ files: FoundEntry[]; warnings: string[] }> {
@@ -45,9 +45,9 @@ export async function namedFiles(
     if (isSource && size <= SCRIPT_BYTES_MAX) sources.add(path);
   };
   const addNamed = (word: string, from: string, extension: string): void => {
-    for (const name of [...fileNames(word), ...importedNames(word, extension)]) {
+    for (const name of [...candidateNames(word), ...importedNames(word, extension)]) {
       const path = insidePath(join(from, name));
-      const file = path === undefined || sources.has(path) ? undefined : fileAt(join(directory, path));
+      const file = path === undefined || sources.has(path) ? undefined : statFile(join(directory, path));
       if (file && !isOnPath(name)) add(path!, file, true);
     }
   };
@@ -55,7 +55,7 @@ export async function namedFiles(
     const pattern = insidePath(join(from, mention));
     if (pattern === undefined || patterns.has(pattern) || sideInputs.includes(pattern.split('/')[0]!)) return;
     patterns.add(pattern);
-    const files = fewMatchingFiles(directory, pattern);
+    const files = matchesWithinLimits(directory, pattern);
     if (!files) warnings.push(`not sent, because it has more than ${MATCHED_FILES_MAX} files or ${MATCHED_MIB_MAX} MiB: ${pattern}`);
     for (const { path, stats } of files ?? []) add(path, stats, SOURCE_FILE.test(path));
   };
@@ -79,13 +79,13 @@ export async function namedFiles(
     scan(text, { name: path, from: [...new Set([dirname(path), '.'])], end: extname(path), isShell });
   }
   for (const [pattern, name] of computed)
-    if (fewMatchingFiles(directory, pattern)?.some(({ path }) => !found.has(path)) ?? true)
+    if (matchesWithinLimits(directory, pattern)?.some(({ path }) => !found.has(path)) ?? true)
       warnings.push(`${name} computes names such as ${pattern}, but only the files that it names are sent`);
   return { files: [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1)), warnings };
 }
 
 /** @returns the matching files, or undefined if they are too many or too large */
-function fewMatchingFiles(directory: string, pattern: string): { path: string; stats: Stats }[] | undefined {
+function matchesWithinLimits(directory: string, pattern: string): { path: string; stats: Stats }[] | undefined {
   const files = [];
   let bytes = 0;
   for (const file of matchingFiles(directory, pattern)) {
@@ -100,7 +100,7 @@ const wordsOf = (text: string): Set<string> =>
   new Set([text.trim(), ...text.split(SEPARATORS)].filter((word) => word !== '' && word.length < 256));
 
 /** Candidate files for a word. JavaScript and TypeScript imports may omit the extension, or write `.js` for a `.ts` file. */
-function fileNames(word: string): string[] {
+function candidateNames(word: string): string[] {
   if (!/^\.\.?\//.test(word)) return [word];
   return [word, `${word}.ts`, `${word}.js`, `${word}/index.ts`, `${word}/index.js`, word.replace(/js$/, 'ts')];
 }

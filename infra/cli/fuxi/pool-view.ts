@@ -3,31 +3,31 @@ import { FUXI_MASTER_SERVICE } from '../../../services/fuxi/contract.ts';
 import type { Amounts, Explanation, Forecast, GroupState } from '../../../services/fuxi/groups-contract.ts';
 import { fuxiMasterService } from '../../../services/fuxi/master-contract.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
-import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
 import { answerOn } from '../../terminal/answer.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs } from '../../terminal/units.ts';
 
 export type FuxiMaster = ServiceClient<typeof fuxiMasterService>;
 
-export function fuxiMasterOf({ cluster, kuafu }: Membership): FuxiMaster {
+export function fuxiMasterOf({ cluster, kuafu }: ClusterConnection): FuxiMaster {
   return kuafu.service(fuxiMasterService, `nuwa://${cluster.name}/${FUXI_MASTER_SERVICE}/`);
 }
 
 const rounded = (value: number): string => String(Number(value.toFixed(2)));
 
-export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => inCluster(dir, (member) => use(fuxiMasterOf(member))));
+export const onFuxi = answerOn<FuxiMaster>(({ dir }, use) => withClusterConnection(dir, (member) => use(fuxiMasterOf(member))));
 
 export function nodeTable(nodes: Awaited<ReturnType<FuxiMaster['nodes']>>['nodes']): string {
   const titles = ['node', 'rack', right('cpu used'), right('cpu'), right('MiB used'), right('MiB'), right('containers')];
   const isReserved = nodes.some(({ reservedFor }) => reservedFor);
-  const isTroubled = nodes.some(({ problem }) => problem);
+  const hasProblems = nodes.some(({ problem }) => problem);
   return renderTable(
-    [...titles, ...(isReserved ? ['reserved for'] : []), ...(isTroubled ? ['gets no new work, because'] : [])],
+    [...titles, ...(isReserved ? ['reserved for'] : []), ...(hasProblems ? ['gets no new work, because'] : [])],
     nodes.map(({ id, rack, cpu, cpuUsed, memoryMiB, memoryMiBUsed, containers, reservedFor = [], problem = '' }) => [
       ...[id, rack, rounded(cpuUsed), rounded(cpu), formatCount(memoryMiBUsed), formatCount(memoryMiB), formatCount(containers)],
       ...(isReserved ? [reservedFor.join(', ')] : []),
-      ...(isTroubled ? [problem] : []),
+      ...(hasProblems ? [problem] : []),
     ]),
   );
 }

@@ -9,11 +9,11 @@ import { hasEnded } from '../../temporal/running-workflows.ts';
 import { UsageError, withNpxPrefix } from '../../terminal/action.ts';
 import { ask } from '../../terminal/ask.ts';
 import { comparePrograms, type ProgramComparison } from './compare-programs.ts';
-import { documentOf, existingJob } from './existing-job.ts';
+import { jobDocumentOf, requireJob } from './existing-job.ts';
 import type { Fields } from './job-values.ts';
 import type { PackedPrograms } from './local-programs.ts';
 import { assertMayControl } from './may-control.ts';
-import { type JobSource, type SentJob, sendPrograms, warnOfOldSchedule } from './send-job.ts';
+import { type JobSource, type PreparedJob, uploadPrograms, warnOfOldSchedule } from './send-job.ts';
 
 const HOURS_KEPT = FAILED_KEPT_MS / 3_600_000;
 
@@ -25,31 +25,31 @@ export interface RerunOptions {
 const say = (text: string): void => void process.stderr.write(withNpxPrefix(`feitian: ${text}\n`));
 
 /** Continues a failed job. Throws if it still runs, has succeeded, left nothing to continue from, or has an invalid document. */
-export async function retriedJob(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<SentJob> {
-  const run = await existingJob(temporal.client, id);
+export async function prepareRetry(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<PreparedJob> {
+  const run = await requireJob(temporal.client, id);
   const refusal = whyNoRetry(id, run.status.name, run.closeTime && Date.now() - run.closeTime.getTime());
   if (refusal) throw new Error(refusal);
-  const { job, present } = await sentJobOf(temporal, run);
-  const chosen = program ?? (present.state === 'changed' ? await askWhich(id) : 'old');
+  const { job, present } = await loadSubmittedJob(temporal, run);
+  const chosen = program ?? (present.state === 'changed' ? await askNewOrOld(id) : 'old');
   if (present.state === 'unknown' && program === 'new') throw noPrograms(present.why);
   if (present.state === 'unknown' && !program) say(`it runs with the programs that were sent, which can't be compared: ${present.why}`);
   if (present.state !== 'changed' || chosen === 'old') return { ...job, document: { ...job.document, retryOf: run.runId } };
   say('all tasks run again, since those that had finished had the old programs');
-  return { ...job, document: await sendNew(temporal, present.packed, dir) };
+  return { ...job, document: await uploadNewPrograms(temporal, present.packed, dir) };
 }
 
 /** Reruns a job from the start, with the same document and date but by default with the current programs. */
-export async function repeatedJob(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<SentJob> {
-  const run = await existingJob(temporal.client, id);
+export async function prepareRunAgain(temporal: Temporal, id: string, { dir, program }: RerunOptions): Promise<PreparedJob> {
+  const run = await requireJob(temporal.client, id);
   if (!hasEnded(run.status.name)) throw new Error(notEnded(id));
-  const { job, present } = await sentJobOf(temporal, run);
+  const { job, present } = await loadSubmittedJob(temporal, run);
   if (present.state === 'same' || program === 'old') return job;
   if (present.state === 'unknown') throw noPrograms(present.why);
-  return { ...job, document: await sendNew(temporal, present.packed, dir) };
+  return { ...job, document: await uploadNewPrograms(temporal, present.packed, dir) };
 }
 
-async function sendNew({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
-  const document = await sendPrograms(packed, dir);
+async function uploadNewPrograms({ client }: Temporal, packed: PackedPrograms, dir: string): Promise<Fields> {
+  const document = await uploadPrograms(packed, dir);
   await warnOfOldSchedule(client, document);
   return document;
 }
@@ -57,12 +57,12 @@ async function sendNew({ client }: Temporal, packed: PackedPrograms, dir: string
 const noPrograms = (why: string): Error =>
   new Error(`the new programs can't be found: ${why}. Add --program old, or use: feitian job submit FILE`);
 
-async function sentJobOf(
+async function loadSubmittedJob(
   { client, cluster }: Temporal,
   run: WorkflowExecutionDescription,
-): Promise<{ job: SentJob; present: ProgramComparison }> {
+): Promise<{ job: PreparedJob; present: ProgramComparison }> {
   const { workflowId: id, searchAttributes, startTime, memo } = run;
-  const { retryOf: _, submitter: __, ...given } = await documentOf(client, run);
+  const { retryOf: _, submitter: __, ...given } = await jobDocumentOf(client, run);
   if (!parseJob(given).ok)
     throw new Error(
       `the document of ${id} has mistakes; see them with: feitian job status ${id}, correct it, and use: feitian job submit FILE`,
@@ -82,7 +82,7 @@ async function sentJobOf(
   return { job, present };
 }
 
-async function askWhich(id: string): Promise<'new' | 'old'> {
+async function askNewOrOld(id: string): Promise<'new' | 'old'> {
   const changed = `the programs of ${id} have changed since they were sent`;
   const chosen = await ask(`${changed}. Run the new or the old ones?`);
   if (chosen === 'new' || chosen === 'old') return chosen;

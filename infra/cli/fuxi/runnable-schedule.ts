@@ -6,7 +6,7 @@ import { comparePrograms } from './compare-programs.ts';
 import { controllableSchedule } from './may-control.ts';
 import { APPLY_AGAIN, type JobSource } from './send-job.ts';
 
-export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
+export function assertSchedulesAllowed({ requireSubmitter }: ClusterInfo): void {
   if (requireSubmitter)
     throw new UsageError(
       'this cluster requires signed jobs, and a schedule has no key to sign them. Instead, put this into a crontab: feitian job submit FILE',
@@ -15,7 +15,7 @@ export function assertTakesSchedules({ requireSubmitter }: ClusterInfo): void {
 
 /** Finds a job's schedule before a command makes it start runs. Warns if the local document or programs have changed since they were uploaded. */
 export async function runnableSchedule(temporal: Temporal, name: string): Promise<JobSchedule> {
-  assertTakesSchedules(temporal.cluster);
+  assertSchedulesAllowed(temporal.cluster);
   const schedule = await controllableSchedule(temporal, name);
   const source = schedule.described.action.memo?.source as JobSource | undefined;
   const { state, isEdited } = await comparePrograms({ document: schedule.document, source }, temporal.cluster.name);

@@ -16,8 +16,8 @@ export async function scheduleProblems(client: Client): Promise<HealthProblem[]>
   for (const schedule of await clientSchedules(client)) {
     // A schedule with a limited number of runs skips times on purpose.
     if (schedule.described.raw.schedule?.state?.limitedActions) continue;
-    const show = `temporal schedule describe --schedule-id ${shellWords([schedule.name])}`;
-    problems.push(...(await problemsOf(client, schedule, show, (date) => `start its document with "date": "${date}"`)));
+    const showCommand = `temporal schedule describe --schedule-id ${shellWords([schedule.name])}`;
+    problems.push(...(await problemsOf(client, schedule, showCommand, (date) => `start its document with "date": "${date}"`)));
   }
   return problems;
 }
@@ -25,7 +25,7 @@ export async function scheduleProblems(client: Client): Promise<HealthProblem[]>
 async function problemsOf(
   client: Client,
   schedule: JobSchedule,
-  show: string,
+  showCommand: string,
   backfillAdvice: (date: string) => string,
 ): Promise<HealthProblem[]> {
   const { name, described } = schedule;
@@ -34,13 +34,13 @@ async function problemsOf(
     return [
       {
         problem: `${formatCount(BUFFER_MAX)} runs of the schedule of ${name} wait, so Temporal leaves out all later ones`,
-        advice: `see: ${show}`,
+        advice: `see: ${showCommand}`,
       },
     ];
   const [run] = await skippedRuns(client, schedule);
   if (!run) return [];
   const problem = `the schedule of ${name} has not started its run of ${run.date}`;
   return run.waits
-    ? [{ problem: `${problem}, which waits for the one before`, advice: `see: ${show}` }]
+    ? [{ problem: `${problem}, which waits for the one before`, advice: `see: ${showCommand}` }]
     : [{ problem, advice: `to make up for it: ${backfillAdvice(run.date)}` }];
 }

@@ -5,7 +5,7 @@ import { BUFFER_MAX } from '../../temporal/skipped-runs.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatCount, quantity } from '../../terminal/units.ts';
 
-export interface ShownSchedule {
+export interface ScheduleView {
   name: string;
   cron: string;
   timezone: string;
@@ -23,7 +23,7 @@ export interface ShownSchedule {
 
 const NEXT_MAX = 3;
 
-export function shownSchedule({ name, document, described: { info, state, raw } }: JobSchedule): ShownSchedule {
+export function scheduleView({ name, document, described: { info, state, raw } }: JobSchedule): ScheduleView {
   const { schedule, timezone = 'UTC' } = document as { schedule?: { cron: string }; timezone?: string };
   return {
     name,
@@ -42,12 +42,12 @@ export const backfillCommand = (name: string, from: string, to: string): string 
 
 const readableDate = (date: string): string => date.replace('T', ' ');
 
-export const describeSchedule = ({ name, paused, next, timezone }: ShownSchedule): string =>
+export const describeSchedule = ({ name, paused, next, timezone }: ScheduleView): string =>
   paused
     ? `${name} is paused; go on with: feitian job schedules resume ${name}`
     : `${name} runs next at ${next.map(readableDate).join(', ')} (${timezone})`;
 
-export function scheduleTable(schedules: readonly ShownSchedule[]): string {
+export function scheduleTable(schedules: readonly ScheduleView[]): string {
   if (schedules.length === 0) return 'there are no schedules; make one with: feitian job schedule FILE "15 2 * * *"';
   const rows = schedules.map(({ name, cron, timezone, paused, next: [next = ''], last }) => [
     ...[name, cron, timezone, paused ? 'paused' : readableDate(next)],

@@ -1,7 +1,7 @@
 /** Prepares a job for submission: reads its document from a file and uploads its programs to Pangu. */
 import { basename, dirname, resolve } from 'node:path';
 import type { Client } from '@temporalio/client';
-import { clusterIn, withPangu } from '../../connect/cluster.ts';
+import { readClusterFile, withPangu } from '../../connect/cluster.ts';
 import { findSchedule } from '../../temporal/job-schedules.ts';
 import { withNpxPrefix } from '../../terminal/action.ts';
 import { type DocumentTransform, readJobDocument } from './job-document.ts';
@@ -15,16 +15,16 @@ export interface JobSource {
   file?: string;
 }
 
-export interface SentJob {
+export interface PreparedJob {
   document: Fields;
   source?: JobSource | undefined;
 }
 
-export async function sendJob(file: string, dir: string, transform: DocumentTransform): Promise<SentJob> {
-  const { name } = await clusterIn(dir);
+export async function prepareJob(file: string, dir: string, transform: DocumentTransform): Promise<PreparedJob> {
+  const { name } = await readClusterFile(dir);
   const packed = await readJobDocument(file, name, transform);
   const source = file === '-' ? { directory: resolve() } : { directory: resolve(dirname(file)), file: resolve(file) };
-  return { document: await sendPrograms(packed, dir), source };
+  return { document: await uploadPrograms(packed, dir), source };
 }
 
 export const APPLY_AGAIN = 'to change that, use `feitian job apply` or `feitian job schedule` again';
@@ -40,7 +40,7 @@ export async function warnOfOldSchedule(client: Client, document: Fields): Promi
 const NAMES_SHOWN_MAX = 20;
 
 /** Uploads the packed programs, and warns of files that are left out. @returns the document to submit */
-export async function sendPrograms(
+export async function uploadPrograms(
   { document, archives, images, tooLarge, missing, warnings }: PackedPrograms,
   dir: string,
 ): Promise<Fields> {

@@ -20,7 +20,7 @@ export interface WatchOptions {
 
 /** Shows the progress of a job until it has ended. Get its result from `handle.result()`. */
 export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {}): Promise<void> {
-  const { picture = createJobDisplay(process.stderr), onProgress, ...following } = options;
+  const { picture = createJobDisplay(process.stderr), onProgress, ...followOptions } = options;
   const printed = new Set<string>();
   const handleProgress = (progress: JobProgress): undefined => {
     picture.show(progress);
@@ -30,7 +30,7 @@ export async function watchJob(handle: WorkflowHandle, options: WatchOptions = {
     }
     onProgress?.(progress);
   };
-  await followProgress(handle, handleProgress, following).finally(() => picture.stop());
+  await followProgress(handle, handleProgress, followOptions).finally(() => picture.stop());
 }
 
 const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ? [`it starts after ${waitsFor.join(', ')}`] : notes);
@@ -39,7 +39,7 @@ const notesOf = ({ waitsFor, notes = [] }: JobProgress): string[] => (waitsFor ?
 const PLANNING_MS_MAX = 10_000;
 
 /** Prints the notes from a job's planning phase as soon as that phase ends. */
-export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay = QUIET): Promise<void> {
+export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay = QUIET_DISPLAY): Promise<void> {
   const handleProgress = (progress: JobProgress): boolean => {
     if (progress.phase === 'planning') return false;
     for (const note of notesOf(progress)) picture.say(note);
@@ -49,7 +49,7 @@ export async function printPlanNotes(handle: WorkflowHandle, picture: JobDisplay
 }
 
 /** A display that shows no progress, only messages about what keeps the job waiting. */
-export const QUIET: JobDisplay = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
+export const QUIET_DISPLAY: JobDisplay = { show: () => {}, say: (text) => void process.stderr.write(`${text}\n`), stop: () => {} };
 
 /** Draws a bar for each task on a terminal. Elsewhere prints one line per change. */
 export const createJobDisplay = (stream: NodeJS.WriteStream): JobDisplay => createDisplay(stream, progressLine, taskBars);

@@ -2,19 +2,19 @@
 import { z } from 'zod';
 import { defineService, type KuafuClient, KuafuError, method, type ServiceContract } from '../../../services/kuafu/contract.ts';
 import { reflectionService, type ServiceDescription } from '../../../services/kuafu/reflection-contract.ts';
-import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { schemeOf } from '../nuwa/nuwa-verb.ts';
 
 /** Runs `use` with an RPC client that can reach the address. */
-export async function atAddress<T>(dir: string, address: string, use: (kuafu: KuafuClient, address: string) => Promise<T>): Promise<T> {
+export async function withRpcClient<T>(dir: string, address: string, use: (kuafu: KuafuClient, address: string) => Promise<T>): Promise<T> {
   // Only nuwa:// names need the cluster. A process can be called by its address even without one.
-  if (address.startsWith('nuwa://')) return await inCluster(dir, ({ kuafu }) => use(kuafu, address));
-  const cluster = await clusterIn(dir).catch(() => undefined);
+  if (address.startsWith('nuwa://')) return await withClusterConnection(dir, ({ kuafu }) => use(kuafu, address));
+  const cluster = await readClusterFile(dir).catch(() => undefined);
   const identity = await commandIdentity(cluster);
-  return await callingServers(identity, (kuafu) => use(kuafu, asAddress(address, schemeOf(cluster))));
+  return await withDirectRpc(identity, (kuafu) => use(kuafu, asAddress(address, schemeOf(cluster))));
 }
 
 export function describeServices(kuafu: KuafuClient, address: string, service: string | undefined): Promise<ServiceDescription[]> {

@@ -6,7 +6,7 @@ import { readInput, readTextInput } from '../../terminal/read-input.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { durationOption } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { atAddress, callByName, describeServices, formatReply, parseMethod, parseRequest } from './rpc-calls.ts';
+import { withRpcClient, callByName, describeServices, formatReply, parseMethod, parseRequest } from './rpc-calls.ts';
 
 const ADDRESSES = `
 <address> is host:port, tcp://host:port, tls://host:port, nuwa://<cluster>/<service>/ (any instance) or
@@ -25,8 +25,8 @@ export function register(program: Command): void {
   )
     .addHelpText('after', `${ADDRESSES}\nFor a single method it prints the JSON schemas; --json prints the schemas of all.`)
     .answer(async (address: string, what: string | undefined, options: VerbOptions) => {
-      const services = await atAddress(options.dir, address, (kuafu, at) => describeServices(kuafu, at, undefined));
-      const chosen = what === undefined ? services : choose(services, what);
+      const services = await withRpcClient(options.dir, address, (kuafu, at) => describeServices(kuafu, at, undefined));
+      const chosen = what === undefined ? services : selectMethods(services, what);
       if (options.json) return printJson({ services: chosen });
       const [only] = chosen;
       if (what !== undefined && only!.name !== what) printJson(only!.methods[0]);
@@ -52,7 +52,7 @@ export function register(program: Command): void {
       const names = parseMethod(method);
       const request = parseRequest(json === '-' ? await readTextInput('-') : (json ?? '{}'));
       const attachment = options.attachment === undefined ? undefined : await readInput(options.attachment);
-      const reply = await atAddress(options.dir, address, (kuafu, at) => callByName(kuafu, at, names, request, { timeoutMs, attachment }));
+      const reply = await withRpcClient(options.dir, address, (kuafu, at) => callByName(kuafu, at, names, request, { timeoutMs, attachment }));
       if (options.out !== undefined && reply.attachment.length === 0)
         process.stderr.write(`feitian: the reply has no attachment, ${options.out} was not written\n`);
       else if (options.out !== undefined) await writeFile(options.out, reply.attachment);
@@ -69,7 +69,7 @@ interface CallVerbOptions extends VerbOptions {
 }
 
 /** Returns one service, or one service with only the named method. */
-function choose(services: readonly ServiceDescription[], what: string): ServiceDescription[] {
+function selectMethods(services: readonly ServiceDescription[], what: string): ServiceDescription[] {
   const service = services.find(({ name }) => name === what);
   if (service) return [service];
   for (const { name, methods } of services) {

@@ -5,13 +5,13 @@ import type { Command } from 'commander';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import { nuwaService } from '../../../services/nuwa/contract.ts';
 import { RECOVERY_ADVICE } from '../../../services/nuwa/log/damage.ts';
-import { restoreFiles } from '../../../services/nuwa/log/restore.ts';
-import { snapshotMark } from '../../../services/nuwa/log/snapshot-file.ts';
-import { restoreServer } from '../../backup/restore-nuwa-server.ts';
+import { restoreServerFiles } from '../../../services/nuwa/log/restore.ts';
+import { readSnapshotMetadata } from '../../../services/nuwa/log/snapshot-file.ts';
+import { restoreNuwaServer } from '../../backup/restore-nuwa-server.ts';
 import { saveSnapshot } from '../../backup/save-nuwa-snapshot.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { roleConfigs } from '../../config.ts';
-import { askGroup, assertAnswered, type ServerView, snapshotSource, viewOf } from '../../connect/nuwa-group.ts';
+import { askNuwaServers, assertAnswered, type ServerView, snapshotSource, groupViewOf } from '../../connect/nuwa-group.ts';
 import { print, printJson, SilentFailure } from '../../terminal/action.ts';
 import { createBytesBar } from '../../terminal/bars.ts';
 import { colors as pc } from '../../terminal/colors.ts';
@@ -20,7 +20,7 @@ import { formatBytes, formatCount, quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { type CheckedFiles, checkFiles } from './nuwa-check.ts';
 import { type Comparison, compareServers, type NodeState } from './nuwa-compare.ts';
-import { caughtUp, problemsOf } from './nuwa-health.ts';
+import { waitForCatchUp, groupProblems } from './nuwa-health.ts';
 import { type NuwaOptions, nuwaVerb, withServers } from './nuwa-verb.ts';
 
 /** `feitian nuwa snapshot`, `restore` and `check`: backups and consistency checks of a Raft group. A "node" here is an entry of Nuwa's tree. */
@@ -70,7 +70,7 @@ async function snapshot(file: string, options: NuwaOptions & { force?: boolean }
   if (!existsSync(dirname(resolve(file)))) throw new Error(`there is no directory ${dirname(resolve(file))}`);
   if (existsSync(file) && !options.force) throw new Error(`${file} already exists; choose another name, or add --force`);
   const saved = await withServers(options, async (kuafu, addresses) => {
-    const { id, address } = snapshotSource(viewOf(await askGroup(kuafu, addresses)));
+    const { id, address } = snapshotSource(groupViewOf(await askNuwaServers(kuafu, addresses)));
     return { server: id, ...(await saveSnapshot(kuafu, address, file, (bytes) => createBytesBar('snapshot', bytes))) };
   });
   return { file: resolve(file), ...saved };
@@ -78,7 +78,7 @@ async function snapshot(file: string, options: NuwaOptions & { force?: boolean }
 
 async function checkGroup(options: NuwaOptions): Promise<void> {
   const { view, found, late, compared } = await withServers(options, async (kuafu, addresses) => {
-    const { view, late } = await caughtUp(kuafu, addresses);
+    const { view, late } = await waitForCatchUp(kuafu, addresses);
     assertAnswered(view);
     // A lagging server has older data, so a difference there means nothing. An `outsider` answers but is not a member of the group.
     const lags = new Set(late.map(({ id }) => id));
@@ -89,12 +89,12 @@ async function checkGroup(options: NuwaOptions): Promise<void> {
     ({ id, appliedIndex, wanted }) =>
       `${id} lags behind at log entry ${formatCount(appliedIndex)} of ${formatCount(wanted)}, so it was not compared`,
   );
-  const problems = [...problemsOf(view), ...lagging];
-  const sound = problems.length === 0 && found.differences.length === 0;
+  const problems = [...groupProblems(view), ...lagging];
+  const isIntact = problems.length === 0 && found.differences.length === 0;
   if (options.json)
-    printJson({ sound, servers: compared, problems, ...found, differences: found.differences.map(differenceAsJson(compared)) });
+    printJson({ sound: isIntact, servers: compared, problems, ...found, differences: found.differences.map(differenceAsJson(compared)) });
   else print(report(found, compared, problems));
-  if (!sound) throw new SilentFailure();
+  if (!isIntact) throw new SilentFailure();
 }
 
 function compare(kuafu: KuafuClient, servers: readonly ServerView[]): Promise<Comparison> {
@@ -132,12 +132,12 @@ async function restore(file: string, { data, id, members, json }: RestoreFlags):
   if (!existsSync(file)) throw new Error(`${file} does not exist`);
   // Validate the options as the role will, so that a mistake shows now. This command serves nothing.
   const [config] = await roleConfigs(['nuwa'], { data, nuwaId: id, nuwaMembers: members, insecure: true }, {});
-  const files = { restoreFiles, snapshotMark };
-  const restoring = { file, dir: resolve(data), members: config!.nuwaServer!.members };
-  const restored = await restoreServer(files, restoring, (bytes) => createBytesBar('restore', bytes));
-  if (json) return printJson({ data: restoring.dir, id, ...restored });
+  const files = { restoreFiles: restoreServerFiles, snapshotMark: readSnapshotMetadata };
+  const restoreOptions = { file, dir: resolve(data), members: config!.nuwaServer!.members };
+  const restored = await restoreNuwaServer(files, restoreOptions, (bytes) => createBytesBar('restore', bytes));
+  if (json) return printJson({ data: restoreOptions.dir, id, ...restored });
   const { nodes, revision } = restored;
-  print(`${restoring.dir}: ${id} of a new group, with ${quantity(nodes, 'node')} up to revision ${formatCount(revision)}. When the files of all servers are made, start each with:
+  print(`${restoreOptions.dir}: ${id} of a new group, with ${quantity(nodes, 'node')} up to revision ${formatCount(revision)}. When the files of all servers are made, start each with:
   feitian run nuwa --nuwa-id ${id} --nuwa-members ${members} --data ${data} --identity <key file> --trust <file>`);
 }
 
@@ -147,13 +147,13 @@ const FILE_COLUMNS = ['file', 'kind', right('size'), { title: 'holds', coloured:
 async function checkDirectory(directory: string, { json }: NuwaOptions): Promise<void> {
   const checked: CheckedFiles[] = [];
   for (const dir of await serverDirectories(resolve(directory))) checked.push(await checkFiles(dir));
-  if (json) printJson({ sound: checked.every(({ sound }) => sound), servers: checked });
+  if (json) printJson({ sound: checked.every(({ sound: isIntact }) => isIntact), servers: checked });
   else print(checked.map(filesReport).join('\n\n'));
-  if (!checked.every(({ sound }) => sound)) throw new SilentFailure();
+  if (!checked.every(({ sound: isIntact }) => isIntact)) throw new SilentFailure();
 }
 
 async function serverDirectories(dir: string): Promise<string[]> {
-  const below = existsSync(layoutOf(dir).nuwaFile) ? join(dir, 'nuwa') : dir;
+  const below = existsSync(clusterLayoutOf(dir).nuwaFile) ? join(dir, 'nuwa') : dir;
   const names = await readdir(below, { withFileTypes: true }).catch((cause) => {
     throw new Error(`${dir} does not exist or is not a directory`, { cause });
   });
@@ -161,13 +161,13 @@ async function serverDirectories(dir: string): Promise<string[]> {
   return servers.length > 0 ? servers.sort() : [below];
 }
 
-function filesReport({ dir, files, problems, sound, lastIndex, term }: CheckedFiles): string {
+function filesReport({ dir, files, problems, sound: isIntact, lastIndex, term }: CheckedFiles): string {
   const rows = files.map(({ file, kind, bytes, holds, problem }) => [file, kind, formatBytes(bytes), problem ? pc.red(problem) : holds]);
-  const verdict = sound ? pc.green('sound') : pc.red('damaged');
+  const verdict = isIntact ? pc.green('sound') : pc.red('damaged');
   return [
     `${dir}: ${verdict}, up to entry ${formatCount(lastIndex)}, in term ${formatCount(term)}`,
     renderTable(FILE_COLUMNS, rows),
     ...problems.map((problem) => pc.red(problem)),
-    ...(sound ? [] : [RECOVERY_ADVICE]),
+    ...(isIntact ? [] : [RECOVERY_ADVICE]),
   ].join('\n');
 }

@@ -5,11 +5,11 @@
 
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessErrno } from '../../../services/base/errno.ts';
+import { ignoreErrno } from '../../../services/base/errno.ts';
 import { messageOf } from '../../../services/base/errors.ts';
 import { decodeBirth, missingFiles, missingWithoutBirth } from '../../../services/nuwa/log/birth.ts';
 import { LogDamage } from '../../../services/nuwa/log/damage.ts';
-import { BIRTH, listFiles, missingSegment, segmentFile, snapshotFile } from '../../../services/nuwa/log/files.ts';
+import { BIRTH_FILE, listFiles, missingSegment, segmentFile, snapshotFile } from '../../../services/nuwa/log/files.ts';
 import { LogReader } from '../../../services/nuwa/log/read-log.ts';
 import { checkSnapshot } from '../../../services/nuwa/log/snapshot-file.ts';
 import { quantity } from '../../terminal/units.ts';
@@ -69,13 +69,13 @@ async function checkOnce(dir: string): Promise<CheckedFiles> {
   }
 
   // The `birth` file has the id of this server's data and its voting state. Older versions did not write it, and are recognized by other files.
-  const birth = await readFile(join(dir, BIRTH)).catch(unlessErrno('ENOENT'));
+  const birth = await readFile(join(dir, BIRTH_FILE)).catch(ignoreErrno('ENOENT'));
   const record = birth && decodeBirth(birth);
   const lost = record && missingFiles(record, { holds: true, reached });
-  if (birth && !record) problems.push(`${BIRTH} is damaged`);
+  if (birth && !record) problems.push(`${BIRTH_FILE} is damaged`);
   if (lost !== undefined) problems.push(lost);
-  const lostToo = birth ? undefined : missingWithoutBirth({ segments, snapshots, reached });
-  if (lostToo !== undefined) problems.push(`${BIRTH}: ${lostToo}`);
+  const lostWithoutBirth = birth ? undefined : missingWithoutBirth({ segments, snapshots, reached });
+  if (lostWithoutBirth !== undefined) problems.push(`${BIRTH_FILE}: ${lostWithoutBirth}`);
   if (restoring) problems.push('a restore into this directory was interrupted: no server starts from it; restore again');
   const newest = snapshots.at(-1);
   if (!newest) problems.push('there is no snapshot, although even a new server has one');

@@ -44,7 +44,7 @@ export async function compareServers(servers: readonly NuwaServerClient[]): Prom
   const found: Comparison = { nodes, differences: [], moving: [] };
   const samples = await recheck(servers, [...suspects].sort());
   for (const [path, history] of samples) {
-    const verdict = judge(history);
+    const verdict = judgeSamples(history);
     if (verdict === 'different') found.differences.push({ path, seen: history.at(-1)! });
     if (verdict === 'moving') found.moving.push(path);
   }
@@ -80,10 +80,10 @@ async function readNode(server: NuwaServerClient, path: string): Promise<NodeSta
 async function recheck(servers: readonly NuwaServerClient[], paths: readonly string[]): Promise<Map<string, NodeState[][]>> {
   const samples = new Map(paths.map((path): [string, NodeState[][]] => [path, []]));
   for (let sample = 0; sample < RECHECKS; sample++) {
-    const open = [...samples].filter(([, history]) => history.length === 0 || !sameAll(history.at(-1)!));
-    if (open.length === 0) break;
+    const undecided = [...samples].filter(([, history]) => history.length === 0 || !sameAll(history.at(-1)!));
+    if (undecided.length === 0) break;
     await delay(RECHECK_DELAY_MS);
-    for (const [path, history] of open) history.push(await Promise.all(servers.map((server) => readNode(server, path))));
+    for (const [path, history] of undecided) history.push(await Promise.all(servers.map((server) => readNode(server, path))));
   }
   return samples;
 }
@@ -92,7 +92,7 @@ async function recheck(servers: readonly NuwaServerClient[], paths: readonly str
  * Reports `different` only with proof: two servers have different states for the same revision, or the states differ and none of them changed
  * during all checks. A server that only lags behind would have changed.
  */
-export function judge(history: readonly NodeState[][]): 'same' | 'different' | 'moving' {
+export function judgeSamples(history: readonly NodeState[][]): 'same' | 'different' | 'moving' {
   const last = history.at(-1);
   if (!last || sameAll(last)) return 'same';
   if (history.some(contradict)) return 'different';

@@ -1,10 +1,10 @@
 /** Finds the problems of a Nuwa Raft group, one line each, for `feitian nuwa status` and `check`. A `silent` server is one that does not answer. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { KuafuClient } from '../../../services/kuafu/contract.ts';
-import { askGroup, type GroupView, viewOf } from '../../connect/nuwa-group.ts';
+import { askNuwaServers, type GroupView, groupViewOf } from '../../connect/nuwa-group.ts';
 import { quantity } from '../../terminal/units.ts';
 
-export function problemsOf({ leader, servers }: GroupView): string[] {
+export function groupProblems({ leader, servers }: GroupView): string[] {
   const problems = servers.flatMap(({ id, state, status, problem }) => {
     if (state === 'silent') return [`${id} does not answer${problem ? `: ${problem}` : ''}`];
     const reported = (status?.problems ?? []).map((each) => `${id}: ${each}`);
@@ -23,9 +23,9 @@ export function problemsOf({ leader, servers }: GroupView): string[] {
 const LAG_ENTRIES_MAX = 10_000;
 
 /** Like `groupProblems`, plus lagging followers, which are harmless as long as the leader is up. */
-export function strictProblemsOf(view: GroupView): string[] {
+export function strictGroupProblems(view: GroupView): string[] {
   const lags = view.servers.filter(({ state, lag = 0 }) => state !== 'silent' && lag > LAG_ENTRIES_MAX);
-  return [...problemsOf(view), ...lags.map(({ id, lag }) => `${id} lags by ${quantity(lag!, 'entry', 'entries')}`)];
+  return [...groupProblems(view), ...lags.map(({ id, lag }) => `${id} lags by ${quantity(lag!, 'entry', 'entries')}`)];
 }
 
 /** A healthy server applies everything that is already committed well within this time. */
@@ -33,13 +33,13 @@ const CATCH_UP_MS_MAX = 5_000;
 const POLL_MS = 100;
 
 /** Waits until all servers have what the leader has committed now. `late` lists the servers that do not get there in time. */
-export async function caughtUp(
+export async function waitForCatchUp(
   kuafu: KuafuClient,
   addresses: readonly string[],
 ): Promise<{ view: GroupView; late: { id: string; appliedIndex: number; wanted: number }[] }> {
   let wanted: number | undefined;
   for (const untilMs = performance.now() + CATCH_UP_MS_MAX; ; await delay(POLL_MS)) {
-    const view = viewOf(await askGroup(kuafu, addresses));
+    const view = groupViewOf(await askNuwaServers(kuafu, addresses));
     wanted ??= view.servers.find(({ id }) => id === view.leader)?.status?.commitIndex;
     if (wanted === undefined) return { view, late: [] };
     const late = view.servers.flatMap(({ id, state, status }) =>

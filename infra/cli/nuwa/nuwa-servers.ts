@@ -1,20 +1,20 @@
 import type { Command } from 'commander';
 import type { ServerStatus } from '../../../services/nuwa/contract.ts';
-import { clusterIn } from '../../connect/cluster.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
 import {
-  askGroup,
+  askNuwaServers,
   assertAnswered,
-  atLeader,
+  callNuwaLeader,
   type GroupView,
   groupTable,
   unavailableReason,
   viewAsJson,
-  viewOf,
+  groupViewOf,
 } from '../../connect/nuwa-group.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
-import { strictProblemsOf } from './nuwa-health.ts';
+import { strictGroupProblems } from './nuwa-health.ts';
 import { type NuwaOptions, nuwaVerb, onServers, schemeOf, withServers } from './nuwa-verb.ts';
 
 type Members = ServerStatus['members'];
@@ -31,8 +31,8 @@ export function registerServers(nuwa: Command): void {
   )
     .option('--strict', 'exit code 1 unless all servers answer, keep up and report no problem')
     .answer(async (options: NuwaOptions & { strict?: boolean }) => {
-      const view = await withServers(options, async (kuafu, addresses) => viewOf(await askGroup(kuafu, addresses)));
-      const problems = strictProblemsOf(view);
+      const view = await withServers(options, async (kuafu, addresses) => groupViewOf(await askNuwaServers(kuafu, addresses)));
+      const problems = strictGroupProblems(view);
       if (options.json) printJson({ ...viewAsJson(view), well: problems.length === 0, problems });
       else print([groupTable(view), ...problemLines(view, problems)].join('\n'));
       if (view.leader === undefined || (options.strict && problems.length > 0)) process.exitCode = 1;
@@ -50,7 +50,7 @@ export function registerServers(nuwa: Command): void {
     .run(
       onServers,
       async ({ kuafu, addresses }) => {
-        const view = viewOf(await askGroup(kuafu, addresses));
+        const view = groupViewOf(await askNuwaServers(kuafu, addresses));
         assertAnswered(view);
         return { members: view.servers.find(({ id }) => id === view.leader)?.status?.members ?? view.servers.flatMap(knownMember) };
       },
@@ -64,7 +64,7 @@ export function registerServers(nuwa: Command): void {
     'feitian nuwa members add nuwa-4 10.77.0.4:20500',
   ).answer(
     async (id: string, address: string, options: NuwaOptions) =>
-      change(options, { kind: 'add', id, address: await fullAddress(address, options) }),
+      changeMembership(options, { kind: 'add', id, address: await fullAddress(address, options) }),
     ({ members }, id) => `${membersTable({ members })}
 
 ${id} is a learner. Start it, if it is not running:
@@ -73,7 +73,7 @@ When it has caught up (see its lag in feitian nuwa status), give it a vote:
   feitian nuwa members promote ${id}`,
   );
   nuwaVerb(members, 'promote <id>', 'give a vote to a learner that has caught up', 'feitian nuwa members promote nuwa-4').answer(
-    (id: string, options: NuwaOptions) => change(options, { kind: 'promote', id }),
+    (id: string, options: NuwaOptions) => changeMembership(options, { kind: 'promote', id }),
     membersTable,
   );
   nuwaVerb(
@@ -81,10 +81,10 @@ When it has caught up (see its lag in feitian nuwa status), give it a vote:
     'remove <id>',
     'remove a server from the group; it may be dead or have lost its files. A replacement needs a new name and an empty directory',
     'feitian nuwa members remove nuwa-2',
-  ).answer((id: string, options: NuwaOptions) => change(options, { kind: 'remove', id }), membersTable);
+  ).answer((id: string, options: NuwaOptions) => changeMembership(options, { kind: 'remove', id }), membersTable);
   nuwaVerb(members, 'move <id> <address>', 'change the address of a server', 'feitian nuwa members move nuwa-2 10.77.0.9:20500').answer(
     async (id: string, address: string, options: NuwaOptions) =>
-      change(options, { kind: 'move', id, address: await fullAddress(address, options) }),
+      changeMembership(options, { kind: 'move', id, address: await fullAddress(address, options) }),
     membersTable,
   );
   nuwaVerb(
@@ -95,7 +95,7 @@ When it has caught up (see its lag in feitian nuwa status), give it a vote:
   ).run(
     onServers,
     async ({ kuafu, addresses }, id: string) => {
-      const { leader } = await atLeader(kuafu, addresses, (server) => server.transferLeadership({ to: id }));
+      const { leader } = await callNuwaLeader(kuafu, addresses, (server) => server.transferLeadership({ to: id }));
       return { leader };
     },
     ({ leader }) => `${leader} leads`,
@@ -104,15 +104,15 @@ When it has caught up (see its lag in feitian nuwa status), give it a vote:
 
 /** Adds `tcp://` or `tls://`, whichever the local cluster uses. */
 const fullAddress = async (address: string, { dir }: NuwaOptions): Promise<string> =>
-  asAddress(address, schemeOf(await clusterIn(dir).catch(() => undefined)));
+  asAddress(address, schemeOf(await readClusterFile(dir).catch(() => undefined)));
 
-async function change(
+async function changeMembership(
   options: NuwaOptions,
   request: { kind: 'add' | 'promote' | 'remove' | 'move'; id: string; address?: string },
 ): Promise<{ members: Members }> {
   if (request.id.trim() === '') throw new UsageError('give the name of the server, such as nuwa-4');
   const { members } = await withServers(options, (kuafu, addresses) =>
-    atLeader(kuafu, addresses, async (server) => {
+    callNuwaLeader(kuafu, addresses, async (server) => {
       // A new leader accepts membership changes only once it has committed an entry of its term. Reads wait for that too, so do a read first.
       await server.get({ path: '/' });
       return await server.changeMembers(request);
@@ -123,8 +123,8 @@ async function change(
 
 /** The problems to print. When no server answers, the common reason once instead of one line per server. */
 function problemLines(view: GroupView, problems: readonly string[]): string[] {
-  const silence = unavailableReason(view);
-  if (silence !== undefined) return ['', silence];
+  const commonReason = unavailableReason(view);
+  if (commonReason !== undefined) return ['', commonReason];
   return problems.length > 0 ? ['', ...problems] : [];
 }
 

@@ -7,10 +7,10 @@ import type { KuafuClient } from '../../../services/kuafu/contract.ts';
 import type { Identity } from '../../../services/kuafu/guard-contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
-import { clusterIn } from '../../connect/cluster.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
 import { commandCertificate } from '../../connect/command-tls.ts';
 import { commandIdentity } from '../../connect/identity.ts';
-import { asAddress, callingServers } from '../../connect/nuwa-servers.ts';
+import { asAddress, withDirectRpc } from '../../connect/nuwa-servers.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { answerOn } from '../../terminal/answer.ts';
 import { readInput } from '../../terminal/read-input.ts';
@@ -38,7 +38,7 @@ export interface Group {
 
 export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
   if (nuwa === undefined) {
-    const known = await clusterIn(dir).catch((error: unknown) => {
+    const known = await readClusterFile(dir).catch((error: unknown) => {
       throw hasCode(error, 'NotRunning')
         ? new Error(`${messageOf(error)}, or give the servers of a group with --nuwa`, { cause: error })
         : error;
@@ -52,11 +52,11 @@ export async function groupOf({ dir, nuwa }: NuwaOptions): Promise<Group> {
   const given = nuwa.split(',').filter((part) => part.trim() !== '');
   const wrong = given.find((part) => !/^((tcp|tls):\/\/)?[^/\s]+:\d{1,5}$/.test(part.trim()));
   if (given.length === 0 || wrong !== undefined) throw new UsageError(`--nuwa ${nuwa} is not a list of host:port, separated by commas`);
-  const own = await clusterIn(dir).catch(() => undefined);
+  const localCluster = await readClusterFile(dir).catch(() => undefined);
   return {
-    cluster: process.env.FEITIAN_CLUSTER || own?.name || 'local',
-    addresses: given.map((part) => asAddress(part.trim(), schemeOf(own))),
-    identity: await commandIdentity(own),
+    cluster: process.env.FEITIAN_CLUSTER || localCluster?.name || 'local',
+    addresses: given.map((part) => asAddress(part.trim(), schemeOf(localCluster))),
+    identity: await commandIdentity(localCluster),
   };
 }
 
@@ -104,7 +104,7 @@ function withHint(error: unknown, { nuwa }: NuwaOptions): unknown {
 /** Runs `use` with a client that can call each server by its address. */
 export async function withServers<T>(options: NuwaOptions, use: (kuafu: KuafuClient, addresses: string[]) => Promise<T>): Promise<T> {
   const { addresses, identity } = await groupOf(options);
-  return await callingServers(identity, (kuafu) => use(kuafu, addresses));
+  return await withDirectRpc(identity, (kuafu) => use(kuafu, addresses));
 }
 
 /** Wraps a command that needs a Nuwa session to read or change the tree. */

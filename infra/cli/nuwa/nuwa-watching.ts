@@ -104,7 +104,7 @@ function sessionTtl(text: string): number {
 
 async function lock(path: string, command: string[], flags: LockFlags): Promise<void> {
   const { ttl: ttlMs, grace: graceMs, wait: waitMs } = flags;
-  const ran = await untilInterrupted((interrupted) =>
+  const outcome = await untilInterrupted((interrupted) =>
     withNuwa(
       flags,
       async (client) => {
@@ -130,11 +130,11 @@ async function lock(path: string, command: string[], flags: LockFlags): Promise<
       { ttlMs },
     ),
   );
-  if (!ran) return;
-  process.exitCode = ran.exitCode;
-  if (flags.json) printJson({ path: nodePath(path), ...ran });
-  if (!ran.lost) return;
-  process.stderr.write(`feitian: the lock was lost, and the command ended (${ran.how})\n`);
+  if (!outcome) return;
+  process.exitCode = outcome.exitCode;
+  if (flags.json) printJson({ path: nodePath(path), ...outcome });
+  if (!outcome.lost) return;
+  process.stderr.write(`feitian: the lock was lost, and the command ended (${outcome.how})\n`);
   // The command did not hold the lock until its end, so exit code 0 would be wrong.
-  if (ran.exitCode === 0) throw new SilentFailure();
+  if (outcome.exitCode === 0) throw new SilentFailure();
 }

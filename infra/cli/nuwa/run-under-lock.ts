@@ -5,7 +5,7 @@ import { sendSignal } from '../../../services/base/process.ts';
 import type { HeldLock } from '../../../services/nuwa/contract.ts';
 import { hasTerminal, TerminalCommand } from './terminal-command.ts';
 
-const STOPS = ['SIGTERM', 'SIGHUP'] as const;
+const STOP_SIGNALS = ['SIGTERM', 'SIGHUP'] as const;
 
 export interface LockedCommandResult {
   /** Exit code of the command; if a signal ended it, 128 plus the number of the signal, as in a shell. */
@@ -52,37 +52,37 @@ export async function runUnderLock({ command, held, interrupted, graceMs }: Lock
   const guard = terminal ? terminal.guard.bind(terminal) : guardGroup;
   const unguard = child.pid === undefined ? (): void => {} : guard(child.pid, graceMs);
   let lost = held.lost.aborted;
-  const over = new AbortController();
-  const end = async (): Promise<void> => {
+  const exited = new AbortController();
+  const terminate = async (): Promise<void> => {
     await signalAll('SIGTERM');
-    await delay(graceMs, undefined, { signal: over.signal }).catch(() => {});
+    await delay(graceMs, undefined, { signal: exited.signal }).catch(() => {});
     // Also when the command itself has ended, because its child processes may still run.
     await signalAll('SIGKILL');
   };
-  let ending: Promise<void> | undefined;
+  let termination: Promise<void> | undefined;
   const onLost = (): void => {
     lost = true;
-    ending ??= end();
+    termination ??= terminate();
   };
-  const onInterrupted = (): void => void (ending ??= end());
+  const onInterrupted = (): void => void (termination ??= terminate());
   held.lost.addEventListener('abort', onLost);
   // The terminal sends Ctrl-C to the command too, and the command decides what to do: an editor keeps running.
-  if (terminal) for (const signal of STOPS) process.on(signal, onInterrupted);
+  if (terminal) for (const signal of STOP_SIGNALS) process.on(signal, onInterrupted);
   else interrupted.addEventListener('abort', onInterrupted);
   if (held.lost.aborted) onLost();
   else if (interrupted.aborted) onInterrupted();
   try {
     const { code, signal } = await ended;
-    over.abort();
-    await ending;
+    exited.abort();
+    await termination;
     const exitCode = code ?? 128 + (signal ? constants.signals[signal] : 0);
     return { exitCode, how: signal ? `ended by ${signal}` : `exit code ${code}`, lost };
   } finally {
     unguard();
-    over.abort();
+    exited.abort();
     held.lost.removeEventListener('abort', onLost);
     interrupted.removeEventListener('abort', onInterrupted);
-    for (const signal of STOPS) process.off(signal, onInterrupted);
+    for (const signal of STOP_SIGNALS) process.off(signal, onInterrupted);
   }
 }
 
@@ -95,10 +95,10 @@ const SCRIPT = 'read -r _ && exit; kill -s TERM -- "-$0" || exit; sleep "$1"; ki
  * it
  */
 function guardGroup(pid: number, graceMs: number): () => void {
-  const guardian = spawn('/bin/sh', ['-c', SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  const watchdog = spawn('/bin/sh', ['-c', SCRIPT, `${pid}`, `${graceMs / 1000}`], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   // Without a shell there is no watchdog; everything else still works.
-  guardian.on('error', () => {});
-  guardian.stdin.on('error', () => {});
-  guardian.unref();
-  return () => guardian.stdin.end('\n');
+  watchdog.on('error', () => {});
+  watchdog.stdin.on('error', () => {});
+  watchdog.unref();
+  return () => watchdog.stdin.end('\n');
 }

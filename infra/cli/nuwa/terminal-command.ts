@@ -41,13 +41,13 @@ export class TerminalCommand {
   /** Starts a watchdog shell that kills the command when this process dies and so closes its stdin. @returns a function that stops the watchdog */
   guard(pid: number, graceMs: number): () => void {
     const script = `${FUNCTIONS}\nread -r _ && exit; kill -s TERM $(all) || exit; sleep "$2"; ${KILL}`;
-    const guardian = spawn('/bin/sh', ['-c', script, this.variable, `${pid}`, `${graceMs / 1000}`], {
+    const watchdog = spawn('/bin/sh', ['-c', script, this.variable, `${pid}`, `${graceMs / 1000}`], {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
     });
-    guardian.on('error', () => {});
-    guardian.stdin.on('error', () => {});
-    guardian.unref();
-    return () => guardian.stdin.end('\n');
+    watchdog.on('error', () => {});
+    watchdog.stdin.on('error', () => {});
+    watchdog.unref();
+    return () => watchdog.stdin.end('\n');
   }
 }

@@ -1,7 +1,7 @@
 /** Tab completion in the SQL shell: classifies the word before the cursor, and completes keywords, tables and columns. */
 import { quotedName } from '../../../services/base/sql-quote.ts';
 import { sqlTokens } from '../../../services/odps/core/sql-tokens.ts';
-import { DEFAULT_SCHEMA, partsOf } from '../../../services/odps/core/table-name.ts';
+import { DEFAULT_SCHEMA, splitTableName } from '../../../services/odps/core/table-name.ts';
 
 /** The word being completed. `text` is the part of it before the cursor. */
 export interface PartialWord {
@@ -31,17 +31,17 @@ export interface KnownTable {
 }
 
 export function completeNames({ kind, text, table }: PartialWord, tables: readonly KnownTable[]): string[] {
-  const parts = tables.map(({ name }) => partsOf(name));
+  const parts = tables.map(({ name }) => splitTableName(name));
   const before = table?.toLowerCase();
-  const own = tables.filter((_, i) => parts[i]!.table === before);
+  const namedTables = tables.filter((_, i) => parts[i]!.table === before);
   const ofSchema = parts.filter(({ schema }) => schema === before).map((each) => each.table);
-  const columns = (own.length > 0 ? own : tables).flatMap((each) => each.columns);
-  const first = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
-  const names = (kind !== 'column' ? [...first, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(inSql);
+  const columns = (namedTables.length > 0 ? namedTables : tables).flatMap((each) => each.columns);
+  const topLevelNames = parts.map(({ schema, table }) => (schema === DEFAULT_SCHEMA ? table : schema));
+  const names = (kind !== 'column' ? [...topLevelNames, ...columns] : ofSchema.length > 0 ? ofSchema : columns).map(quoteIfNeeded);
   const isUpperCase = text !== '' && text === text.toUpperCase();
   const words = kind === 'column' ? [] : KEYWORDS.map((word) => (isUpperCase ? word.toUpperCase() : word));
   const found = [...names, ...words].filter((name) => name.toLowerCase().startsWith(text.toLowerCase()));
   return [...new Set(found)].sort();
 }
 
-const inSql = (name: string): string => (/^[\p{L}_][\p{L}\p{N}_$]*$/u.test(name) ? name : quotedName(name));
+const quoteIfNeeded = (name: string): string => (/^[\p{L}_][\p{L}\p{N}_$]*$/u.test(name) ? name : quotedName(name));

@@ -6,11 +6,11 @@ import { is, isDistinctFrom } from '../../../services/odps/core/token-reader.ts'
 /** Keywords that are followed by a table or query. */
 const BEFORE_TABLES: readonly string[] = ['from', 'join', 'describe', 'desc', 'summarize'];
 /** Tokens that begin a subquery in parentheses. Other parentheses belong to functions, such as `extract(year from day)`. */
-const QUERIES: readonly string[] = ['select', 'from', 'with', 'describe', 'summarize', '('];
+const SUBQUERY_STARTS: readonly string[] = ['select', 'from', 'with', 'describe', 'summarize', '('];
 /** Keywords that end a list of tables. */
 const CLAUSES: readonly string[] = 'select where group order having limit offset window qualify using on union intersect except'.split(' ');
 
-export function fileNames(sql: string): Token[] {
+export function localFileTokens(sql: string): Token[] {
   const found: Token[] = [];
   /** State per open parenthesis: whether a table comes next, and whether a comma leads to another table. */
   const levels = [{ isFunction: false, isNext: false, isList: false }];
@@ -18,11 +18,11 @@ export function fileNames(sql: string): Token[] {
   for (const [i, token] of tokens.entries()) {
     const { kind, value } = token;
     const level = levels.at(-1)!;
-    const isRead = is(tokens[i - 1], '(') && Object.hasOwn(READERS, tokens[i - 2]?.value ?? '');
-    if (isRead && kind === 'string' && !value.includes('://')) found.push(token);
+    const isReaderArgument = is(tokens[i - 1], '(') && Object.hasOwn(READERS, tokens[i - 2]?.value ?? '');
+    if (isReaderArgument && kind === 'string' && !value.includes('://')) found.push(token);
     if (kind === 'symbol' && value === '(') {
       const first = tokens[i + 1];
-      levels.push({ isFunction: !(first && first.kind !== 'string' && QUERIES.includes(first.value)), isNext: false, isList: false });
+      levels.push({ isFunction: !(first && first.kind !== 'string' && SUBQUERY_STARTS.includes(first.value)), isNext: false, isList: false });
       level.isNext = false;
     } else if (kind === 'symbol' && value === ')') {
       if (levels.length > 1) levels.pop();

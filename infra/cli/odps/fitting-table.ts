@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { type Column, columnOf } from '../../terminal/table.ts';
 
 /** Number of leading rows that are buffered to decide whether the table fits. */
-const ROWS = 1_000;
+const SAMPLE_ROWS = 1_000;
 const BETWEEN_COLUMNS = 2;
 
 /** Prints a table if it fits the terminal's width. Otherwise prints each row as a record with one line per value, like psql's `\x`. */
@@ -29,7 +29,7 @@ export class FittingTable {
   async add(row: string[]): Promise<boolean> {
     if (!this.#first) return this.#isTable ? this.#table.add(row) : this.#record(row);
     this.#first.push(row);
-    return this.#first.length < ROWS || this.#decide();
+    return this.#first.length < SAMPLE_ROWS || this.#decide();
   }
 
   async end(): Promise<boolean> {

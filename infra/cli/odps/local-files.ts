@@ -6,9 +6,9 @@ import { basename, dirname, join } from 'node:path';
 import { FeitianError } from '../../../services/base/errors.ts';
 import { quoted } from '../../../services/base/sql-quote.ts';
 import { LENT_BYTES_MAX } from '../../../services/odps/contract.ts';
-import { matcherOf } from '../../../services/pangu/client.ts';
+import { globMatcher } from '../../../services/pangu/client.ts';
 import { formatBytes, quantity } from '../../terminal/units.ts';
-import { fileNames } from './file-names.ts';
+import { localFileTokens } from './file-names.ts';
 import type { Odps } from './print-answer.ts';
 
 interface LocalFile {
@@ -32,7 +32,7 @@ const WILDCARD = /[*?[{]/;
 /** A name with one of these extensions means a file, even if that file does not exist. */
 const DATA_EXTENSION = /\.(csv|tsv|txt|json|jsonl|ndjson|parquet|pq)(\.(gz|zst|bz2))?$/i;
 
-export interface NamedFile {
+export interface SqlEdit {
   start: number;
   end: number;
   text: string;
@@ -50,9 +50,9 @@ export class LocalFiles {
   }
 
   /** Uploads the local files that a statement names. @returns the edits that replace their names */
-  async lend(sql: string): Promise<NamedFile[]> {
-    const edits: NamedFile[] = [];
-    for (const { value, start, end } of fileNames(sql)) {
+  async lend(sql: string): Promise<SqlEdit[]> {
+    const edits: SqlEdit[] = [];
+    for (const { value, start, end } of localFileTokens(sql)) {
       const files = await filesAt(value);
       if (files.length === 0 && DATA_EXTENSION.test(value))
         throw new FeitianError('UnknownTable', `there is no file ${value} here, in ${process.cwd()}`);
@@ -125,7 +125,7 @@ async function filesAt(name: string): Promise<LocalFile[]> {
   const path = name.startsWith('~/') ? join(homedir(), name.slice(2)) : name;
   const named = await fileAt(path);
   if (named.length > 0 || !WILDCARD.test(name)) return named;
-  const matches = matcherOf(basename(path));
+  const matches = globMatcher(basename(path));
   const names = await readdir(dirname(path)).catch(() => []);
   const found = names.filter((each) => !each.startsWith('.') && matches(each)).sort();
   return (await Promise.all(found.map((each) => fileAt(join(dirname(path), each))))).flat();

@@ -1,15 +1,15 @@
 import { silentLogger } from '../../../services/base/log.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
 import { completeNames, type KnownTable, partialWordOf } from './complete.ts';
 import { History, historyPath } from './history.ts';
 import { completePaths } from './paths.ts';
-import { type Odps, printAnswer, type SqlSession } from './print-answer.ts';
+import { type Odps, runStatement, type SqlSession } from './print-answer.ts';
 import { sqlShell } from './shell.ts';
 
 /** Connects the interactive SQL shell to the cluster (queries, and completion of tables and paths), and runs it until the user quits. */
-export async function openShell(member: Membership, session: SqlSession): Promise<void> {
+export async function openShell(member: ClusterConnection, session: SqlSession): Promise<void> {
   const { cluster, kuafu, nuwa } = member;
   let pangu: PanguClient | undefined;
   const services = {
@@ -30,7 +30,7 @@ export async function openShell(member: Membership, session: SqlSession): Promis
       run(sql, signal) {
         // Drop the cached table names, because the statement may create tables.
         tables = undefined;
-        return printAnswer(session, sql, signal);
+        return runStatement(session, sql, signal);
       },
       async complete(before) {
         const typed = partialWordOf(before);

@@ -15,14 +15,14 @@ export interface SqlOutput {
   end(): Promise<boolean>;
 }
 
-const NUMBER = /^(U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|DECIMAL.*|FLOAT|DOUBLE)$/;
+const NUMERIC_TYPE = /^(U?(TINY|SMALL|BIG|HUGE)?INT(EGER)?|DECIMAL.*|FLOAT|DOUBLE)$/;
 
 export function sqlOutput(format: SqlFormat, columns: readonly QueryColumn[]): SqlOutput {
   if (format === 'json') return jsonOutput(columns);
   if (format === 'csv') return csvOutput(columns);
   const { isTTY, columns: width } = process.stdout;
   const table = new FittingTable(
-    columns.map(({ name, type }) => (NUMBER.test(type) ? right(name) : name)),
+    columns.map(({ name, type }) => (NUMERIC_TYPE.test(type) ? right(name) : name)),
     isTTY && width ? width : Number.POSITIVE_INFINITY,
     writeOut,
   );
@@ -41,7 +41,7 @@ function jsonOutput(columns: readonly QueryColumn[]): SqlOutput {
   // Result columns can share a name, but JSON keys cannot.
   const keys = uniqueNames(columns.map(({ name }) => name));
   return {
-    add: (row) => list.add(Object.fromEntries(columns.map(({ type }, i) => [keys[i], numberIn(row[i]!, type)]))),
+    add: (row) => list.add(Object.fromEntries(columns.map(({ type }, i) => [keys[i], asJsonNumber(row[i]!, type)]))),
     end: () => list.end(),
   };
 }
@@ -59,8 +59,8 @@ function uniqueNames(names: readonly string[]): string[] {
 }
 
 /** Exact numeric types arrive as strings. Converts them to JSON numbers where that loses no precision. */
-function numberIn(value: QueryValue, type: string): QueryValue {
-  if (typeof value !== 'string' || !NUMBER.test(type)) return value;
+function asJsonNumber(value: QueryValue, type: string): QueryValue {
+  if (typeof value !== 'string' || !NUMERIC_TYPE.test(type)) return value;
   const digits = value.replace(/^-|\./g, '').replace(/^0+/, '');
   return digits.length <= EXACT_DIGITS && Number.isFinite(Number(value)) ? Number(value) : value;
 }

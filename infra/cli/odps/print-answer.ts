@@ -24,7 +24,7 @@ export interface SqlSession {
 const EXPLAIN = { start: 0, end: 0, text: 'explain (analyze false) ' };
 
 /** Runs one statement for `feitian sql`, after uploading (`lend`) local files that it names. @returns the row count; undefined if stdout closed */
-export async function printAnswer(
+export async function runStatement(
   { odps, files, format, isExplained, quotaGroup }: SqlSession,
   sql: string,
   signal: AbortSignal,
@@ -47,10 +47,10 @@ export async function printAnswer(
     }
     const { command, rows, notes } = await call.reply;
     for (const note of notes) process.stderr.write(`feitian: ${files.withLocalPaths(note)}\n`);
-    const isRead = output
+    const isPrinted = output
       ? await output.end()
       : format !== 'table' || (await writeOut(`${command}${rows > 0 ? `: ${formatCount(rows)} rows` : ''}\n`));
-    return isRead ? rows : undefined;
+    return isPrinted ? rows : undefined;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
     throw new FeitianError(error.code, files.withLocalPaths(describeSqlError(sql, edited.relocated(error))), { cause: error });

@@ -28,7 +28,7 @@ export interface SqlShell {
 
 /** The interactive loop of `feitian sql`: runs each statement at its semicolon. Ctrl-C cancels a running query or drops the input; Ctrl-D quits. */
 export async function sqlShell({ input, output, history, run, complete }: SqlShell): Promise<void> {
-  const past = [...history.statements];
+  const pastStatements = [...history.statements];
   let typed = '';
   let running: AbortController | undefined;
   const lines = createInterface({
@@ -36,7 +36,7 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
     output,
     terminal: true,
     prompt: PROMPT,
-    history: [...past],
+    history: [...pastStatements],
     historySize: 1_000,
     completer: (before: string, done: (error: null, found: [string[], string]) => void) =>
       void complete(typed + before).then(
@@ -45,12 +45,12 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
       ),
   });
   // Readline's history holds single lines. Replace them with whole statements.
-  let remembered: string[] = [];
+  let readlineHistory: string[] = [];
   lines.on('history', (all) => {
-    remembered = all;
+    readlineHistory = all;
   });
   const remember = (unfinished: readonly string[]): void =>
-    void remembered.splice(0, remembered.length, ...unfinished.toReversed(), ...past);
+    void readlineHistory.splice(0, readlineHistory.length, ...unfinished.toReversed(), ...pastStatements);
 
   const print = (text: string): unknown => output.write(`${text}\n`);
   const showPrompt = (): void => {
@@ -87,14 +87,14 @@ export async function sqlShell({ input, output, history, run, complete }: SqlShe
       if (/^(\\q|quit|exit)$/i.test(name!)) break;
       if (name === '\\d') await execute(about ? `describe ${about}` : 'show tables');
       else print(HELP);
-      past.unshift(line);
+      pastStatements.unshift(line);
     } else {
       const { statements, rest } = splitSql(`${typed}${line}\n`);
       typed = rest === '' ? '' : `${rest}\n`;
       for (const sql of statements) {
         const whole = oneLine(sql);
-        if (whole !== undefined && `${whole};` !== past[0]) {
-          past.unshift(`${whole};`);
+        if (whole !== undefined && `${whole};` !== pastStatements[0]) {
+          pastStatements.unshift(`${whole};`);
           await history.add(`${whole};`);
         }
         await execute(sql);

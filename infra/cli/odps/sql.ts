@@ -1,13 +1,13 @@
 import { type Command, Option } from 'commander';
 import { ODPS_SERVICE, odpsService } from '../../../services/odps/contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { action, UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { LocalFiles } from './local-files.ts';
 import type { SqlFormat } from './output.ts';
-import { printAnswer, type SqlSession } from './print-answer.ts';
+import { runStatement, type SqlSession } from './print-answer.ts';
 import { splitSql } from './split-sql.ts';
 
 interface SqlOptions extends VerbOptions {
@@ -44,14 +44,14 @@ async function run({ dir, execute, file, csv, json, explain, quotaGroup }: SqlOp
   const { statements, rest } = splitSql(text ?? '');
   const all = rest === '' ? statements : [...statements, rest];
   if (text !== undefined && all.length === 0) throw new UsageError('there is no statement');
-  await inCluster(dir, async (member) => {
+  await withClusterConnection(dir, async (member) => {
     const odps = member.kuafu.service(odpsService, `nuwa://${member.cluster.name}/${ODPS_SERVICE}/`);
     const files = new LocalFiles(odps, (text) => process.stderr.write(`feitian: ${text}\n`));
     const session: SqlSession = { odps, files, format, isExplained: explain === true, ...(quotaGroup === undefined ? {} : { quotaGroup }) };
     try {
       if (text === undefined) return await (await import('./open-shell.ts')).openShell(member, session);
       await untilInterrupted(async (signal) => {
-        for (const sql of all) if ((await printAnswer(session, sql, signal)) === undefined) return;
+        for (const sql of all) if ((await runStatement(session, sql, signal)) === undefined) return;
       });
     } finally {
       files.end();

@@ -3,7 +3,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import { findS3Settings } from '../../../services/base/s3-settings.ts';
 import { OSS_SERVICE } from '../../../services/oss/contract.ts';
 import { ossWorkService } from '../../../services/oss/work-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { withOss } from '../../connect/oss.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
@@ -41,9 +41,9 @@ export function registerImport(oss: Command): void {
       const { buckets } = await withOss(options.dir, (oss) => oss.buckets({}));
       if (!buckets.some(({ name }) => name === bucket))
         throw new UsageError(`there is no bucket ${bucket}; make it with: feitian oss mb ${bucket}`);
-      const credentials = signRequest ? await sealedCredentials(options.dir, region) : undefined;
+      const credentials = signRequest ? await encryptedCredentials(options.dir, region) : undefined;
       const from = {
-        endpoint: endpoint ?? amazonIn(region),
+        endpoint: endpoint ?? amazonEndpoint(region),
         bucket: source,
         region,
         prefix,
@@ -54,14 +54,14 @@ export function registerImport(oss: Command): void {
     });
 }
 
-const amazonIn = (region: string): string => `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+const amazonEndpoint = (region: string): string => `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
 
 /** Finds the AWS credentials and has OSS encrypt them, because anyone with access to Temporal can read a workflow's input. */
-async function sealedCredentials(dir: string, region: string): Promise<string | undefined> {
+async function encryptedCredentials(dir: string, region: string): Promise<string | undefined> {
   const { S3Client } = await import('@aws-sdk/client-s3');
   try {
     const { accessKeyId, secretAccessKey, sessionToken } = await new S3Client({ region }).config.credentials();
-    return await inCluster(dir, async ({ cluster, kuafu }) => {
+    return await withClusterConnection(dir, async ({ cluster, kuafu }) => {
       const work = kuafu.service(ossWorkService, `nuwa://${cluster.name}/${OSS_SERVICE}/`);
       return (await work.seal({ accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) })).credentials;
     });

@@ -2,7 +2,7 @@ import { OSS_WORKFLOWS, type OssWorkDocument, type OssWorkKind, type OssWorkProg
 import { withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import { printStarted, shortId, startedOf, startWorkflow } from '../../temporal/start-workflow.ts';
+import { printStarted, shortId, startedWorkflowOf, startWorkflow } from '../../temporal/start-workflow.ts';
 import { printJson } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import type { VerbOptions } from '../shared/verb.ts';
@@ -16,7 +16,7 @@ export async function runOssWork(
 ): Promise<void> {
   await withTemporal(options.dir, async (client, cluster) => {
     const handle = await startWorkflow(client, OSS_WORKFLOWS[kind], shortId('oss', kind, document.bucket), document);
-    if (!options.wait) return printStarted(startedOf(cluster, handle), options);
+    if (!options.wait) return printStarted(startedWorkflowOf(cluster, handle), options);
     await showProgress(handle, new LineDisplay<OssWorkProgress>(process.stderr, ossWorkLine));
     const progress: OssWorkProgress = await handle.result().catch((error) => {
       throw new Error(describeFailure(explainFailure(error)));

@@ -49,12 +49,12 @@ function registerQuota(quota: Command): void {
       if (bytesMax === undefined && objectsMax === undefined) throw new UsageError('give --bytes, --objects or both');
       const limits = { ...(bytesMax === undefined ? {} : { bytesMax }), ...(objectsMax === undefined ? {} : { objectsMax }) };
       return withOss(dir, (oss) => setQuota(oss, bucket, limits));
-    }, limitedBucket);
+    }, describeQuota);
 
   verb(quota, 'clear <bucket>', 'remove the limits of a bucket', 'feitian oss quota clear photos').run(
     onOss,
     (oss, bucket: string) => setQuota(oss, bucket, { bytesMax: null, objectsMax: null }),
-    limitedBucket,
+    describeQuota,
   );
 }
 
@@ -64,5 +64,5 @@ async function setQuota(oss: Oss, bucket: string, limits: { bytesMax?: number | 
   return (await oss.buckets({})).buckets.find(({ name }) => name === bucket) ?? { name: bucket, ...limits };
 }
 
-const limitedBucket = (found: Awaited<ReturnType<typeof setQuota>>): string | undefined =>
+const describeQuota = (found: Awaited<ReturnType<typeof setQuota>>): string | undefined =>
   'objects' in found ? bucketTable([found]) : undefined;

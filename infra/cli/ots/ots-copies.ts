@@ -25,14 +25,14 @@ interface ImportOptions extends CopyOptions, Partial<KeyOptions> {
 
 type Description = Partial<ReturnType<typeof describeExport> & ReturnType<typeof describeImport>>;
 
-const CALLS = {
+const API_NAMES = {
   export: { start: 'ExportTableToPointInTime', describe: 'DescribeExport', answer: 'ExportDescription', arn: 'ExportArn' },
   import: { start: 'ImportTable', describe: 'DescribeImport', answer: 'ImportTableDescription', arn: 'ImportArn' },
 } as const;
 const NO_WAIT = ['--no-wait', 'print the id of the workflow, and do not wait for its end'] as const;
 
 /** `feitian ots export` and `import`: copy a table to or from object storage, through DynamoDB's export and import API. */
-export function registerCopies(ots: Command): void {
+export function registerExportImport(ots: Command): void {
   verb(
     ots,
     'export <table> <destination>',
@@ -86,7 +86,7 @@ function importRequest(source: string, table: string, { format, delimiter, colum
 
 /** Starts an export or import and follows it. With `--json`, prints its description even if it fails. */
 async function copy(kind: CopyKind, request: object, options: CopyOptions): Promise<void> {
-  const { start, describe, answer, arn } = CALLS[kind];
+  const { start, describe, answer, arn } = API_NAMES[kind];
   const call = (action: string, fields: object): Promise<Description> =>
     withOts(options.dir, async (ots) => (await ots.call<Record<string, Description>>(action, fields))[answer]!);
   const initial = await call(start, request).catch((error) => {

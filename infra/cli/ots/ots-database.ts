@@ -8,7 +8,7 @@ import {
   tablesLocationSchema,
 } from '../../../services/ots/location-contract.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
-import { type Membership, onCluster } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { withOts } from '../../connect/ots.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { routerHost } from '../rds/address.ts';
@@ -47,7 +47,7 @@ export function registerDatabase(ots: Command): void {
 
 type UseOptions = VerbOptions & { database?: string; own?: boolean; router?: string; force?: boolean };
 
-function use({ cluster, kuafu }: Membership, { database, own, router, force = false }: UseOptions): Promise<LocationStatus> {
+function use({ cluster, kuafu }: ClusterConnection, { database, own, router, force = false }: UseOptions): Promise<LocationStatus> {
   const service = kuafu.service(otsLocationService, `nuwa://${cluster.name}/${OTS_SERVICE}/`);
   if (database === undefined && router !== undefined) throw new UsageError('--router needs --database');
   if (database === undefined && !own) {

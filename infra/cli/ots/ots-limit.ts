@@ -39,9 +39,9 @@ async function limit(table: string | undefined, { dir, key, reads, writes }: Lim
   const isSetting = (reads ?? writes) !== undefined;
   if (isSetting && name === undefined) throw new UsageError('say what is to be limited: a table, or --key');
   const limits = await withOts(dir, async (ots) => {
-    const present = (await ots.limits({})).limits.filter((each) => name === undefined || (each.kind === kind && each.name === name));
-    if (!isSetting) return present;
-    const changed = (which: 'reads' | 'writes', given = present[0]?.[which] ?? ('any' as PerSecond)) => (given === 'any' ? null : given);
+    const current = (await ots.limits({})).limits.filter((each) => name === undefined || (each.kind === kind && each.name === name));
+    if (!isSetting) return current;
+    const changed = (which: 'reads' | 'writes', given = current[0]?.[which] ?? ('any' as PerSecond)) => (given === 'any' ? null : given);
     const wanted = { kind, name: name!, reads: changed('reads', reads), writes: changed('writes', writes) };
     await ots.setLimit(wanted);
     return [wanted];

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { unless } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { type Ots, onOts } from '../../connect/ots.ts';
 import { quantity } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -58,7 +58,7 @@ async function list(ots: Ots): Promise<TableDescription[]> {
   do {
     const page = await ots.call<{ TableNames: string[]; LastEvaluatedTableName?: string }>('ListTables', { ExclusiveStartTableName });
     // A table may be removed meanwhile.
-    tables.push(...(await Promise.all(page.TableNames.map((name) => describeTable(ots, name).catch(unless('ResourceNotFoundException'))))));
+    tables.push(...(await Promise.all(page.TableNames.map((name) => describeTable(ots, name).catch(ignoreCodes('ResourceNotFoundException'))))));
     ExclusiveStartTableName = page.LastEvaluatedTableName;
   } while (ExclusiveStartTableName);
   return tables.filter((table) => table !== undefined);

@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type WorkflowHandle, WorkflowNotFoundError } from '@temporalio/client';
 import { type OtsWorkKind, type OtsWorkProgress, otsWorkflowId } from '../../../services/ots/work-contract.ts';
-import { webAddress, withTemporal } from '../../connect/temporal.ts';
+import { workflowRunUrl, withTemporal } from '../../connect/temporal.ts';
 import { describeFailure, explainFailure } from '../../temporal/failure.ts';
 import { showProgress } from '../../temporal/follow-workflow.ts';
-import type { Started } from '../../temporal/start-workflow.ts';
+import type { StartedWorkflow } from '../../temporal/start-workflow.ts';
 import { say } from '../../terminal/action.ts';
 import { LineDisplay } from '../../terminal/progress-display.ts';
 import { otsWorkLine } from './ots-work-view.ts';
 
 /** The OTS server (frontend) that took the request starts the workflow at once. If it has died, another one starts it within a minute. */
-const [QUIET_MS, START_MS_MAX] = [5_000, 90_000];
+const [NOTICE_AFTER_MS, START_MS_MAX] = [5_000, 90_000];
 
 /**
  * Follows the workflow that an OTS frontend starts for a task such as an export. With `wait`, shows its progress until it ends; Ctrl-C leaves it
@@ -20,11 +20,11 @@ export function followOtsWork(
   kind: OtsWorkKind,
   task: string,
   { dir, wait }: { dir: string; wait: boolean },
-): Promise<Started & { progress?: OtsWorkProgress }> {
+): Promise<StartedWorkflow & { progress?: OtsWorkProgress }> {
   return withTemporal(dir, async (client, cluster) => {
     const handle = client.workflow.getHandle(otsWorkflowId(kind, task));
     const runId = await untilStarted(handle);
-    const started = { id: handle.workflowId, runId, ui: webAddress(cluster, handle.workflowId, runId) };
+    const started = { id: handle.workflowId, runId, ui: workflowRunUrl(cluster, handle.workflowId, runId) };
     if (!wait) return started;
     say(`workflow ${started.id}`);
     await showProgress(handle, new LineDisplay<OtsWorkProgress>(process.stderr, otsWorkLine));
@@ -49,7 +49,7 @@ async function untilStarted(handle: WorkflowHandle): Promise<string> {
       throw new Error(
         `the request is stored, but no frontend has started the workflow ${handle.workflowId} yet; it starts when one runs (see: feitian status)`,
       );
-    if (waitedMs > QUIET_MS && !hasNotified) say('waiting for a frontend to start the workflow');
-    hasNotified = waitedMs > QUIET_MS;
+    if (waitedMs > NOTICE_AFTER_MS && !hasNotified) say('waiting for a frontend to start the workflow');
+    hasNotified = waitedMs > NOTICE_AFTER_MS;
   }
 }

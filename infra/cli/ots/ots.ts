@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { registerCopies } from './ots-copies.ts';
+import { registerExportImport } from './ots-copies.ts';
 import { registerDatabase } from './ots-database.ts';
 import { registerItems } from './ots-items.ts';
 import { registerLimit } from './ots-limit.ts';
@@ -11,6 +11,6 @@ export function register(program: Command): void {
   registerTables(ots);
   registerItems(ots);
   registerLimit(ots);
-  registerCopies(ots);
+  registerExportImport(ots);
   registerDatabase(ots);
 }

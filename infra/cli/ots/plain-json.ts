@@ -4,7 +4,7 @@ import type { Item, Value } from '../../../services/ots/contract.ts';
 import { UsageError } from '../../terminal/action.ts';
 
 /** JSON with a type tag: every name and string is prefixed with `S`, and every number is a string that is prefixed with `N`. */
-type Marked = string | boolean | null | Marked[] | { [name: string]: Marked };
+type TaggedJson = string | boolean | null | TaggedJson[] | { [name: string]: TaggedJson };
 
 const STRING_OR_NUMBER = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g;
 
@@ -23,7 +23,7 @@ export async function parseItem(text: string, isTyped: boolean): Promise<Item> {
   return toValue(JSON.parse(text.replace(STRING_OR_NUMBER, (token) => (token[0] === '"' ? `"S${token.slice(1)}` : `"N${token}"`)))).M!;
 }
 
-function toValue(json: Marked): Value {
+function toValue(json: TaggedJson): Value {
   if (json === null) return { NULL: true };
   if (typeof json === 'boolean') return { BOOL: json };
   if (typeof json === 'string') return { [json[0]!]: json.slice(1) };

@@ -6,12 +6,12 @@ import { formatBytes, formatCount, formatTime, quantity } from '../../terminal/u
 import { asText } from '../shared/as-text.ts';
 
 /** Binary values are shown as `0s` and base64, as getfattr does. */
-export function shownValue([name, value]: [string, Uint8Array]): [string, string] {
+export function formatAttribute([name, value]: [string, Uint8Array]): [string, string] {
   const bytes = Buffer.from(value);
   return [name, asText(bytes) ?? `0s${bytes.toString('base64')}`];
 }
 
-export async function contentOf(
+export async function contentAsJson(
   path: string,
   reading: Promise<Buffer>,
 ): Promise<{ path: string; encoding: 'utf8' | 'base64'; content: string }> {
@@ -20,9 +20,9 @@ export async function contentOf(
   return { path, encoding: text === undefined ? 'base64' : 'utf8', content: text ?? bytes.toString('base64') };
 }
 
-type Described = FileStat & { attributes: Record<string, string>; chunks: Awaited<ReturnType<PanguClient['locate']>> };
+type FileDetails = FileStat & { attributes: Record<string, string>; chunks: Awaited<ReturnType<PanguClient['locate']>> };
 
-export function describeFile(file: Described): string {
+export function describeFile(file: FileDetails): string {
   const kind = file.type === 'file' && file.kind !== 'append' ? ` of kind ${file.kind}` : '';
   const lines = [
     `path      ${sanitizeLine(file.path)}`,

@@ -3,7 +3,7 @@ import { messageOf } from '../../../services/base/errors.ts';
 import type { LostFilesOptions } from '../../../services/pangu/client/adopt.ts';
 import type { Skipped } from '../../../services/pangu/client.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
-import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
 import { describeError, SilentFailure, UsageError } from '../../terminal/action.ts';
 import { GrowingTable } from '../../terminal/growing-table.ts';
 import { JsonList } from '../../terminal/list-output.ts';
@@ -44,7 +44,7 @@ Files are not copied. When interrupted, run the same command again: files that a
     )
     .answer(async (patterns: string[], options: AdoptOptions) => {
       if (options.partial && options.into === undefined) throw new UsageError('--partial needs --into');
-      await inCluster(options.dir, async (member) => {
+      await withClusterConnection(options.dir, async (member) => {
         const skipped = new SkippedReporter();
         const scan = { ...(await wantedFiles(patterns, member)), onSkipped: skipped.add, onProgress: printProgress };
         const failed = options.into === undefined ? await list(member, scan, options) : await adopt(member, scan, options.into, options);
@@ -56,7 +56,7 @@ Files are not copied. When interrupted, run the same command again: files that a
 
 type ScanOptions = Required<LostFilesOptions>;
 
-async function wantedFiles(patterns: readonly string[], { cluster }: Membership): Promise<Pick<ScanOptions, 'isWanted'>> {
+async function wantedFiles(patterns: readonly string[], { cluster }: ClusterConnection): Promise<Pick<ScanOptions, 'isWanted'>> {
   if (patterns.length === 0) return { isWanted: () => true };
   const { pathMatcher } = await import('../../../services/pangu/core/glob-path.ts');
   const matches = pathMatcher(patterns, cluster.name);
@@ -68,7 +68,7 @@ const pathOf = ({ path, isPathCut, chunks }: StrayFile): string =>
   path === undefined ? `/chunks/${chunks[0]!.chunk}` : isPathCut ? `/${path.replace(/^\/+/, '')}` : path;
 
 /** Lists the lost files. @returns whether any file failed, which is always false for a listing */
-async function list({ kuafu, cluster }: Membership, scan: ScanOptions, { json }: VerbOptions): Promise<boolean> {
+async function list({ kuafu, cluster }: ClusterConnection, scan: ScanOptions, { json }: VerbOptions): Promise<boolean> {
   const { findLostFiles } = await import('../../../services/pangu/client.ts');
   const columns = [right('size'), right('there'), 'made', 'quarantine', 'nodes', 'file'];
   const table = new GrowingTable(columns, writeOut);
@@ -102,7 +102,7 @@ function entryOf({ chunks, file: id, ...file }: StrayFile) {
 }
 
 /** @returns true when at least one file could not be brought back. */
-async function adopt({ kuafu, cluster }: Membership, scan: ScanOptions, into: string, { json, partial }: AdoptOptions): Promise<boolean> {
+async function adopt({ kuafu, cluster }: ClusterConnection, scan: ScanOptions, into: string, { json, partial }: AdoptOptions): Promise<boolean> {
   const { adoptLostFiles } = await import('../../../services/pangu/client.ts');
   const entries = new JsonList();
   let failed = false;

@@ -6,8 +6,8 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { writeOut } from '../../terminal/stdio.ts';
 import { formatCount } from '../../terminal/units.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { shownValue } from './file-view.ts';
-import { expand, walkEntries } from './pangu-paths.ts';
+import { formatAttribute } from './file-view.ts';
+import { expandGlob, walkEntries } from './pangu-paths.ts';
 
 const OWNER_BYTES_MAX = 255;
 
@@ -21,7 +21,7 @@ export function registerAttributes(fs: Command): void {
 
   verb(attributes, 'ls <path>', 'list all attributes of a file or directory', 'feitian fs attr ls /books/big.txt').run(
     onPangu,
-    async (pangu, path: string) => Object.fromEntries([...(await pangu.attributes(path))].map(shownValue)),
+    async (pangu, path: string) => Object.fromEntries([...(await pangu.attributes(path))].map(formatAttribute)),
     (found) =>
       Object.entries(found)
         .map(([name, value]) => `${sanitizeLine(name)} = ${sanitizeLine(value)}`)
@@ -36,7 +36,7 @@ export function registerAttributes(fs: Command): void {
   ).run(onPangu, async (pangu, path: string, name: string, { json }: VerbOptions) => {
     const value = (await pangu.attributes(path)).get(name);
     if (!value) throw new PanguError('ENODATA', `${path} has no attribute "${name}"`);
-    if (json) return { path, name, value: shownValue([name, value])[1] };
+    if (json) return { path, name, value: formatAttribute([name, value])[1] };
     await writeOut(value);
     return undefined;
   });
@@ -56,7 +56,7 @@ export function registerAttributes(fs: Command): void {
       if (args.length < 2) throw new UsageError('give at least one path, then the name of the attribute');
       const name = args.at(-1)!;
       await withPangu(dir, async (pangu) => {
-        const found = (await Promise.all(args.slice(0, -1).map((path) => expand(pangu, path)))).flat();
+        const found = (await Promise.all(args.slice(0, -1).map((path) => expandGlob(pangu, path)))).flat();
         for (const { path } of found) await pangu.removeAttribute(path, name);
       });
       return { removed: name };

@@ -8,7 +8,7 @@ import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { STDIO_NAME } from '../../terminal/stdio.ts';
 import { formatBytes, formatCount, parseBytes } from '../../terminal/units.ts';
-import { copies } from '../shared/arguments.ts';
+import { replicaCount } from '../shared/arguments.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 import type { CopyOptions, CopyResult } from './copy/copy-all.ts';
 import { get } from './copy/get.ts';
@@ -38,7 +38,7 @@ export function registerCopy(fs: Command): void {
       'gzip -dc big.gz | feitian fs put - /books/big.txt',
     ),
   )
-    .option('--replicas <n>', 'replicas of each chunk (default: 3)', copies)
+    .option('--replicas <n>', 'replicas of each chunk (default: 3)', replicaCount)
     .option('--chunk <size>', 'size of a chunk, such as 8MiB (default: the setting of the directory, or 64MiB)')
     .addHelpText('after', `${RESUME_HELP} Symbolic links are followed.`)
     .answer((paths: string[], options: VerbOptions & SkipSameOptions & { replicas?: number; chunk?: string }) => {
@@ -51,7 +51,7 @@ export function registerCopy(fs: Command): void {
         String(options.replicas ?? ''),
         options.chunk ?? '',
       ];
-      return copy(command, options, (pangu, copyOptions) => put(pangu, sources, destination, written, copyOptions));
+      return runCopy(command, options, (pangu, copyOptions) => put(pangu, sources, destination, written, copyOptions));
     });
 
   withSkipSame(
@@ -69,7 +69,7 @@ export function registerCopy(fs: Command): void {
       if (destination === STDIO_NAME && options.json)
         throw new UsageError('--json writes to standard output, so the destination must be a file');
       const command = ['get', ...sources, destination === STDIO_NAME ? STDIO_NAME : resolve(destination)];
-      return copy(command, options, (pangu, copyOptions) => get(pangu, sources, destination, copyOptions), destination === STDIO_NAME);
+      return runCopy(command, options, (pangu, copyOptions) => get(pangu, sources, destination, copyOptions), destination === STDIO_NAME);
     });
 
   withSkipSame(verb(fs, 'cp <paths...>', 'copy within Pangu: <source…> <destination>', 'feitian fs cp -r /out /results/monday'))
@@ -78,7 +78,7 @@ export function registerCopy(fs: Command): void {
     .answer((paths: string[], options: VerbOptions & SkipSameOptions & { recursive?: boolean }) => {
       const { sources, destination } = splitPaths(paths);
       const command = ['cp', ...sources, destination];
-      return copy(command, options, (pangu, copyOptions) =>
+      return runCopy(command, options, (pangu, copyOptions) =>
         copyWithin(pangu, sources, destination, { ...copyOptions, recursive: options.recursive }),
       );
     });
@@ -88,7 +88,7 @@ function withSkipSame(command: Verb): Verb {
   return command.option('--skip-same', 'skip files that already exist with the same contents; reads both sides to compare');
 }
 
-async function copy(
+async function runCopy(
   command: readonly string[],
   { dir, json, skipSame }: VerbOptions & SkipSameOptions,
   run: (pangu: PanguClient, copyOptions: CopyOptions) => Promise<CopyResult>,

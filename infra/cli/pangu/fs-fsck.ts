@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import { LEDGER_KINDS, type LedgerKind } from '../../../services/pangu/core/ledger.ts';
 import { LEDGER_LIMIT_MAX, type LedgerEntry } from '../../../services/pangu/healing-contract.ts';
-import { type Membership, onCluster, withPangu } from '../../connect/cluster.ts';
+import { type ClusterConnection, onCluster, withPangu } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime, quantity } from '../../terminal/units.ts';
@@ -87,7 +87,7 @@ interface LedgerOptions extends VerbOptions {
 type LedgerFilter = Omit<Parameters<ReturnType<typeof panguMasterOf>['ledger']>[0], 'limit' | 'before'>;
 
 /** Reads up to `limit` ledger entries, newest first, one page at a time. */
-async function newestEntries(member: Membership, wanted: LedgerFilter, limit: number): Promise<LedgerEntry[]> {
+async function newestEntries(member: ClusterConnection, wanted: LedgerFilter, limit: number): Promise<LedgerEntry[]> {
   const found: LedgerEntry[] = [];
   for (let more = true; more && found.length < limit; ) {
     const page = await panguMasterOf(member).ledger({

@@ -5,7 +5,7 @@ import { type PanguClient, PanguError } from '../../../services/pangu/contract.t
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 import { splitPaths } from './fs-copy.ts';
-import { childPath, expand, panguStat } from './pangu-paths.ts';
+import { childPath, expandGlob, statIfExists } from './pangu-paths.ts';
 
 interface RemoveOptions {
   recursive?: boolean;
@@ -69,7 +69,7 @@ async function remove(
 ): Promise<string[]> {
   const found = new Map<string, 'file' | 'directory'>();
   for (const path of paths) {
-    const named = await expand(pangu, path).catch((error) => {
+    const named = await expandGlob(pangu, path).catch((error) => {
       if (force && hasCode(error, 'ENOENT')) return [];
       throw error;
     });
@@ -92,8 +92,8 @@ async function remove(
 }
 
 async function move(pangu: PanguClient, sources: string[], destination: string): Promise<{ from: string; to: string }[]> {
-  const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
-  const existing = await panguStat(pangu, destination);
+  const found = (await Promise.all(sources.map((source) => expandGlob(pangu, source)))).flat();
+  const existing = await statIfExists(pangu, destination);
   const into = existing?.type === 'directory';
   if (!into && (found.length > 1 || destination.endsWith('/')))
     throw new PanguError(existing ? 'ENOTDIR' : 'ENOENT', `${destination} is ${existing ? 'not a' : 'no'} directory`);

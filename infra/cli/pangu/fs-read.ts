@@ -6,13 +6,13 @@ import { UsageError } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { JsonList } from '../../terminal/list-output.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
-import { toStandardOutput, writeOut } from '../../terminal/stdio.ts';
+import { pipeToStdout, writeOut } from '../../terminal/stdio.ts';
 import { size, wholeNumber } from '../shared/arguments.ts';
-import { endOf, startOfLines } from '../shared/tail.ts';
+import { findFileEnd, startOfLastLines } from '../shared/tail.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { contentOf, describeFile, shownValue } from './file-view.ts';
+import { contentAsJson, describeFile, formatAttribute } from './file-view.ts';
 import { Listing } from './listing.ts';
-import { expand } from './pangu-paths.ts';
+import { expandGlob } from './pangu-paths.ts';
 
 const TAIL_LINES = 10;
 
@@ -21,9 +21,9 @@ export function registerRead(fs: Command): void {
   verb(fs, 'cat <paths...>', 'print files', "feitian fs cat '/out/part-*' | sort -k2 -n | tail").run(
     onPangu,
     async (pangu, paths: string[], { json }: VerbOptions) => {
-      const files = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
-      if (json) return await Promise.all(files.map((file) => contentOf(file.path, pangu.readFile(file.path))));
-      for (const file of files) if (!(await toStandardOutput(pangu.createReadStream(file.path)))) break;
+      const files = (await Promise.all(paths.map((path) => expandGlob(pangu, path)))).flat();
+      if (json) return await Promise.all(files.map((file) => contentAsJson(file.path, pangu.readFile(file.path))));
+      for (const file of files) if (!(await pipeToStdout(pangu.createReadStream(file.path)))) break;
       return undefined;
     },
   );
@@ -50,7 +50,7 @@ export function registerRead(fs: Command): void {
     onPangu,
     async (pangu, path: string) => {
       const stat = await pangu.stat(path);
-      const attributes = Object.fromEntries([...(await pangu.attributes(path))].map(shownValue));
+      const attributes = Object.fromEntries([...(await pangu.attributes(path))].map(formatAttribute));
       return { ...stat, attributes, chunks: stat.type === 'file' ? await pangu.locate(path) : [] };
     },
     describeFile,
@@ -69,13 +69,13 @@ async function tail(path: string, { dir, json, lines, bytes, follow }: TailOptio
     withPangu(dir, async (pangu) => {
       const { size } = await pangu.stat(path);
       const file = await pangu.open(path, 'r');
-      const end = await endOf(file, size);
-      const start = bytes === undefined ? await startOfLines(file, end, lines) : Math.max(0, end - bytes);
-      const content = json ? await contentOf(path, file.read(start, end - start)) : undefined;
+      const end = await findFileEnd(file, size);
+      const start = bytes === undefined ? await startOfLastLines(file, end, lines) : Math.max(0, end - bytes);
+      const content = json ? await contentAsJson(path, file.read(start, end - start)) : undefined;
       await file.close();
       if (content) return { offset: start, ...content };
       const range = follow ? { start, follow: true, signal } : { start, end: end - 1 };
-      await toStandardOutput(pangu.createReadStream(path, range));
+      await pipeToStdout(pangu.createReadStream(path, range));
       return undefined;
     }),
   );
@@ -83,7 +83,7 @@ async function tail(path: string, { dir, json, lines, bytes, follow }: TailOptio
 
 /** Prints entries as they arrive, so that a directory with a million entries is never held in memory. */
 async function list(pangu: PanguClient, paths: readonly string[], { json, long }: { json?: boolean; long?: boolean }): Promise<void> {
-  const found = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
+  const found = (await Promise.all(paths.map((path) => expandGlob(pangu, path)))).flat();
   // Same order as Unix `ls`: first the named files, then the directories, each with a heading if there are several.
   const files = found.filter(({ type }) => type === 'file');
   const directories = found.filter(({ type }) => type === 'directory');

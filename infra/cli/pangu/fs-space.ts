@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import { inParallel } from '../../../services/base/in-parallel.ts';
 import type { PanguClient, Usage } from '../../../services/pangu/contract.ts';
-import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
+import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
 import { onPangu, withPangu } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount } from '../../terminal/units.ts';
-import { copies, size, wholeNumber } from '../shared/arguments.ts';
+import { replicaCount, size, wholeNumber } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { expand, walkFiles } from './pangu-paths.ts';
+import { expandGlob, walkFiles } from './pangu-paths.ts';
 import { quotaTable } from './quota-view.ts';
 import { describeSpace, localDevices, sumSpace } from './space-view.ts';
 
@@ -34,7 +34,7 @@ export function registerSpace(fs: Command): void {
 
   verb(fs, 'df', 'show used and free disk space per node, and why a disk takes no new data', 'feitian fs df').run(
     onPangu,
-    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), isWrittenByHand(dir) ? undefined : localDevices),
+    async (pangu, { dir }: VerbOptions) => sumSpace(await pangu.space(), hasHandWrittenClusterFile(dir) ? undefined : localDevices),
     describeSpace,
   );
 
@@ -44,7 +44,7 @@ export function registerSpace(fs: Command): void {
     'change the number of replicas of files; replicas are copied or removed in the background',
     'feitian fs setrep -R 2 /logs',
   )
-    .argument('<copies>', 'replicas of each chunk', copies)
+    .argument('<copies>', 'replicas of each chunk', replicaCount)
     .argument('<paths...>')
     .option('-R, --recursive', 'also all files below directories')
     .run(
@@ -71,7 +71,7 @@ async function usages(
   { summary, all }: { summary?: boolean; all?: boolean },
 ): Promise<PathUsage[]> {
   const wanted: string[] = [];
-  for (const named of (await Promise.all(paths.map((path) => expand(pangu, path)))).flat()) {
+  for (const named of (await Promise.all(paths.map((path) => expandGlob(pangu, path)))).flat()) {
     if (named.type === 'directory' && !summary)
       for await (const { path, type } of pangu.readdir(named.path)) if (all || type === 'directory') wanted.push(path);
     wanted.push(named.path);

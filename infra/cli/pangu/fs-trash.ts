@@ -4,7 +4,7 @@ import { hasCode } from '../../../services/base/errors.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { patternBelow } from '../../../services/pangu/core/glob-pattern.ts';
 import { formatPath, parsePath } from '../../../services/pangu/core/path.ts';
-import { bucketTimes, isInTrash, originOf, TRASH_NAME, trashUser } from '../../../services/pangu/core/trash.ts';
+import { bucketTimes, isInTrash, pathBeforeTrash, TRASH_NAME, trashUser } from '../../../services/pangu/core/trash.ts';
 import { onPangu } from '../../connect/cluster.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { sanitizeLine } from '../../terminal/sanitize.ts';
@@ -12,7 +12,7 @@ import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatCount, formatMs, formatTime } from '../../terminal/units.ts';
 import { duration } from '../shared/arguments.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { expand, panguStat } from './pangu-paths.ts';
+import { expandGlob, statIfExists } from './pangu-paths.ts';
 
 /** `feitian fs trash …`: removed files, which can be restored until their retention ends. They are grouped by user and by time `bucket`. */
 export function registerTrash(fs: Command): void {
@@ -129,19 +129,19 @@ async function restore(pangu: PanguClient, paths: string[], to: string | undefin
     throw new UsageError(`${path} is not in the trash: removed files are at ${layout} (feitian fs trash ls lists them)`);
   };
   for (const path of paths) if (!isInTrash(parsePath(path).names)) refuse(path);
-  const named = (await Promise.all(paths.map((path) => expand(pangu, path)))).flat();
+  const named = (await Promise.all(paths.map((path) => expandGlob(pangu, path)))).flat();
   const filesOf = async (entry: (typeof named)[number]) =>
     isTrashTimeDirectory(entry.path) ? pangu.glob(patternBelow(entry.path)) : [entry];
   const found = (await Promise.all(named.map(filesOf))).flat();
   if (to !== undefined && found.length !== 1) throw new UsageError('--to takes one file or directory');
   const moves = found.map(({ path }) => {
-    const origin = originOf(parsePath(path).names);
+    const origin = pathBeforeTrash(parsePath(path).names);
     if (!origin) return refuse(path);
     return { from: path, to: to ?? formatPath(origin) };
   });
   // A rename would overwrite an existing file.
   for (const move of moves)
-    if (await panguStat(pangu, move.to)) throw new Error(`EEXIST: ${move.to} exists (--to restores to another path)`);
+    if (await statIfExists(pangu, move.to)) throw new Error(`EEXIST: ${move.to} exists (--to restores to another path)`);
   for (const move of moves) {
     await pangu.mkdir(posix.dirname(move.to), { recursive: true });
     await pangu.rename(move.from, move.to);

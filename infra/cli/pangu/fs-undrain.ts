@@ -5,7 +5,7 @@ import { PANGU_WORKFLOWS } from '../../../services/pangu/work-contract.ts';
 import { onCluster } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { withTemporal } from '../../connect/temporal.ts';
-import { OPEN } from '../../temporal/running-workflows.ts';
+import { OPEN_WORKFLOWS_QUERY } from '../../temporal/running-workflows.ts';
 import { withWaitNotice } from '../../terminal/wait-notice.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
 
@@ -45,7 +45,7 @@ export function registerUndrain(fs: Command): void {
 
 /** Cancels running drains of these nodes. Checks all of them first, and cancels none when one cannot be cancelled. */
 async function cancelDrains(client: Client, nodes: readonly string[]): Promise<string[]> {
-  const query = `${OPEN} AND WorkflowType IN ('${PANGU_WORKFLOWS.drain}', '${NODES_WORKFLOWS.shrink}')`;
+  const query = `${OPEN_WORKFLOWS_QUERY} AND WorkflowType IN ('${PANGU_WORKFLOWS.drain}', '${NODES_WORKFLOWS.shrink}')`;
   const toCancel: WorkflowHandle[] = [];
   for await (const { workflowId: id, runId, type } of client.workflow.list({ query })) {
     const handle = client.workflow.getHandle(id, runId);

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { HEALING_DEFAULTS, type Healing, healingSchema } from '../../../services/pangu/core/healing.ts';
+import { HEALING_DEFAULTS, type HealingSettings, healingSchema } from '../../../services/pangu/core/healing.ts';
 import { PANGU_WORKFLOWS, REPAIR_ID, type WorkDocument, type WorkKind } from '../../../services/pangu/work-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
-import { type StartOptions, shortId, startAndFollow, startWorkflow, withFollowing } from '../../temporal/start-workflow.ts';
+import { type StartOptions, shortId, startAndFollow, startWorkflow, withWaitOptions } from '../../temporal/start-workflow.ts';
 import { UsageError } from '../../terminal/action.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { positiveSize } from '../shared/arguments.ts';
@@ -11,7 +11,7 @@ import { PANGU_WORK } from '../shared/long-work.ts';
 import { userName } from '../shared/user-name.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
 
-const HEALING = Object.keys(HEALING_DEFAULTS) as (keyof Healing)[];
+const HEALING_SETTINGS = Object.keys(HEALING_DEFAULTS) as (keyof HealingSettings)[];
 
 type WorkOptions = StartOptions & { user: string; rate?: number };
 
@@ -38,12 +38,12 @@ export function registerWork(fs: Command): void {
     .answer(
       ({ dir, set }: VerbOptions & { set?: string[] }) => {
         const settings = set && parseSettings(set);
-        return inCluster(dir, (member) =>
+        return withClusterConnection(dir, (member) =>
           settings ? panguMasterOf(member).setHealing({ settings }) : panguMasterOf(member).healingSettings({}),
         );
       },
       (now) => {
-        const rows = HEALING.map((name) => [name, String(now[name]), healingSchema.shape[name].description ?? '']);
+        const rows = HEALING_SETTINGS.map((name) => [name, String(now[name]), healingSchema.shape[name].description ?? '']);
         return renderTable(['name', right('value'), 'what it sets'], rows);
       },
     );
@@ -58,11 +58,11 @@ function workVerb(fs: Command, usage: string, description: string, example: stri
     )
     .option('--user <name>', 'user name to record', userName())
     .option('--id <id>', 'workflow id');
-  return withFollowing(command);
+  return withWaitOptions(command);
 }
 
-function parseSettings(pairs: readonly string[]): Partial<Healing> {
-  const names: readonly string[] = HEALING;
+function parseSettings(pairs: readonly string[]): Partial<HealingSettings> {
+  const names: readonly string[] = HEALING_SETTINGS;
   return Object.fromEntries(
     pairs.map((pair) => {
       const [name, text, more] = pair.split('=');

@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../terminal/sanitize.ts';
 import { right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
 
-const NAMES = 1_000;
+const NAMES_PER_WRITE = 1_000;
 
 const COLUMNS = ['type', 'owner', right('replicas'), right('size'), 'modified', 'name'] as const;
 
@@ -26,7 +26,7 @@ export class Listing {
     const name = `${sanitizeLine(this.#nameOf(entry))}${entry.type === 'directory' ? '/' : ''}`;
     if (this.#table) return this.#table.add(longRow(entry, name));
     this.#names.push(name);
-    return this.#names.length < NAMES || this.#flush();
+    return this.#names.length < NAMES_PER_WRITE || this.#flush();
   }
 
   async end(): Promise<boolean> {

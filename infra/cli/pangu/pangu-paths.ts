@@ -1,5 +1,5 @@
 /** Path helpers for the `feitian fs` commands: expands globs and walks directories in Pangu. */
-import { unless } from '../../../services/base/errors.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
 import { type FileStat, type PanguClient, PanguError } from '../../../services/pangu/contract.ts';
 import { TRASH_PATH } from '../../../services/pangu/core/trash.ts';
 
@@ -9,22 +9,22 @@ export const childPath = (directory: string, name: string): string => `${directo
 const isPattern = (path: string): boolean => /[*?[\]{}\\]/.test(path);
 
 /** The files that a path or glob matches. An exact name wins, so that names printed by `ls` need no escaping. Wildcards do not match the trash. */
-export async function expand(pangu: PanguClient, pattern: string): Promise<FileStat[]> {
+export async function expandGlob(pangu: PanguClient, pattern: string): Promise<FileStat[]> {
   if (!isPattern(pattern)) return [await pangu.stat(pattern)];
-  const named = await panguStat(pangu, pattern);
+  const named = await statIfExists(pangu, pattern);
   if (named) return [named];
   const found = await pangu.glob(pattern, { directories: true });
   if (found.length === 0) throw new PanguError('ENOENT', `nothing matches ${pattern}`);
   return found;
 }
 
-export async function panguStat(pangu: PanguClient, path: string): Promise<FileStat | undefined> {
-  return await pangu.stat(path).catch(unless('ENOENT'));
+export async function statIfExists(pangu: PanguClient, path: string): Promise<FileStat | undefined> {
+  return await pangu.stat(path).catch(ignoreCodes('ENOENT'));
 }
 
 /** Returns the file unless it is missing or open for writing. */
 export async function closedFile(pangu: PanguClient, path: string): Promise<FileStat | undefined> {
-  const found = await panguStat(pangu, path);
+  const found = await statIfExists(pangu, path);
   return found?.type === 'file' && found.state === 'closed' ? found : undefined;
 }
 
@@ -35,7 +35,7 @@ export async function* childrenOf(pangu: PanguClient, directory: string): AsyncG
 
 /** Files and directories that the patterns match; with `recursive` also everything below, each entry after its directory. */
 export async function* walkEntries(pangu: PanguClient, patterns: readonly string[], recursive: boolean): AsyncGenerator<FileStat> {
-  for (const pattern of patterns) for (const found of await expand(pangu, pattern)) yield* below(pangu, found, recursive);
+  for (const pattern of patterns) for (const found of await expandGlob(pangu, pattern)) yield* below(pangu, found, recursive);
 }
 
 async function* below(pangu: PanguClient, entry: FileStat, recursive: boolean): AsyncGenerator<FileStat> {

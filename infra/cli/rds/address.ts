@@ -1,11 +1,11 @@
 /** Builds the connection URLs and password files of an RDS database. Clients connect through the router. */
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { passwordOf, Records, readKey } from '../../../services/rds/client.ts';
+import { passwordOf, DatabaseRecords, readKey } from '../../../services/rds/client.ts';
 import { ADMIN, type Database } from '../../../services/rds/contract.ts';
 import type { ClusterInfo } from '../../cluster/cluster-file.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import type { VerbOptions } from '../shared/verb.ts';
 
 export interface Login {
@@ -22,14 +22,14 @@ export function routerHost({ router }: ClusterInfo): string {
 }
 
 /** Looks up the address and password for a database. @param user defaults to the owner, who has the database's name */
-export async function loginOf({ cluster, nuwa }: Membership, name: string, user = name): Promise<Login> {
-  const database = await new Records(nuwa).get(name);
+export async function databaseLogin({ cluster, nuwa }: ClusterConnection, name: string, user = name): Promise<Login> {
+  const database = await new DatabaseRecords(nuwa).get(name);
   if (user !== ADMIN && !Object.hasOwn(database.users, user))
     throw new Error(`${name} has no user ${user}; its users are ${[...Object.keys(database.users), ADMIN].join(', ')}`);
   return { database, host: routerHost(cluster), user, password: passwordOf(await readKey(nuwa, database.id), database, user) };
 }
 
-export const urlOf = ({ database, host, user, password }: Login, port = database.port): string =>
+export const connectionUrl = ({ database, host, user, password }: Login, port = database.port): string =>
   `postgres://${user}:${password}@${host}:${port}/${database.name}`;
 
 export interface Address {
@@ -46,12 +46,12 @@ export const passwordPath = (dir: string, database: string, user: string): strin
   join(passwordsDirectory(dir, database), `${user}.password`);
 
 /** Builds the connection URLs. Also writes the password file if `--json` prints its path, or if it already exists. */
-export function addressOf(login: Login, { dir, json }: VerbOptions): Address {
+export function databaseAddress(login: Login, { dir, json }: VerbOptions): Address {
   const { database, user, password } = login;
   const passwordFile = passwordPath(dir, database.name, user);
   if (json || existsSync(passwordFile)) {
     mkdirSync(passwordsDirectory(dir, database.name), { recursive: true, mode: 0o700 });
     writePrivateFile(passwordFile, password);
   }
-  return { name: database.name, url: urlOf(login), readUrl: urlOf(login, database.readPort), passwordFile };
+  return { name: database.name, url: connectionUrl(login), readUrl: connectionUrl(login, database.readPort), passwordFile };
 }

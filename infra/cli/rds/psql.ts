@@ -8,9 +8,9 @@ import type { Login } from './address.ts';
 
 /** Runs psql with the password in its environment, which unlike the command line only this user can read. @returns psql's exit code */
 export async function runPsql({ database, host, user, password }: Login, port: number, args: readonly string[]): Promise<number> {
-  const { PGHOSTADDR: _address, PGSERVICE: _service, PGSSLMODE: _mode, ...own } = process.env;
+  const { PGHOSTADDR: _address, PGSERVICE: _service, PGSSLMODE: _mode, ...inherited } = process.env;
   const env = {
-    ...own,
+    ...inherited,
     PGHOST: host.replace(/^\[(.*)\]$/, '$1'),
     PGPORT: String(port),
     PGUSER: user,
@@ -27,7 +27,7 @@ export async function runPsql({ database, host, user, password }: Login, port: n
 async function findPsql(): Promise<string> {
   const [found] = await onPath('psql', process.env);
   if (found) return found;
-  const slow = setTimeout(() => say('installing psql …'), 2_000);
+  const notice = setTimeout(() => say('installing psql …'), 2_000);
   const build = databasePrograms('this host').postgres({ version: VERSION_DEFAULT, tools: true });
-  return `${(await build.finally(() => clearTimeout(slow))).bin}/psql`;
+  return `${(await build.finally(() => clearTimeout(notice))).bin}/psql`;
 }

@@ -1,14 +1,14 @@
 import { rm } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { Records } from '../../../services/rds/client.ts';
+import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { ACCESSES } from '../../../services/rds/contract.ts';
 import { type Change, changeSchema } from '../../../services/rds/work-contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { say } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { type Address, addressOf, loginOf, passwordPath } from './address.ts';
-import { runWork } from './work.ts';
+import { type Address, databaseAddress, databaseLogin, passwordPath } from './address.ts';
+import { runRdsWorkflow } from './work.ts';
 
 /** `feitian rds user …`: manages the Postgres users of a database. Each change is a workflow, which the command waits for. */
 export function registerUsers(rds: Command): void {
@@ -16,8 +16,8 @@ export function registerUsers(rds: Command): void {
 
   verb(users, 'ls <database>', 'list the users', 'feitian rds user ls shop').run(
     onCluster,
-    async ({ nuwa }: Membership, name: string) =>
-      Object.entries((await new Records(nuwa).get(name)).users).map(([user, { access }]) => ({ user, access })),
+    async ({ nuwa }: ClusterConnection, name: string) =>
+      Object.entries((await new DatabaseRecords(nuwa).get(name)).users).map(([user, { access }]) => ({ user, access })),
     (all) =>
       renderTable(
         ['user', 'access'],
@@ -39,7 +39,7 @@ export function registerUsers(rds: Command): void {
     )
     .answer(
       async (database: string, user: string, { dir, json, access: given }: VerbOptions & { access?: (typeof ACCESSES)[number] }) => {
-        const { users: all } = await inCluster(dir, ({ nuwa }) => new Records(nuwa).get(database));
+        const { users: all } = await withClusterConnection(dir, ({ nuwa }) => new DatabaseRecords(nuwa).get(database));
         const before = Object.hasOwn(all, user) ? all[user]!.access : undefined;
         if (before && !given)
           throw new Error(`${database} has the user ${user} already; for its address: feitian rds url ${database} --user ${user}`);
@@ -71,7 +71,7 @@ export function registerUsers(rds: Command): void {
     'feitian rds user remove shop report',
   ).answer(
     async (database: string, user: string, { dir }: VerbOptions) => {
-      const result = await runWork(dir, 'rdsChange', changeSchema, { database, users: { [user]: null } });
+      const result = await runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, users: { [user]: null } });
       if (result) await rm(passwordPath(dir, database, user), { force: true });
       return result;
     },
@@ -81,6 +81,6 @@ export function registerUsers(rds: Command): void {
 
 async function changeUser(options: VerbOptions, user: string, change: Omit<Change, 'user'>): Promise<Address | undefined> {
   const { dir } = options;
-  if (!(await runWork(dir, 'rdsChange', changeSchema, change))) return undefined;
-  return addressOf(await inCluster(dir, (member) => loginOf(member, change.database, user)), options);
+  if (!(await runRdsWorkflow(dir, 'rdsChange', changeSchema, change))) return undefined;
+  return databaseAddress(await withClusterConnection(dir, (member) => databaseLogin(member, change.database, user)), options);
 }

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { storeAddress } from '../../../services/backup/client.ts';
-import { Records } from '../../../services/rds/client.ts';
+import { DatabaseRecords } from '../../../services/rds/client.ts';
 import {
   changeSchema,
   createSchema,
@@ -13,12 +13,12 @@ import {
   upgradeSchema,
 } from '../../../services/rds/work-contract.ts';
 import { parseTargetTime, TARGET_TIME_EXAMPLES } from '../../backup/archive/parse-target-time.ts';
-import { clusterIn, inCluster } from '../../connect/cluster.ts';
+import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts';
 import { say, UsageError, withNpxPrefix } from '../../terminal/action.ts';
-import { collect, cores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
+import { collect, parseCores, positiveDuration, positiveSize, wholeNumber } from '../shared/arguments.ts';
 import { type Verb, type VerbOptions, verb } from '../shared/verb.ts';
-import { type Address, addressOf, loginOf, passwordsDirectory, routerHost } from './address.ts';
-import { runWork } from './work.ts';
+import { type Address, databaseAddress, databaseLogin, passwordsDirectory, routerHost } from './address.ts';
+import { runRdsWorkflow } from './work.ts';
 
 interface SizeOptions extends VerbOptions {
   instances?: number;
@@ -35,7 +35,7 @@ function withSize(command: Verb, defaults = false): Verb {
   const defaultNote = (text: string): string => (defaults ? ` (default: ${text})` : '');
   return command
     .option('--instances <number>', `1, 2 or 3: the primary and its standbys, each on a node of its own${defaultNote('1')}`, wholeNumber)
-    .option('--cpu <cores>', `processors that each instance takes of its node${defaultNote('0.25')}`, cores)
+    .option('--cpu <cores>', `processors that each instance takes of its node${defaultNote('0.25')}`, parseCores)
     .option('--memory <size>', `memory of each instance${defaultNote('512MiB')}`, positiveSize)
     .option('--disk <size>', `limit for the files of each instance, with their log${defaultNote('10GiB')}`, positiveSize)
     .option('--keep <time>', `how far back any point in time can be restored${defaultNote('7d')}`, positiveDuration)
@@ -72,11 +72,11 @@ const summaryOf = ({ summary }: DatabaseResult): string => withNpxPrefix(summary
 /** Runs a workflow that creates a database, and returns its address. Fails first if the cluster has no router. */
 async function runCreation(options: VerbOptions, work: () => Promise<DatabaseResult | undefined>): Promise<Address | undefined> {
   const { dir } = options;
-  routerHost(await clusterIn(dir));
+  routerHost(await readClusterFile(dir));
   const result = await work();
   if (!result) return undefined;
   say(result.summary);
-  return addressOf(await inCluster(dir, (member) => loginOf(member, result.database)), options);
+  return databaseAddress(await withClusterConnection(dir, (member) => databaseLogin(member, result.database)), options);
 }
 
 export function registerCreate(rds: Command): void {
@@ -91,7 +91,7 @@ export function registerCreate(rds: Command): void {
     (database: string, changes: string[], options: CreateOptions & { version?: number }) => {
       const parameters = parametersOf(changes) as Record<string, string>;
       const document = { database, version: options.version, parameters, ...sizeOf(options), ...portAndBackupsOf(options) };
-      return runCreation(options, () => runWork(options.dir, 'rdsCreate', createSchema, document));
+      return runCreation(options, () => runRdsWorkflow(options.dir, 'rdsCreate', createSchema, document));
     },
     ({ url }) => url,
   );
@@ -112,13 +112,13 @@ export function registerChanges(rds: Command): void {
       const change = { ...sizeOf(options), leave: options.leave, parameters: changes.length > 0 ? parametersOf(changes) : undefined };
       if (Object.values(change).every((value) => value === undefined))
         throw new UsageError('say what to change; see: feitian rds set --help');
-      return runWork(options.dir, 'rdsChange', changeSchema, { database, ...change });
+      return runRdsWorkflow(options.dir, 'rdsChange', changeSchema, { database, ...change });
     }, summaryOf);
 
   verb(rds, 'switchover <name>', 'make a standby the primary, without a loss', 'feitian rds switchover shop --to node-2')
     .option('--to <node>', 'node of the standby (default: the synchronous one)')
     .answer(
-      (database: string, { dir, to }: VerbOptions & { to?: string }) => runWork(dir, 'rdsSwitchover', switchoverSchema, { database, to }),
+      (database: string, { dir, to }: VerbOptions & { to?: string }) => runRdsWorkflow(dir, 'rdsSwitchover', switchoverSchema, { database, to }),
       summaryOf,
     );
 
@@ -127,10 +127,10 @@ export function registerChanges(rds: Command): void {
     'restart <name>',
     'start the instances anew: the standbys first, and the primary after a switchover',
     'feitian rds restart shop',
-  ).answer((database: string, { dir }: VerbOptions) => runWork(dir, 'rdsChange', changeSchema, { database, restart: true }), summaryOf);
+  ).answer((database: string, { dir }: VerbOptions) => runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, restart: true }), summaryOf);
 
   verb(rds, 'backup <name>', 'make a base backup now, and restore it as a trial', 'feitian rds backup shop').answer(
-    (database: string, { dir }: VerbOptions) => runWork(dir, 'rdsChange', changeSchema, { database, backUp: true }),
+    (database: string, { dir }: VerbOptions) => runRdsWorkflow(dir, 'rdsChange', changeSchema, { database, backUp: true }),
     summaryOf,
   );
 
@@ -148,7 +148,7 @@ export function registerChanges(rds: Command): void {
       if (restoreTime === undefined) throw new UsageError(`--to "${options.to}" is not a time such as ${TARGET_TIME_EXAMPLES}`);
       const to = restoreTime === 'latest' ? restoreTime : new Date(restoreTime).toISOString();
       const document = { database: given ?? (await restoredName(dir, from)), from, to, ...sizeOf(options), ...portAndBackupsOf(options) };
-      return await runCreation(options, () => runWork(dir, 'rdsRestore', restoreSchema, document));
+      return await runCreation(options, () => runRdsWorkflow(dir, 'rdsRestore', restoreSchema, document));
     },
     ({ url }) => url,
   );
@@ -163,14 +163,14 @@ export function registerChanges(rds: Command): void {
     .option('--version <major>', 'the major version; the database is closed during this upgrade', wholeNumber)
     .answer(
       (database: string, { dir, version }: VerbOptions & { version?: number }) =>
-        runWork(dir, 'rdsUpgrade', upgradeSchema, { database, version }),
+        runRdsWorkflow(dir, 'rdsUpgrade', upgradeSchema, { database, version }),
       summaryOf,
     );
 
   verb(rds, 'remove <name>', 'make a last backup, which is kept for 30 days, and remove the database', 'feitian rds remove shop')
     .option('--force', 'remove it also if no last backup can be made, or if it has the tables of "feitian ots"')
     .answer(async (database: string, { dir, force }: VerbOptions & { force?: boolean }) => {
-      const result = await runWork(dir, 'rdsRemove', removeSchema, { database, force });
+      const result = await runRdsWorkflow(dir, 'rdsRemove', removeSchema, { database, force });
       if (result) await rm(passwordsDirectory(dir, database), { recursive: true, force: true });
       return result;
     }, summaryOf);
@@ -178,8 +178,8 @@ export function registerChanges(rds: Command): void {
 
 /** The default name for a restored database. @param from a database name, or the id of a removed database */
 function restoredName(dir: string, from: string): Promise<string> {
-  return inCluster(dir, async ({ nuwa }) => {
-    const records = new Records(nuwa);
+  return withClusterConnection(dir, async ({ nuwa }) => {
+    const records = new DatabaseRecords(nuwa);
     const name = (await records.removed()).find(({ id }) => id === from)?.name ?? from;
     const present = await records.find(name);
     if (present && present.state !== 'open')

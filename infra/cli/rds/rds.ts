@@ -1,19 +1,19 @@
 import { type Command, Option } from 'commander';
-import { Records } from '../../../services/rds/client.ts';
+import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { applicationOf } from '../../../services/rds/contract.ts';
 import { STOP_MS_MAX } from '../../../services/rds/core/service.ts';
 import { KEEPER_SERVICE } from '../../../services/rds/keeper-contract.ts';
-import { inCluster, type Membership, onCluster } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection, onCluster } from '../../connect/cluster.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { wholeNumber } from '../shared/arguments.ts';
 import { type LogOptions, printKeeperLogs } from '../shared/keeper-logs.ts';
 import { registerKeep } from '../shared/run-keeper.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
-import { addressOf, loginOf } from './address.ts';
+import { databaseAddress, databaseLogin } from './address.ts';
 import { runPsql } from './psql.ts';
 import { registerUsers } from './rds-users.ts';
 import { registerChanges, registerCreate } from './rds-work.ts';
-import { allStatuses, listText, removedText, statusOf, statusText } from './status.ts';
+import { allStatuses, databaseTable, removedText, databaseStatus, statusText } from './status.ts';
 
 type LoginOptions = VerbOptions & { user?: string; read?: boolean };
 
@@ -24,12 +24,12 @@ export function register(program: Command): void {
 
   verb(rds, 'ls', 'list the databases', 'feitian rds ls')
     .option('--removed', 'list the removed ones that still have backups')
-    .run(onCluster, async (member: Membership, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
+    .run(onCluster, async (member: ClusterConnection, { dir, json, removed }: VerbOptions & { removed?: boolean }) => {
       const [removedDatabases, all] = removed
-        ? [await new Records(member.nuwa).removed(), []]
+        ? [await new DatabaseRecords(member.nuwa).removed(), []]
         : [undefined, await allStatuses(member, dir)];
       if (json) printJson(removedDatabases ?? all);
-      else print(removedDatabases ? removedText(removedDatabases) : listText(all));
+      else print(removedDatabases ? removedText(removedDatabases) : databaseTable(all));
     });
 
   verb(
@@ -39,7 +39,7 @@ export function register(program: Command): void {
     'feitian rds status shop',
   ).run(
     onCluster,
-    async (member: Membership, name: string, { dir }: VerbOptions) => statusOf(member, await new Records(member.nuwa).get(name), dir),
+    async (member: ClusterConnection, name: string, { dir }: VerbOptions) => databaseStatus(member, await new DatabaseRecords(member.nuwa).get(name), dir),
     statusText,
     ({ problems }) => problems.length === 0,
   );
@@ -55,7 +55,7 @@ export function register(program: Command): void {
     .option('--read', 'the address for reads from standbys')
     .run(
       onCluster,
-      async (member: Membership, name: string, options: LoginOptions) => addressOf(await loginOf(member, name, options.user), options),
+      async (member: ClusterConnection, name: string, options: LoginOptions) => databaseAddress(await databaseLogin(member, name, options.user), options),
       ({ url, readUrl }, _name, { read }) => (read ? readUrl : url),
     );
 
@@ -73,7 +73,7 @@ export function register(program: Command): void {
     .allowUnknownOption()
     .answer(async (name: string, args: string[], { dir, user, username, read }: LoginOptions & { username?: string }) => {
       if (name.startsWith('-')) throw new UsageError(`put the name of the database first: feitian rds psql NAME ${name} …`);
-      const login = await inCluster(dir, (member) => loginOf(member, name, user ?? username));
+      const login = await withClusterConnection(dir, (member) => databaseLogin(member, name, user ?? username));
       const port = read ? login.database.readPort : login.database.port;
       process.exitCode = await runPsql(login, port, args);
     });
@@ -85,8 +85,8 @@ export function register(program: Command): void {
     .option('-f, --follow', 'go on with what they write from now on')
     .option('-n, --lines <number>', 'lines of each instance', wholeNumber, 50)
     .option('--node <name>', 'only the instance on this node')
-    .run(onCluster, (member: Membership, name: string, options: LogOptions) =>
-      printKeeperLogs(member, applicationOf(name), options, () => new Records(member.nuwa).get(name)),
+    .run(onCluster, (member: ClusterConnection, name: string, options: LogOptions) =>
+      printKeeperLogs(member, applicationOf(name), options, () => new DatabaseRecords(member.nuwa).get(name)),
     );
   registerKeep(rds, KEEPER_SERVICE, STOP_MS_MAX, async () => {
     const { startKeeper } = await import('../../../services/rds/keeper/server.ts');

@@ -1,12 +1,12 @@
 /** Status of a database, as `feitian rds ls`, `rds status` and `health` show it. */
 import { Routes } from '../../../services/dayu/client.ts';
-import { Keepers, Records } from '../../../services/rds/client.ts';
+import { Keepers, DatabaseRecords } from '../../../services/rds/client.ts';
 import { applicationOf, type Database, lockPath, REMOVED_KEEP_MS } from '../../../services/rds/contract.ts';
-import { buildFindings } from '../../../services/rds/core/build-mismatch.ts';
+import { buildMismatchFindings } from '../../../services/rds/core/build-mismatch.ts';
 import { type Finding, findingsOf } from '../../../services/rds/core/findings.ts';
 import { primaryOf } from '../../../services/rds/core/goals.ts';
 import type { DatabaseInstance } from '../../../services/rds/keeper-contract.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { sanitizeText } from '../../terminal/sanitize.ts';
 import { renderTable, right } from '../../terminal/table.ts';
 import { formatBytes, formatTime } from '../../terminal/units.ts';
@@ -28,25 +28,25 @@ export interface DatabaseStatus {
   record: Database;
 }
 
-export async function statusOf(member: Membership, database: Database, dir: string): Promise<DatabaseStatus> {
+export async function databaseStatus(member: ClusterConnection, database: Database, dir: string): Promise<DatabaseStatus> {
   const { name, port, readPort } = database;
   const [instances, work, ports] = await Promise.all([
     new Keepers(member).instances(database),
     activeWorkflow(member, lockPath(name), dir),
     portProblems(member, database),
   ]);
-  const problems = [...ports, ...buildFindings(database, instances), ...findingsOf(database, instances, work !== undefined)];
+  const problems = [...ports, ...buildMismatchFindings(database, instances), ...findingsOf(database, instances, work !== undefined)];
   const state = work ? 'busy' : problems.some(({ stopsWrites }) => stopsWrites) ? 'down' : problems.length > 0 ? 'troubled' : 'ready';
   const host = member.cluster.router?.http.replace(/:\d+$/, '') ?? 'ROUTER';
   const [address, readAddress] = [`${host}:${port}`, `${host}:${readPort}`];
   return { name, state, address, readAddress, primary: primaryOf(instances)?.node, work, problems, instances, record: database };
 }
 
-export async function allStatuses(member: Membership, dir: string): Promise<DatabaseStatus[]> {
-  return await Promise.all((await new Records(member.nuwa).list()).map((database) => statusOf(member, database, dir)));
+export async function allStatuses(member: ClusterConnection, dir: string): Promise<DatabaseStatus[]> {
+  return await Promise.all((await new DatabaseRecords(member.nuwa).list()).map((database) => databaseStatus(member, database, dir)));
 }
 
-async function portProblems({ nuwa }: Membership, { name, state }: Database): Promise<Finding[]> {
+async function portProblems({ nuwa }: ClusterConnection, { name, state }: Database): Promise<Finding[]> {
   if (state !== 'open') return [];
   const routes = new Routes(nuwa);
   if (Object.keys(await routes.ports(applicationOf(name))).length === 0)
@@ -57,7 +57,7 @@ async function portProblems({ nuwa }: Membership, { name, state }: Database): Pr
   }));
 }
 
-export function listText(databases: readonly DatabaseStatus[]): string {
+export function databaseTable(databases: readonly DatabaseStatus[]): string {
   if (databases.length === 0) return 'there are no databases; make one with: feitian rds create NAME';
   const rows = databases.map(({ name, state, address, primary, instances, record }) => {
     const running = instances.filter((each) => each.state === 'primary' || each.state === 'standby').length;
@@ -89,14 +89,14 @@ export function removedText(databases: readonly Database[]): string {
 export function statusText({ name, state, address, readAddress, work, problems, instances, record }: DatabaseStatus): string {
   const primary = primaryOf(instances);
   const rows = record.nodes.map((node) => {
-    const own = instances.find((each) => each.node === node);
-    if (!own) return [node, 'does not answer', '', '', '', ''];
+    const instance = instances.find((each) => each.node === node);
+    if (!instance) return [node, 'does not answer', '', '', '', ''];
     const standby = primary?.standbys?.find((each) => each.node === node);
-    const { version = '', connections, disk } = own;
+    const { version = '', connections, disk } = instance;
     const use = [connections ? `${connections.open} of ${connections.max}` : '', disk ? formatBytes(disk.usedBytes) : ''];
     return [
       node,
-      standby?.isSynchronous ? 'synchronous standby' : own.state,
+      standby?.isSynchronous ? 'synchronous standby' : instance.state,
       version,
       standby ? formatBytes(standby.lagBytes) : '',
       ...use,
@@ -104,7 +104,7 @@ export function statusText({ name, state, address, readAddress, work, problems, 
   });
   const parameters = Object.entries(record.parameters).map(([parameter, value]) => `${parameter}=${value}`);
   const inventory = primary?.build?.inventory;
-  const facts = [
+  const details = [
     ['address', `${address}, for reads ${readAddress}${record.pool ? ', through PgBouncer' : ''}`],
     ['size', `${record.cpu} cpu, ${formatBytes(record.memoryMiB * 1_048_576)} of memory, ${formatBytes(record.diskBytes)} of disk`],
     ['programs', primary?.build?.bin],
@@ -121,7 +121,7 @@ export function statusText({ name, state, address, readAddress, work, problems, 
   return sanitizeText(
     [
       `${name}: ${state}${work ? ` (${work.workflowId}: ${work.step ?? 'begins'})` : ''}`,
-      ...facts.flatMap(([what, text]) => (text ? [`  ${what!.padEnd(15)}${text}`] : [])),
+      ...details.flatMap(([what, text]) => (text ? [`  ${what!.padEnd(15)}${text}`] : [])),
       '',
       renderTable(['node', 'role', 'version', right('behind'), right('connections'), right('disk')], rows),
       ...problems.flatMap(({ problem, advice }) => ['', problem, `  ${advice}`]),

@@ -1,11 +1,11 @@
 import type { z } from 'zod';
 import { type DatabaseResult, databaseWorkflowId } from '../../../services/rds/work-contract.ts';
-import { runSteps } from '../shared/run-steps.ts';
+import { runChangeWorkflow } from '../shared/run-steps.ts';
 
-const FIELDS = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
+const OPTION_NAMES = { database: 'the name', memoryMiB: '--memory', diskBytes: '--disk', keepMs: '--keep' };
 
 /** Runs a workflow that changes an RDS database, and shows its steps. @returns undefined after Ctrl-C, which does not stop the workflow */
-export function runWork<Schema extends z.ZodType<{ database: string }>>(
+export function runRdsWorkflow<Schema extends z.ZodType<{ database: string }>>(
   dir: string,
   type: string,
   schema: Schema,
@@ -13,5 +13,5 @@ export function runWork<Schema extends z.ZodType<{ database: string }>>(
 ): Promise<DatabaseResult | undefined> {
   const { database: name } = given;
   const [workflowId, status] = [databaseWorkflowId(name), `feitian rds status ${name}`];
-  return runSteps(dir, { type, name, workflowId, schema, given, fields: FIELDS, status });
+  return runChangeWorkflow(dir, { type, name, workflowId, schema, given, fields: OPTION_NAMES, status });
 }

@@ -1,5 +1,5 @@
-import { unless } from '../../../services/base/errors.ts';
-import type { Membership } from '../../connect/cluster.ts';
+import { ignoreCodes } from '../../../services/base/errors.ts';
+import type { ClusterConnection } from '../../connect/cluster.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { queryProgress } from '../../temporal/follow-workflow.ts';
 import { isRunning } from '../../temporal/running-workflows.ts';
@@ -10,8 +10,8 @@ export interface ActiveWorkflow {
 }
 
 /** The workflow that is changing a database or guest, with its current step. It is the holder of that resource's lock in Nuwa, if it still runs. */
-export async function activeWorkflow({ nuwa }: Membership, lockPath: string, dir: string): Promise<ActiveWorkflow | undefined> {
-  const lock = await nuwa.get(lockPath).catch(unless('NoNode'));
+export async function activeWorkflow({ nuwa }: ClusterConnection, lockPath: string, dir: string): Promise<ActiveWorkflow | undefined> {
+  const lock = await nuwa.get(lockPath).catch(ignoreCodes('NoNode'));
   if (!lock) return undefined;
   const { workflowId, runId } = JSON.parse(Buffer.from(lock.value).toString()) as { workflowId: string; runId: string };
   return await withTemporal(dir, async (client) => {

@@ -15,11 +15,11 @@ export function positiveNumber(text: string): number {
   return wholeNumber(text) || refuse('not a whole number above 0.');
 }
 
-export function cores(text: string): number {
+export function parseCores(text: string): number {
   return Number(text) > 0 ? Number(text) : refuse('not a number above 0.');
 }
 
-export function copies(text: string): number {
+export function replicaCount(text: string): number {
   const number = Number(text);
   if (!Number.isInteger(number) || number < 1 || number > REPLICAS_MAX) refuse(`not a whole number from 1 to ${REPLICAS_MAX}.`);
   return number;

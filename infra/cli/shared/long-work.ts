@@ -11,10 +11,10 @@ import { OTS_WORKFLOWS, type OtsWorkProgress } from '../../../services/ots/work-
 import { PANGU_WORKFLOWS, type WorkPlan, type WorkProgress, type WorkResult } from '../../../services/pangu/work-contract.ts';
 import { showProgress, tryQuery } from '../../temporal/follow-workflow.ts';
 import { hasEnded } from '../../temporal/running-workflows.ts';
-import { createEndReporter, type Following } from '../../temporal/start-workflow.ts';
+import { createEndReporter, type WaitStrategy } from '../../temporal/start-workflow.ts';
 import { createDisplay, LineDisplay, type ProgressDisplay } from '../../terminal/progress-display.ts';
 import { backupLine, describeBackup } from '../backup/backup-view.ts';
-import { describeNodes, nodeBars, nodesLine } from '../dayu/nodes-view.ts';
+import { describeNodes, nodeBars, nodesProgressLine } from '../dayu/nodes-view.ts';
 import { describeOssWork, ossWorkLine } from '../oss/oss-work-view.ts';
 import { describeOtsWork, otsWorkLine } from '../ots/ots-work-view.ts';
 import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
@@ -22,17 +22,17 @@ import { describeWork, workBar, workLine } from '../pangu/work-view.ts';
 /** How long to wait for the workflow's plan, which takes one call to a master. */
 const PLAN_MS_MAX = 5_000;
 
-export interface LongWorkKind extends Following {
+export interface LongWorkKind extends WaitStrategy {
   /** Formats the result of this kind's `progress` query. */
   describe(progress: unknown): string;
 }
 
-function kindOf<Progress, Result>(kind: {
+function defineKind<Progress, Result>(kind: {
   picture(): ProgressDisplay<Progress>;
   describe(progress: Progress, plan?: WorkPlan): string;
   /** Whether the final description includes the plan. */
   showsPlan?: boolean;
-  hasEndedEarly?: Following['hasEndedEarly'];
+  hasEndedEarly?: WaitStrategy['hasEndedEarly'];
   isGood?(result: Result): boolean;
 }): LongWorkKind {
   const { picture, describe, showsPlan, hasEndedEarly, isGood } = kind;
@@ -52,7 +52,7 @@ function kindOf<Progress, Result>(kind: {
 
 const isDone = ({ outcome }: { outcome: string }): boolean => outcome === 'done';
 
-export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
+export const PANGU_WORK = defineKind<WorkProgress, WorkResult>({
   picture: () => createDisplay(process.stderr, workLine, workBar),
   describe: (progress, plan) => describeWork(progress, plan),
   showsPlan: true,
@@ -61,25 +61,25 @@ export const PANGU_WORK = kindOf<WorkProgress, WorkResult>({
 });
 
 /** Workflows that add or remove nodes. */
-export const NODES_WORK = kindOf<NodesProgress, NodesResult>({
-  picture: () => createDisplay(process.stderr, nodesLine, nodeBars),
+export const NODES_WORK = defineKind<NodesProgress, NodesResult>({
+  picture: () => createDisplay(process.stderr, nodesProgressLine, nodeBars),
   describe: (progress) => describeNodes(progress),
   hasEndedEarly: isRefused,
   isGood: isDone,
 });
 
-export const BACKUP_WORK = kindOf<BackupProgress, BackupResult>({
+export const BACKUP_WORK = defineKind<BackupProgress, BackupResult>({
   picture: () => new LineDisplay(process.stderr, backupLine),
   describe: describeBackup,
   isGood: isDone,
 });
 
-const OSS_WORK = kindOf<OssWorkProgress, OssWorkProgress>({
+const OSS_WORK = defineKind<OssWorkProgress, OssWorkProgress>({
   picture: () => new LineDisplay(process.stderr, ossWorkLine),
   describe: describeOssWork,
 });
 
-const OTS_WORK = kindOf<OtsWorkProgress, OtsWorkProgress>({
+const OTS_WORK = defineKind<OtsWorkProgress, OtsWorkProgress>({
   picture: () => new LineDisplay(process.stderr, otsWorkLine),
   describe: describeOtsWork,
 });

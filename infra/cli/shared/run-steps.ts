@@ -2,7 +2,7 @@
 import type { Client, WorkflowHandleWithFirstExecutionRunId } from '@temporalio/client';
 import type { z } from 'zod';
 import { schemaProblems } from '../../../services/base/problems.ts';
-import { webAddress, withTemporal } from '../../connect/temporal.ts';
+import { workflowRunUrl, withTemporal } from '../../connect/temporal.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress } from '../../temporal/follow-workflow.ts';
 import { startWorkflow } from '../../temporal/start-workflow.ts';
@@ -11,7 +11,7 @@ import { untilInterrupted } from '../../terminal/interrupt.ts';
 import { formatMs } from '../../terminal/units.ts';
 import { userName } from './user-name.ts';
 
-export interface SteppedWork {
+export interface ChangeRequest {
   type: string;
   /** Name of the database or guest. */
   name: string;
@@ -30,7 +30,7 @@ export interface SteppedWork {
 }
 
 /** @returns undefined after Ctrl-C, which does not stop the workflow */
-export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<Result | undefined> {
+export async function runChangeWorkflow<Result>(dir: string, work: ChangeRequest): Promise<Result | undefined> {
   const { workflowId, status } = work;
   const document = checkedDocument(work);
   return await withTemporal(dir, async (client, cluster) => {
@@ -41,7 +41,7 @@ export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<
       shown = steps.length;
     };
     if (!(await untilInterrupted((signal) => followProgress(handle, show, { signal })))) {
-      const page = webAddress(cluster, workflowId, handle.firstExecutionRunId);
+      const page = workflowRunUrl(cluster, workflowId, handle.firstExecutionRunId);
       say(`the workflow ${workflowId} goes on; to follow it: ${status}${page ? `. To cancel it: ${page}` : ''}`);
       return undefined;
     }
@@ -56,7 +56,7 @@ export async function runSteps<Result>(dir: string, work: SteppedWork): Promise<
   });
 }
 
-function checkedDocument({ schema, given, fields }: SteppedWork): object {
+function checkedDocument({ schema, given, fields }: ChangeRequest): object {
   const document = JSON.parse(JSON.stringify({ ...given, user: userName() }));
   const { error } = schema.safeParse(document);
   if (!error) return document;
@@ -71,7 +71,7 @@ function checkedDocument({ schema, given, fields }: SteppedWork): object {
   );
 }
 
-async function start(client: Client, work: SteppedWork, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
+async function start(client: Client, work: ChangeRequest, document: object): Promise<WorkflowHandleWithFirstExecutionRunId> {
   const { type, name, workflowId, status, waitsFor, cancels } = work;
   for (;;) {
     try {

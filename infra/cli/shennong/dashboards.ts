@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { SETTINGS } from '../../../dashboards/board.ts';
+import { DEFAULT_DASHBOARD_SETTINGS } from '../../../dashboards/board.ts';
 import { DASHBOARDS } from '../../../dashboards/index.ts';
 import { pushDashboards } from '../../../dashboards/push.ts';
 import { writeDashboards } from '../../../dashboards/write.ts';
@@ -28,8 +28,8 @@ export function register(program: Command): void {
     )
     .option('--out <directory>', 'where to write', 'dashboards/generated')
     .option('--prometheus <url>', 'where Grafana reaches Prometheus', 'http://127.0.0.1:9090')
-    .option('--temporal-ui <url>', "Temporal's Web UI, for links", SETTINGS.temporalUi)
-    .option('--namespace <name>', "Temporal's namespace, for links", SETTINGS.temporalNamespace)
+    .option('--temporal-ui <url>', "Temporal's Web UI, for links", DEFAULT_DASHBOARD_SETTINGS.temporalUi)
+    .option('--namespace <name>', "Temporal's namespace, for links", DEFAULT_DASHBOARD_SETTINGS.temporalNamespace)
     .option('--runbooks <url>', 'where people find the pages of dashboards/runbooks (default: the files of this installation)')
     .option('--mounted-at <directory>', 'where Grafana finds the dashboards, if elsewhere than written')
     .option('--push <url>', 'the Grafana to put them into, with its folder and data source')
@@ -46,8 +46,8 @@ export function register(program: Command): void {
           return;
         }
         const grafana = { url, ...(token ? { token } : {}), ...(user ? { user } : {}) };
-        const built = DASHBOARDS.map((build) => build(settings));
-        for (const address of await pushDashboards(grafana, built, prometheusUrl)) print(address);
+        const dashboards = DASHBOARDS.map((build) => build(settings));
+        for (const address of await pushDashboards(grafana, dashboards, prometheusUrl)) print(address);
       }),
     );
 }

@@ -4,7 +4,7 @@ import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../
 import { troubleOf } from '../../../services/shennong/core/troubles.ts';
 import type { JobTrouble } from '../../../services/shennong/jobs-contract.ts';
 import { REMEDY_WORKFLOW_TYPE } from '../../../services/shennong/remedy-contract.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
 import { withoutLogin } from '../../prometheus/notify.ts';
@@ -74,7 +74,7 @@ async function list({
   if (mail.smtp ?? mail.smtpPasswordFile ?? mail.smtpFrom) throw new UsageError('the options for mail need --notify mailto:…');
   const { data: limit } = eventsLimit.safeParse(wanted);
   if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
-  return await inCluster(dir, async (member) => {
+  return await withClusterConnection(dir, async (member) => {
     const shennong = shennongOf(member);
     const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit }).catch((error) => {
       // An older cluster does not have this method. It lists failed and late jobs; `isMended` marks one that has succeeded since.

@@ -7,11 +7,11 @@ import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { SERVICES_PATH } from '../../../services/nuwa/contract.ts';
 import { LEDGER_LIMIT_MAX } from '../../../services/pangu/healing-contract.ts';
 import { EVENTS_MAX } from '../../../services/shennong/contract.ts';
-import { readRestored } from '../../backup/restored-file.ts';
+import { readRestoreRecord } from '../../backup/restored-file.ts';
 import { attachCluster } from '../../cluster/launch.ts';
 import { processName } from '../../cluster/process-run.ts';
-import { isWrittenByHand } from '../../cluster/written-by-hand.ts';
-import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { hasHandWrittenClusterFile } from '../../cluster/written-by-hand.ts';
+import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
 import { panguMasterOf } from '../../connect/pangu-master.ts';
 import { shennongOf } from '../../connect/shennong.ts';
 import { withTemporal } from '../../connect/temporal.ts';
@@ -31,7 +31,7 @@ export interface HealthProblem {
 }
 
 const CALL_OPTIONS = { timeoutMs: 5_000 };
-const FULL_SHARE = 0.95;
+const FULL_FRACTION = 0.95;
 const DAY_MS = 86_400_000;
 /** A running worker polls its Temporal task queue at least once a minute. */
 const POLL_MS_MAX = 90_000;
@@ -41,15 +41,15 @@ const problemWithCommand = (problem: string, command: string): HealthProblem => 
 export async function findProblems(dir: string): Promise<HealthProblem[]> {
   const stopped = await checkProcesses(dir);
   if (stopped.length > 0) return stopped;
-  const checkDatabases = async (member: Membership): Promise<HealthProblem[]> =>
+  const checkDatabases = async (member: ClusterConnection): Promise<HealthProblem[]> =>
     (await allStatuses(member, dir)).flatMap(({ name, problems }) =>
       problems.map(({ problem, advice }) => ({ problem: `the database ${name}: ${problem}`, advice })),
     );
-  const checkMissingServices = async (member: Membership): Promise<HealthProblem[]> =>
+  const checkMissingServices = async (member: ClusterConnection): Promise<HealthProblem[]> =>
     member.cluster.router || (await childrenOf(member.nuwa, `${SERVICES_PATH}/${DAYU_MASTER_SERVICE}`)).length > 0
       ? (await findMissingServices(member, dir)).flatMap(({ problem, advice, isOfKeeper }) => (isOfKeeper ? [] : { problem, advice }))
       : [];
-  const checkSubsystems = async (member: Membership): Promise<HealthProblem[]> => {
+  const checkSubsystems = async (member: ClusterConnection): Promise<HealthProblem[]> => {
     const checks = {
       Pangu: checkChunkServers,
       "Pangu's replicas": checkReplicas,
@@ -57,13 +57,13 @@ export async function findProblems(dir: string): Promise<HealthProblem[]> {
       services: checkMissingServices,
       'alerts and jobs': checkAlertsAndJobs,
       databases: checkDatabases,
-      guests: (member: Membership) => checkGuests(member, dir),
+      guests: (member: ClusterConnection) => checkGuests(member, dir),
     };
     return (await Promise.all(Object.entries(checks).map(([what, check]) => orUnknown(what, check(member))))).flat();
   };
   const [workers, services, schedules, paused] = await Promise.all([
     orUnknown('Temporal', checkWorkers(dir)),
-    orUnknown('Nuwa', inCluster(dir, checkSubsystems)),
+    orUnknown('Nuwa', withClusterConnection(dir, checkSubsystems)),
     orUnknown('schedules', withTemporal(dir, scheduleProblems)),
     orUnknown('paused work', checkPausedWork(dir)),
   ]);
@@ -81,7 +81,7 @@ const orUnknown = (what: string, checking: Promise<HealthProblem[]>): Promise<He
 
 async function checkProcesses(dir: string): Promise<HealthProblem[]> {
   const cluster = await attachCluster(dir);
-  if (isWrittenByHand(cluster.dir)) return [];
+  if (hasHandWrittenClusterFile(cluster.dir)) return [];
   try {
     const { processes } = await cluster.status();
     const postgres = processes.find(({ role }) => role === 'postgres');
@@ -107,22 +107,22 @@ const checkWorkers = (dir: string): Promise<HealthProblem[]> =>
   });
 
 const checkPausedWork = async (dir: string): Promise<HealthProblem[]> =>
-  (await readRestored(dir)) ? pausedProblems(await withTemporal(dir, pausedWork), dir) : [];
+  (await readRestoreRecord(dir)) ? pausedProblems(await withTemporal(dir, pausedWork), dir) : [];
 
-async function checkChunkServers(member: Membership): Promise<HealthProblem[]> {
+async function checkChunkServers(member: ClusterConnection): Promise<HealthProblem[]> {
   const { servers } = await panguMasterOf(member).space({}, CALL_OPTIONS);
   return servers.flatMap(({ node, up, disks, freeBytes, totalBytes }) => {
     if (!up) return [problemWithCommand(`the chunk server of ${node} is down`, 'fs df')];
     const bad = disks.filter(({ state }) => state !== 'healthy' && state !== 'retiring');
-    const isFull = totalBytes > 0 && 1 - freeBytes / totalBytes > FULL_SHARE;
+    const isFull = totalBytes > 0 && 1 - freeBytes / totalBytes > FULL_FRACTION;
     return [
       ...bad.map(({ path, state }) => problemWithCommand(`the disk ${path} of ${node} is ${state}`, 'fs df')),
-      ...(isFull ? [problemWithCommand(`the disks of ${node} are more than ${100 * FULL_SHARE} % full`, 'fs du')] : []),
+      ...(isFull ? [problemWithCommand(`the disks of ${node} are more than ${100 * FULL_FRACTION} % full`, 'fs du')] : []),
     ];
   });
 }
 
-async function checkReplicas(member: Membership): Promise<HealthProblem[]> {
+async function checkReplicas(member: ClusterConnection): Promise<HealthProblem[]> {
   const master = panguMasterOf(member);
   const kinds = ['chunkUnavailable', 'chunkDamaged', 'chunkAvailable'] as const;
   const { entries } = await master.ledger({ kinds: [...kinds], sinceMs: Date.now() - DAY_MS, limit: LEDGER_LIMIT_MAX }, CALL_OPTIONS);
@@ -139,13 +139,13 @@ async function checkReplicas(member: Membership): Promise<HealthProblem[]> {
   ];
 }
 
-async function checkGuests(member: Membership, dir: string): Promise<HealthProblem[]> {
+async function checkGuests(member: ClusterConnection, dir: string): Promise<HealthProblem[]> {
   return (await machineStatuses(member, dir)).flatMap(({ name, problems }) =>
     problems.map((problem) => problemWithCommand(`the guest ${name}: ${problem}`, `ecs status ${name}`)),
   );
 }
 
-async function checkNodes(member: Membership): Promise<HealthProblem[]> {
+async function checkNodes(member: ClusterConnection): Promise<HealthProblem[]> {
   const { nodes, waiting } = await fuxiMasterOf(member).nodes({}, CALL_OPTIONS);
   if (nodes.length === 0) return [problemWithCommand('no node runs jobs', 'status')];
   return [
@@ -156,7 +156,7 @@ async function checkNodes(member: Membership): Promise<HealthProblem[]> {
   ];
 }
 
-async function checkAlertsAndJobs(member: Membership): Promise<HealthProblem[]> {
+async function checkAlertsAndJobs(member: ClusterConnection): Promise<HealthProblem[]> {
   const shennong = shennongOf(member);
   const { events } = await shennong.events({ limit: EVENTS_MAX }, CALL_OPTIONS);
   const { jobs, unsent } = await shennong.jobTroubles({ sinceMs: Date.now() - DAY_MS, limit: EVENTS_MAX }, CALL_OPTIONS);

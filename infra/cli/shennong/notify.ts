@@ -4,11 +4,11 @@ import { join, resolve } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { messageOf } from '../../../services/base/errors.ts';
 import { type Delivery, SMTPS_PORT } from '../../../services/shennong/jobs-contract.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { writePrivateFile } from '../../cluster/private-file.ts';
-import { clusterIn } from '../../connect/cluster.ts';
-import { type AlertmanagerConfig, NOTIFY_FILE, type Notify, targetProblem, withoutLogin, withRecipients } from '../../prometheus/notify.ts';
-import { copyPassword, withPasswordCopy } from '../../prometheus/smtp-password.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
+import { type AlertmanagerConfig, NOTIFY_FILE, type AlertRecipients, recipientProblem, withoutLogin, withRecipients } from '../../prometheus/notify.ts';
+import { copySmtpPassword, withPasswordCopy } from '../../prometheus/smtp-password.ts';
 import { sendTestMessages, type TestMessage } from '../../prometheus/test-message.ts';
 import { findMonitoring, MONITORING_PROGRAMS } from '../../setup/monitoring.ts';
 import { UsageError } from '../../terminal/action.ts';
@@ -39,9 +39,9 @@ export function assertAllSent({ sent }: { sent: readonly Delivery[] }): true {
   return true;
 }
 
-export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile, smtpFrom }: SmtpOptions): Notify {
+export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile, smtpFrom }: SmtpOptions): AlertRecipients {
   const to = targets.filter((target) => target !== 'none');
-  const problem = to.map((target) => targetProblem(target, smtp !== undefined)).find((each) => each !== undefined);
+  const problem = to.map((target) => recipientProblem(target, smtp !== undefined)).find((each) => each !== undefined);
   if (problem !== undefined) throw new UsageError(problem);
   if (smtp === undefined) return { to };
   const from = smtpFrom === undefined ? {} : { from: smtpFrom };
@@ -51,28 +51,28 @@ export function parseNotify(targets: readonly string[], { smtp, smtpPasswordFile
 
 function parseServer(smtp: string): { host: string; user?: string } {
   const url = URL.canParse(smtp) ? new URL(smtp) : undefined;
-  const usual = { 'smtp:': 25, 'smtps:': SMTPS_PORT }[url?.protocol ?? ''];
-  if (!url || !usual || url.hostname === '')
+  const defaultPort = { 'smtp:': 25, 'smtps:': SMTPS_PORT }[url?.protocol ?? ''];
+  if (!url || !defaultPort || url.hostname === '')
     throw new UsageError(`--smtp ${withoutLogin(smtp)} is not like smtp://user@mail.example.org:587`);
   if (url.password !== '') throw new UsageError('put the password into a file, and name it with --smtp-password-file');
-  const port = Number(url.port || usual);
+  const port = Number(url.port || defaultPort);
   if (url.protocol === 'smtps:' && port !== SMTPS_PORT)
     throw new UsageError(`mail has TLS from the start only on port ${SMTPS_PORT}; for STARTTLS write smtp://`);
   return { host: `${url.hostname}:${port}`, ...(url.username === '' ? {} : { user: decodeURIComponent(url.username) }) };
 }
 
 /** Sets the recipients of alerts, now and for later starts of the cluster, and sends them a test message. */
-export async function setNotify(dir: string, notify: Notify): Promise<TestMessage[]> {
-  const { alertmanager, name } = await clusterIn(dir);
+export async function setNotify(dir: string, notify: AlertRecipients): Promise<TestMessage[]> {
+  const { alertmanager, name } = await readClusterFile(dir);
   if (!alertmanager) throw new Error('this cluster runs no Alertmanager; for one of your own, set up receivers in its alertmanager.yml');
-  const directory = layoutOf(dir).dataOf('alertmanager');
-  await copyPassword(directory, notify).catch((error) => {
+  const directory = clusterLayoutOf(dir).dataOf('alertmanager');
+  await copySmtpPassword(directory, notify).catch((error) => {
     throw new UsageError(`the password of the mail server can't be read: ${messageOf(error)}`);
   });
   const config = join(directory, 'alertmanager.yml');
   const before = await readFile(config, 'utf8');
-  const own = withPasswordCopy(directory, notify);
-  writePrivateFile(config, stringify(withRecipients(parse(before) as AlertmanagerConfig, own)));
+  const recipients = withPasswordCopy(directory, notify);
+  writePrivateFile(config, stringify(withRecipients(parse(before) as AlertmanagerConfig, recipients)));
   const reply = await fetch(`${alertmanager}/-/reload`, { method: 'POST' });
   if (!reply.ok) {
     writePrivateFile(config, before);
@@ -83,5 +83,5 @@ export async function setNotify(dir: string, notify: Notify): Promise<TestMessag
   const program = await findMonitoring('alertmanager');
   if (!program)
     throw new Error(`this is stored, but no test message was sent: Alertmanager is ${MONITORING_PROGRAMS.alertmanager.howToGet}`);
-  return await sendTestMessages(program.path, own, name, process.env);
+  return await sendTestMessages(program.path, recipients, name, process.env);
 }

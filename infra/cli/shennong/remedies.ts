@@ -1,6 +1,6 @@
 /** Lists remedies for `feitian events`. A remedy is a workflow that responds to an alert automatically; its memo has its progress. */
 import { REMEDY_WORKFLOW_TYPE, type RemedyProgress } from '../../../services/shennong/remedy-contract.ts';
-import { clusterIn } from '../../connect/cluster.ts';
+import { readClusterFile } from '../../connect/cluster.ts';
 import { temporalConfig } from '../../connect/temporal.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { formatTime } from '../../terminal/units.ts';
@@ -16,7 +16,7 @@ const LIST_MS_MAX = 3_000;
 /** Lists remedies, newest first. Fails fast if Temporal is down, because that is exactly when people inspect the alerts. */
 export async function listRemedies(dir: string, limit: number): Promise<Remedy[]> {
   const { lazyClient } = await import('../../temporal/connect.ts');
-  const client = await lazyClient(await temporalConfig(dir, await clusterIn(dir)));
+  const client = await lazyClient(await temporalConfig(dir, await readClusterFile(dir)));
   const found: Remedy[] = [];
   const list = async (): Promise<void> => {
     for await (const { workflowId, startTime, status, memo } of client.workflow.list({

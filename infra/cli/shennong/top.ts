@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { pause } from '../../../services/base/pause.ts';
 import type { Instance } from '../../../services/dayu/contract.ts';
-import { inCluster, type Membership } from '../../connect/cluster.ts';
+import { withClusterConnection, type ClusterConnection } from '../../connect/cluster.ts';
 import { downNodes, instancesOf } from '../../connect/dayu.ts';
 import { print, printJson } from '../../terminal/action.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -27,13 +27,13 @@ export function register(program: Command): void {
     .option('--once', 'print it once')
     .answer(({ dir, json, once }: VerbOptions & { once?: boolean }) =>
       untilInterrupted((signal) =>
-        inCluster(dir, (member) => top(member, { json, repeats: !once && !json && process.stdout.isTTY, signal })),
+        withClusterConnection(dir, (member) => top(member, { json, repeats: !once && !json && process.stdout.isTTY, signal })),
       ),
     );
 }
 
 async function top(
-  member: Membership,
+  member: ClusterConnection,
   { json, repeats, signal }: { json?: boolean | undefined; repeats: boolean; signal: AbortSignal },
 ): Promise<void> {
   let before = { atMs: performance.now(), ...(await instancesOf(member)) };
@@ -68,10 +68,10 @@ function servicesOf(before: readonly Instance[], now: readonly Instance[], ms: n
     const name = `${application} ${role}`;
     const service = services.get(name) ?? { service: name, healthy: 0, instances: 0, cpu: 0, restarts: 0 };
     services.set(name, service);
-    const earlier = before.find((each) => each.node === node && each.pid === pid)?.processorSeconds ?? 0;
+    const secondsBefore = before.find((each) => each.node === node && each.pid === pid)?.processorSeconds ?? 0;
     service.healthy += Number(state === 'healthy');
     service.instances++;
-    service.cpu += (1_000 * Math.max(0, processorSeconds - earlier)) / ms;
+    service.cpu += (1_000 * Math.max(0, processorSeconds - secondsBefore)) / ms;
     service.restarts += restarts;
   }
   return [...services.values()].sort((a, b) => b.cpu - a.cpu);

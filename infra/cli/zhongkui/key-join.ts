@@ -11,9 +11,9 @@ import { pinnedTls } from '../../../services/zhongkui/certificates/pinned-tls.ts
 import { authorityFiles } from '../../../services/zhongkui/client.ts';
 import { parseJoinToken } from '../../../services/zhongkui/core/join-token.ts';
 import { joinService } from '../../../services/zhongkui/join-contract.ts';
-import { layoutOf } from '../../cluster/layout.ts';
+import { clusterLayoutOf } from '../../cluster/layout.ts';
 import { asAddress } from '../../connect/nuwa-servers.ts';
-import { joinLocally } from '../../security/join-locally.ts';
+import { ensureLocalCertificate } from '../../security/local-certificate.ts';
 import { print, printJson, UsageError } from '../../terminal/action.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 import { formatMs } from '../../terminal/units.ts';
@@ -79,7 +79,7 @@ interface TokenFlags extends VerbOptions {
 }
 
 async function makeToken({ dir, json, machine, address, ttl, authority: given }: TokenFlags): Promise<void> {
-  const files = authorityFiles(given ?? layoutOf(dir).dataOf('zhongkui'));
+  const files = authorityFiles(given ?? clusterLayoutOf(dir).dataOf('zhongkui'));
   const authority = await openAuthority({ directory: files.authority });
   const store = await openJoinStore(files.joins);
   const made = await createJoinToken(
@@ -118,12 +118,12 @@ interface JoinFlags extends VerbOptions {
 
 async function joinCluster({ dir, json, server, authority, machine, address = [], tokenFile, out, ...flags }: JoinFlags): Promise<void> {
   if ((server === undefined) === (authority === undefined)) throw new UsageError('name either --server or --authority');
-  const directory = out ?? join(layoutOf(dir).dir, 'machine');
+  const directory = out ?? join(clusterLayoutOf(dir).dir, 'machine');
   const files = { certificateFile: join(directory, 'machine.crt'), keyFile: join(directory, 'machine.key') };
   const addresses = [...new Set([...address, '127.0.0.1', '::1'])];
   const hostCertificate =
     server === undefined
-      ? await joinLocally({ directory: authority!, cluster: flags.cluster, machine, addresses, files })
+      ? await ensureLocalCertificate({ directory: authority!, cluster: flags.cluster, machine, addresses, files })
       : await joinThrough(server, { token: await readToken(tokenFile), machine, addresses, files });
   const { cluster, notAfterMs } = hostCertificate;
   const expires = new Date(notAfterMs).toISOString();

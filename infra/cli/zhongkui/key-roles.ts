@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { ensureRoleKeys, processesOf } from '../../security/role-keys.ts';
+import { ensureRoleKeys, processesNeedingKeys } from '../../security/role-keys.ts';
 import { print, printJson } from '../../terminal/action.ts';
 import { renderTable } from '../../terminal/table.ts';
 import { durationOption, list } from '../shared/arguments.ts';
@@ -39,7 +39,7 @@ interface RolesFlags extends VerbOptions {
 }
 
 async function roles({ dir, json, nodes, nuwaServers, process: together, out, cluster, ttl: ttlMs, force }: RolesFlags): Promise<void> {
-  const processes = processesOf({ nodes, nuwaServers, together });
+  const processes = processesNeedingKeys({ nodes, nuwaServers, together });
   const keys = resolve(dir, 'keys');
   const made = await ensureRoleKeys(
     { keys, ...(out === undefined ? {} : { out: resolve(out) }), cluster, processes, ttlMs, ...(force ? { force } : {}) },

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { AccessKey } from '../../../services/oss/contract.ts';
 import { formatCapability } from '../../../services/zhongkui/client.ts';
-import { inCluster } from '../../connect/cluster.ts';
+import { withClusterConnection } from '../../connect/cluster.ts';
 import { ossOf } from '../../connect/oss.ts';
 import { readCapability } from '../../security/read-capability.ts';
 import { type VerbOptions, verb } from '../shared/verb.ts';
@@ -35,7 +35,7 @@ const describeCredentials = ({ user, password, url, rights }: Awaited<ReturnType
 
 async function create(name: string, texts: string[], { dir }: VerbOptions) {
   const given = texts.map((text) => readCapability(text) as Rights[number]);
-  return await inCluster(dir, async (member) => {
+  return await withClusterConnection(dir, async (member) => {
     const { name: cluster, sql } = member.cluster;
     const all = ['pangu', 'oss', 'odps', 'ots'].map((service): Rights[number] => ({
       resource: `${service}://${cluster}/`,

@@ -34,12 +34,12 @@ import { type VerbOptions, verb } from '../shared/verb.ts';
 import { discoveryWarning } from './discovery-warning.ts';
 import { issuerRevocationWarning, REPLACED, trustedKeys } from './issuer-guard.ts';
 import { registerJoin } from './key-join.ts';
-import { FORCE_OPTION, isStdout, writeOut } from './key-out.ts';
+import { FORCE_OPTION, isStdout, writeKeyOutput } from './key-out.ts';
 import { registerRoles } from './key-roles.ts';
 import { registerS3 } from './key-s3.ts';
 import { registerSql } from './key-sql.ts';
 import { describeKey, describeToken, keyTable, keyViewOf, keyViews, publicViewOf, recordTable, tokenViewOf } from './key-view.ts';
-import { holderOf, isPath, keyFileOf, nameOf, putNewKey, revocableOf, subjectOf } from './keys.ts';
+import { resolveHolder, isPath, keyFileOf, qualifiedName, putNewKey, revocationTarget, resolveKeyOrToken } from './keys.ts';
 import { lockoutWarning } from './own-key-guard.ts';
 
 const DAY_MS = 86_400_000;
@@ -97,7 +97,7 @@ export function register(program: Command): void {
     'take <who> <token>',
     'add a token that was granted on another host to a key file; - is standard input',
     'feitian key take bob for-bob.token',
-  ).answer(take, ({ file, name, expiresAtMs }) => `${file} is ${name} until ${formatTime(expiresAtMs)}`);
+  ).answer(installToken, ({ file, name, expiresAtMs }) => `${file} is ${name} until ${formatTime(expiresAtMs)}`);
 
   nuwaVerb(
     key,
@@ -142,11 +142,11 @@ async function create(who: string, options: VerbOptions & OutOptions & { cluster
     const text = `issuer of cluster ${cluster}${found ? ', unchanged' : ''}\n${fingerprint}\n${file}\nservers trust it through ${trustFile}`;
     return resultWithText(text, { name: 'issuer', fingerprint, cluster, file, trustFile });
   }
-  const name = nameOf(who);
+  const name = qualifiedName(who);
   const file = options.out ?? keys.fileOf(name);
   const keyPair = createKeyPair();
   const replaced = options.out === undefined ? await withKeysLock(keys.path, () => putNewKey(keys, file, keyPair)) : undefined;
-  if (options.out !== undefined) await writeOut(file, formatKeyFile({ keyPair }), options.force);
+  if (options.out !== undefined) await writeKeyOutput(file, formatKeyFile({ keyPair }), options.force);
   if (isStdout(file)) return undefined;
   const { fingerprint } = keyPair;
   const text = `${name}\n${fingerprint}\n${file}${replaced === undefined ? '' : `\nreplaces ${replaced}, which was revoked`}`;
@@ -173,23 +173,23 @@ interface GrantOptions extends VerbOptions, OutOptions {
 async function grant(who: string, texts: string[], options: GrantOptions) {
   const keys = keysOf(options);
   const capabilities = texts.map(readCapability);
-  return await withKeysLock(directoryOf(keys, who), () => grantLocked(keys, who, capabilities, options));
+  return await withKeysLock(lockDirectoryOf(keys, who), () => grantLocked(keys, who, capabilities, options));
 }
 
 /** Runs while the key directory is locked. @returns undefined if the token itself was written to stdout */
 async function grantLocked(keys: KeyDirectory, who: string, capabilities: Capability[], options: GrantOptions) {
-  const { holder, file, name: own } = await holderOf(keys, who);
+  const { holder, file, name: holderName } = await resolveHolder(keys, who);
   const out = options.out ?? (file ? undefined : '-');
   const wanted = { holder, capabilities, ttlMs: options.ttl };
   const delegator = options.as === undefined ? undefined : identityOf(await readKeyAndToken(keyFileOf(keys, options.as)));
-  const name = options.name ?? (delegator ? delegator.name : own);
+  const name = options.name ?? (delegator ? delegator.name : holderName);
   if (name === undefined) throw new UsageError(`${who} has no name yet; give one with --name, such as user/alice`);
   const { token, id, expiresAtMs } = delegator
     ? await delegate(delegator, { ...wanted, name })
     : await issue(await openIssuer(keys), { ...wanted, name });
   const target = out ?? file!;
   // A token is useless without its key, but it reveals what its holder may do, so --out does not overwrite files by default.
-  if (out !== undefined) await writeOut(out, `${token}\n`, options.force);
+  if (out !== undefined) await writeKeyOutput(out, `${token}\n`, options.force);
   else await writeKeyFile(target, { keyPair: (await readKeyFile(target)).keyPair, token });
   const hint = discoveryWarning(capabilities);
   if (!isStdout(target)) return { id, name, holder: holder.fingerprint, capabilities, expiresAtMs, file: target, hint };
@@ -197,11 +197,11 @@ async function grantLocked(keys: KeyDirectory, who: string, capabilities: Capabi
   return undefined;
 }
 
-async function take(who: string, source: string, options: VerbOptions) {
+async function installToken(who: string, source: string, options: VerbOptions) {
   const keys = keysOf(options);
   const file = keyFileOf(keys, who);
   const token = (await readTextInput(source)).trim();
-  const { name, grant } = await withKeysLock(directoryOf(keys, who), async () => {
+  const { name, grant } = await withKeysLock(lockDirectoryOf(keys, who), async () => {
     const { keyPair } = await readKeyFile(file);
     const identity = identityOf({ keyPair, token });
     await writeKeyFile(file, { keyPair, token });
@@ -220,9 +220,9 @@ async function rotate(who: string, options: NuwaOptions & { overlap?: number }):
     const text = `issuer: ${fingerprint}\ntokens signed by ${previous.fingerprint} stay valid until ${formatTime(untilMs)}`;
     return resultWithText(text, { name: 'issuer', fingerprint, previous: previous.fingerprint, untilMs });
   }
-  const rotated = await withKeysLock(directoryOf(keys, who), () => rotateKeyFile(keyFileOf(keys, who), keys, nowMs));
+  const rotated = await withKeysLock(lockDirectoryOf(keys, who), () => rotateKeyFile(keyFileOf(keys, who), keys, nowMs));
   const fromMs = nowMs + (options.overlap ?? OVERLAP_MS);
-  const { name = nameOf(who), previous, fingerprint, expiresAtMs, dependsOnPrevious } = rotated;
+  const { name = qualifiedName(who), previous, fingerprint, expiresAtMs, dependsOnPrevious } = rotated;
   const revokesPrevious = expiresAtMs !== undefined && !dependsOnPrevious;
   // The new key is already in place. If Nuwa cannot be reached, the old key stays valid until its token expires, and the error says so.
   if (revokesPrevious) await revokeEverywhere(keys, options, { of: previous, name, fromMs, reason: REPLACED + fingerprint, nowMs });
@@ -235,7 +235,7 @@ async function rotate(who: string, options: NuwaOptions & { overlap?: number }):
 async function revokeVerb(who: string, options: NuwaOptions & { reason: string; force?: boolean }) {
   const keys = keysOf(options);
   const nowMs = Date.now();
-  const { of, name, expiresAtMs } = await revocableOf(keys, who);
+  const { of, name, expiresAtMs } = await revocationTarget(keys, who);
   const warning = options.force ? undefined : ((await issuerRevocationWarning(keys, of, nowMs)) ?? (await lockoutWarning(options.dir, of)));
   if (warning !== undefined) throw new Error(warning);
   await revokeEverywhere(keys, options, { of, name, reason: options.reason, expiresAtMs, nowMs });
@@ -269,7 +269,7 @@ async function revokeEverywhere(
 
 async function show(what: string, options: VerbOptions & { public?: boolean }) {
   const keys = keysOf(options);
-  const found = await subjectOf(keys, what);
+  const found = await resolveKeyOrToken(keys, what);
   const publicKey = found.kind === 'key' ? found.file.keyPair : found.kind === 'public' ? found.key : undefined;
   if (options.public) {
     if (!publicKey) throw new UsageError(`${what} is a token; only keys have a public key to print`);
@@ -289,7 +289,7 @@ function describeShown(shown: Awaited<ReturnType<typeof show>>): string {
 const keysOf = ({ dir }: VerbOptions): KeyDirectory => keyDirectory(join(dir, 'keys'));
 
 /** The directory whose lock protects a key file, so that two changes to the same key run one after the other. */
-const directoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) ? dirname(who) : keys.path);
+const lockDirectoryOf = (keys: KeyDirectory, who: string): string => (isPath(who) ? dirname(who) : keys.path);
 
 async function readKeyAndToken(path: string): Promise<{ keyPair: Awaited<ReturnType<typeof readKeyFile>>['keyPair']; token: string }> {
   const { keyPair, token } = await readKeyFile(path);

@@ -14,14 +14,14 @@ import { UsageError } from '../../terminal/action.ts';
 import { readTextInput } from '../../terminal/read-input.ts';
 
 /** `alice` is short for `user/alice`. */
-export const nameOf = (who: string): string => (/^(user|service)\//.test(who) ? who : `user/${who}`);
+export const qualifiedName = (who: string): string => (/^(user|service)\//.test(who) ? who : `user/${who}`);
 
 export const isPath = (who: string): boolean => /^[./~]/.test(who) || /\.(pem|pub|token)$/.test(who);
 
 /** Returns the key file of a name, or the path itself. */
 export function keyFileOf(keys: KeyDirectory, who: string): string {
   if (who === 'issuer') return keys.issuerFile;
-  return isPath(who) ? who : keys.fileOf(nameOf(who));
+  return isPath(who) ? who : keys.fileOf(qualifiedName(who));
 }
 
 /** Writes a new key. Replaces an existing key only if that one is revoked. @returns the fingerprint of the replaced key. Errors: KeyExists. */
@@ -46,7 +46,7 @@ export interface Holder {
 }
 
 /** Resolves the future holder of a token: a key on this host, or a public key. */
-export async function holderOf(keys: KeyDirectory, who: string): Promise<Holder> {
+export async function resolveHolder(keys: KeyDirectory, who: string): Promise<Holder> {
   const path = keyFileOf(keys, who);
   const text = isPath(who) ? await readTextInput(path).catch(() => '') : '';
   if (text.includes('-----BEGIN PUBLIC KEY-----')) return { holder: parsePublicKey(text) };
@@ -54,11 +54,11 @@ export async function holderOf(keys: KeyDirectory, who: string): Promise<Holder>
     if (hasCode(error, 'NoSuchKey')) throw new Error(`${path} does not exist; make a key with: feitian key create`);
     throw error;
   });
-  return { holder: keyPair, file: path, ...(isPath(who) ? {} : { name: nameOf(who) }) };
+  return { holder: keyPair, file: path, ...(isPath(who) ? {} : { name: qualifiedName(who) }) };
 }
 
 /** Resolves what to revoke: the key of a name or file, a key by its fingerprint, or a token by its id. */
-export async function revocableOf(keys: KeyDirectory, who: string): Promise<{ of: string; name?: string; expiresAtMs?: number }> {
+export async function revocationTarget(keys: KeyDirectory, who: string): Promise<{ of: string; name?: string; expiresAtMs?: number }> {
   const issued = await keys.store.list();
   const token = issued.find(({ id, issuer }) => id === who && issuer !== '');
   if (token) return { of: token.id, name: token.name, expiresAtMs: token.expiresAtMs };
@@ -66,7 +66,7 @@ export async function revocableOf(keys: KeyDirectory, who: string): Promise<{ of
   if (ofHolder) return { of: who, name: ofHolder.name };
   try {
     const { keyPair } = await readKeyFile(keyFileOf(keys, who));
-    return { of: keyPair.fingerprint, ...(isPath(who) ? {} : { name: who === 'issuer' ? who : nameOf(who) }) };
+    return { of: keyPair.fingerprint, ...(isPath(who) ? {} : { name: who === 'issuer' ? who : qualifiedName(who) }) };
   } catch (error) {
     if (!hasCode(error, 'NoSuchKey', 'KeyMalformed')) throw error;
   }
@@ -80,7 +80,7 @@ export type Subject = { kind: 'key'; file: KeyFile } | { kind: 'public'; key: Pu
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+(~[\w-]+\.[\w-]+\.[\w-]+)*$/;
 
 /** Resolves what to show: a key on this host, any file with a key or token, or a token given directly. */
-export async function subjectOf(keys: KeyDirectory, what: string): Promise<Subject> {
+export async function resolveKeyOrToken(keys: KeyDirectory, what: string): Promise<Subject> {
   if (TOKEN.test(what)) return { kind: 'token', token: what };
   const path = what === '-' ? what : keyFileOf(keys, what);
   const text = (await readTextInput(path)).trim();

@@ -18,13 +18,13 @@ const sickenAfterMs = Number(process.env.SICKEN_AFTER_MS ?? 3_000);
 /** How long an idle connection stays open for another request, in case its client is just about to send one. */
 const LINGER_MS = 500;
 
-function tell(event) {
+function logEvent(event) {
   const line = `${JSON.stringify({ at: Date.now(), event, node, version, pid: process.pid })}\n`;
   process.stdout.write(line);
   if (eventsFile) appendFileSync(eventsFile, line);
 }
 
-tell('started');
+logEvent('started');
 if (behaviour === 'crash') {
   console.error('this version always crashes at its start');
   process.exit(3);
@@ -33,7 +33,7 @@ if (behaviour === 'crash') {
 const startedAtMs = Date.now();
 let stopping = false;
 
-function isWell() {
+function isHealthy() {
   if (stopping || behaviour === 'never') return false;
   return behaviour !== 'sicken' || Date.now() - startedAtMs < sickenAfterMs;
 }
@@ -46,13 +46,13 @@ const server = createServer((request, response) => {
   };
   // Not `new URL`, because a client can send invalid URLs, such as "//".
   const [pathname] = request.url.split('?', 1);
-  if (pathname === '/healthz') return isWell() ? send(200, { well: true }) : send(503, { well: false });
+  if (pathname === '/healthz') return isHealthy() ? send(200, { well: true }) : send(503, { well: false });
   if (pathname !== '/') return send(404, { message: 'there is only / and /healthz' });
   send(200, { greeting, version, node, pid: process.pid });
 });
 server.keepAliveTimeout = 60_000;
 
-server.listen(Number(PORT), () => tell('listening'));
+server.listen(Number(PORT), () => logEvent('listening'));
 server.on('error', (error) => {
   console.error(error.message);
   process.exit(1);
@@ -61,10 +61,10 @@ server.on('error', (error) => {
 process.on('SIGTERM', () => {
   if (stopping) return;
   stopping = true;
-  tell('stopping');
+  logEvent('stopping');
   // `close` of the HTTP server would close idle connections at once, while a client may be sending a request.
   Server.prototype.close.call(server, () => {
-    tell('stopped');
+    logEvent('stopped');
     process.exit(0);
   });
   setTimeout(() => server.closeIdleConnections(), LINGER_MS);

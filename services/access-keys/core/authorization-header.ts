@@ -1,11 +1,11 @@
 import { formatTimestamp, parseCredential, parseTimestamp, wrongRegion } from './credential.ts';
-import { type Expected, type Signature, SKEW_MS_MAX, unsupportedVersion } from './signature.ts';
+import { type ExpectedScope, type Signature, SKEW_MS_MAX, unsupportedVersion } from './signature.ts';
 import { SignatureError } from './signature-error.ts';
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
 /** Parses the Authorization header: `AWS4-HMAC-SHA256 Credential=…, SignedHeaders=…, Signature=…` */
-export function parseAuthorization(headers: Headers, { service, region, nowMs }: Expected): Signature {
+export function parseAuthorization(headers: Headers, { service, region, nowMs }: ExpectedScope): Signature {
   const timestamp = timestampOf(headers, nowMs);
   const text = String(headers.authorization);
   const space = text.indexOf(' ');

@@ -1,5 +1,5 @@
 import { parseCredential, parseTimestamp, wrongRegion } from './credential.ts';
-import { type Expected, SIGNATURE_S_MAX, type Signature, SKEW_MS_MAX, unsupportedVersion } from './signature.ts';
+import { type ExpectedScope, SIGNATURE_S_MAX, type Signature, SKEW_MS_MAX, unsupportedVersion } from './signature.ts';
 import { SignatureError } from './signature-error.ts';
 
 type Query = ReadonlyMap<string, string>;
@@ -11,7 +11,7 @@ export const isPresigned = (query: Query): boolean =>
   query.size > 0 && (NAMES.some((name) => query.has(name)) || NAMES_OF_VERSION_2.some((name) => query.has(name)));
 
 /** Parses the signature in the query of a presigned URL, and checks its expiry. */
-export function parsePresigned(query: Query, { service, region, nowMs }: Expected): Signature {
+export function parsePresigned(query: Query, { service, region, nowMs }: ExpectedScope): Signature {
   if (NAMES_OF_VERSION_2.some((name) => query.has(name))) throw unsupportedVersion();
   const values = NAMES.map((name) => query.get(name) ?? '');
   const [algorithm, credentialText, signature, timestamp, signedHeaders, expires] = values as [

@@ -10,7 +10,7 @@ export interface Signature extends Credential {
 }
 
 /** A server's expectations of a signature's scope and time. */
-export interface Expected {
+export interface ExpectedScope {
   /** AWS name of the service whose protocol the server speaks, such as `s3` or `dynamodb`. */
   readonly service: string;
   /** @default any */

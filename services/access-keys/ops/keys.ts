@@ -5,7 +5,7 @@ import { hasCode } from '../../base/errors.ts';
 import { formatCapability, isNarrower } from '../../zhongkui/client.ts';
 import { checkRights } from '../check-rights.ts';
 import { type AccessKey, AccessKeyError, type KeyPair } from '../contract.ts';
-import { assertManages, assertMayGive, manages } from '../permission.ts';
+import { assertMayManageKey, assertMayGive, mayManageKey } from '../permission.ts';
 import { lockKey, toAccessKey } from '../read-key.ts';
 import { newAccessKeyId, secretOf } from '../secret.ts';
 import { accessKeys } from '../tables.ts';
@@ -14,7 +14,7 @@ import type { Caller, KeysContext } from './context.ts';
 /** Lists the keys that the caller may revoke, newest first. */
 export async function keys({ db }: KeysContext, _request: object, caller: Caller): Promise<{ keys: AccessKey[] }> {
   const all = await db.select().from(accessKeys).orderBy(desc(accessKeys.createdAt), accessKeys.id);
-  return { keys: all.map(toAccessKey).filter((key) => manages(caller, key)) };
+  return { keys: all.map(toAccessKey).filter((key) => mayManageKey(caller, key)) };
 }
 
 const NAME = /^[\w.@-]{1,64}$/;
@@ -47,7 +47,7 @@ export async function narrowKey(
   checkRights(capabilities, context.cluster);
   await inTransaction(context.db, async (tx) => {
     const key = await lockKey(tx, accessKeyId);
-    assertManages(caller, key);
+    assertMayManageKey(caller, key);
     const wider = capabilities.find((capability) => !isNarrower(capability, key.capabilities));
     if (wider)
       throw new AccessKeyError('InvalidRights', `${accessKeyId} does not have ${formatCapability(wider)}, and can only get fewer rights`);
@@ -65,7 +65,7 @@ export async function revokeKey(
   caller: Caller,
 ): Promise<Record<string, never>> {
   await inTransaction(db, async (tx) => {
-    assertManages(caller, await lockKey(tx, accessKeyId));
+    assertMayManageKey(caller, await lockKey(tx, accessKeyId));
     await tx.update(accessKeys).set({ revokedAt: sql`now()` }).where(eq(accessKeys.id, accessKeyId));
   });
   log.info({ accessKeyId, by: caller.name }, 'access_key.revoked');

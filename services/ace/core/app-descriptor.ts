@@ -23,13 +23,13 @@ export function appDescriptor(
     name,
     version,
     roles: {
-      [APP_ROLE]: { ...role(start), ports: { http: 0 }, health: checkOf(health), drainMs: 3_000 },
+      [APP_ROLE]: { ...role(start), ports: { http: 0 }, health: healthCheckOf(health), drainMs: 3_000 },
       ...Object.fromEntries(Object.entries(others).map(([name, command]) => [name, role(command)])),
     },
   };
 }
 
-function checkOf(health: string): object {
+function healthCheckOf(health: string): object {
   // Long timeout: a busy app answers slowly, and must not be taken out of service for that.
   if (health.startsWith('/')) return { http: { port: 'http', path: health }, timeoutMs: 10_000 };
   return { tcp: { port: 'http' }, ...(health === 'none' ? { ignoreAnswers: true } : {}) };

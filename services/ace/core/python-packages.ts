@@ -47,30 +47,30 @@ interface Requirements {
 /** Picks the first supported kind of requirements that the app has. */
 function requirementsOf({ paths, texts }: AppSource): Requirements | undefined {
   const has = (path: string): boolean => paths.includes(path);
-  const written = (file: string, write: string[]): Requirements => ({ file, write, install: `-r ${EXPORTED_REQUIREMENTS}` });
+  const exported = (file: string, write: string[]): Requirements => ({ file, write, install: `-r ${EXPORTED_REQUIREMENTS}` });
   const listed = REQUIREMENTS.find(has);
   if (listed) return { file: listed, write: [], install: `-r ${listed}` };
 
   if (has('uv.lock'))
-    return written('uv.lock', [
+    return exported('uv.lock', [
       addTool('uv'),
       `"$TMPDIR/tools/bin/uv" export --frozen --no-dev --no-emit-project --quiet -o ${EXPORTED_REQUIREMENTS}`,
     ]);
   if (has('poetry.lock') || /^\[tool\.poetry\.dependencies\]/m.test(texts['pyproject.toml'] ?? '')) {
-    const lock = has('poetry.lock') ? [] : [`${TOOL} poetry lock`];
-    return written('poetry.lock', [addTool('poetry poetry-plugin-export'), ...lock, `${TOOL} poetry export -o ${EXPORTED_REQUIREMENTS}`]);
+    const lock = has('poetry.lock') ? [] : [`${RUN_TOOL} poetry lock`];
+    return exported('poetry.lock', [addTool('poetry poetry-plugin-export'), ...lock, `${RUN_TOOL} poetry export -o ${EXPORTED_REQUIREMENTS}`]);
   }
   if (has('Pipfile')) {
-    const lock = has('Pipfile.lock') ? [] : [`${TOOL} pipenv lock`];
-    return written('Pipfile.lock', [addTool('pipenv'), ...lock, `${TOOL} pipenv requirements --hash > ${EXPORTED_REQUIREMENTS}`]);
+    const lock = has('Pipfile.lock') ? [] : [`${RUN_TOOL} pipenv lock`];
+    return exported('Pipfile.lock', [addTool('pipenv'), ...lock, `${RUN_TOOL} pipenv requirements --hash > ${EXPORTED_REQUIREMENTS}`]);
   }
-  if (has('pyproject.toml')) return written('pyproject.toml', [`python3 .ace/project-requirements.py > ${EXPORTED_REQUIREMENTS}`]);
+  if (has('pyproject.toml')) return exported('pyproject.toml', [`python3 .ace/project-requirements.py > ${EXPORTED_REQUIREMENTS}`]);
   return has('setup.py') ? { file: 'setup.py', write: [], install: '.' } : undefined;
 }
 
 /** Installs a build tool outside the package. */
 const addTool = (names: string): string => `python3 -m pip install --quiet --target "$TMPDIR/tools" ${names}`;
-const TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
+const RUN_TOOL = 'PYTHONPATH="$TMPDIR/tools" python3 -m';
 
 /**
  * Installs the project itself if the app needs that: for modules below `src`, or for scripts that the project defines. Other projects are imported in

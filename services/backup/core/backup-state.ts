@@ -1,9 +1,9 @@
-import { LongState } from '../../base/long-state.ts';
+import { LongWorkState } from '../../base/long-state.ts';
 import { quantity } from '../../base/units.ts';
 import type { BackupPart, BackupPhase, BackupProgress, ChunksStep, SavedPart } from '../contract.ts';
 
 /** Progress of a running backup, kept by its workflow. `set` is the backup's id; its parts are Temporal, Postgres, Nuwa, configuration, files. */
-export class BackupState extends LongState<BackupPhase> {
+export class BackupState extends LongWorkState<BackupPhase> {
   readonly set: string;
   #parts: Partial<Record<BackupPart, SavedPart>> = {};
   #chunks = { chunks: 0, bytes: 0, missing: 0, left: 0 };

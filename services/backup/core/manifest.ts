@@ -58,8 +58,8 @@ export const partSchemas = {
 export type Parts = { [Name in keyof typeof partSchemas]: z.output<(typeof partSchemas)[Name]> };
 
 /** The record of one step of copying chunks. */
-export const chunksPieceSchema = z.object({ index: storedFileSchema, chunks: count, bytes: count, missing: count });
-export type ChunksPiece = z.output<typeof chunksPieceSchema>;
+export const chunkStepRecordSchema = z.object({ index: storedFileSchema, chunks: count, bytes: count, missing: count });
+export type ChunkStepRecord = z.output<typeof chunkStepRecordSchema>;
 
 /** `indexes`: files that map each chunk to an object below `chunks/`, one line of JSON each, compressed with gzip. */
 export const filesSchema = z.union([

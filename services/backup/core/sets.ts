@@ -17,9 +17,9 @@ export const manifestFile = (set: string): string => `${setPrefix(set)}manifest.
 export const partFile = (set: string, part: string): string => `${setPrefix(set)}parts/${part}.json`;
 
 /** Names the record of the chunk-copying step that started at this position in the list of chunks. */
-export const piecePart = (position: number): string => `${PIECE}${String(position).padStart(12, '0')}`;
-export const isPiece = (file: string): boolean => file.includes(`/parts/${PIECE}`);
-const PIECE = 'chunks-';
+export const chunkStepPart = (position: number): string => `${CHUNK_STEP_PREFIX}${String(position).padStart(12, '0')}`;
+export const isChunkStepFile = (file: string): boolean => file.includes(`/parts/${CHUNK_STEP_PREFIX}`);
+const CHUNK_STEP_PREFIX = 'chunks-';
 
 /** For example `20261221T053000Z-3fa2c1`, so that names sort by time. */
 export function setName(nowMs: number, random: string): string {

@@ -2,7 +2,7 @@
  * Builds a Parquet footer that lists only some of a file's row groups, so that DuckDB sees no others. Offsets in a footer are absolute, so only the
  * list of groups and the row count change. The rest of `description` (the Thrift-encoded metadata) is copied; a `Span` is a byte range in it.
  */
-import { long, structsHead, withTail } from './parquet.ts';
+import { thriftLong, structListHeader, withTrailer } from './parquet.ts';
 import { type ParquetFooter, type RowGroup, readRowGroup } from './parquet-footer.ts';
 import type { Span } from './thrift-reader.ts';
 
@@ -10,18 +10,18 @@ export type GroupRange = readonly [first: number, count: number];
 
 export function chooseRowGroups({ description, rows, groupList, groups }: ParquetFooter, [first, count]: GroupRange): Uint8Array {
   const chosen = groups.slice(first, first + count);
-  const facts = chosen.map((span) => readRowGroup(description, span));
-  return withTail([
+  const rowGroups = chosen.map((span) => readRowGroup(description, span));
+  return withTrailer([
     description.subarray(0, rows.start),
-    Buffer.from(long(facts.reduce((sum, group) => sum + group.rows, 0)).bytes),
+    Buffer.from(thriftLong(rowGroups.reduce((sum, group) => sum + group.rows, 0)).bytes),
     description.subarray(rows.end, groupList.start),
-    Buffer.from(structsHead(chosen.length)),
-    ...chosen.flatMap((span, i) => withoutBloomFilters(description, span, facts[i]!)),
+    Buffer.from(structListHeader(chosen.length)),
+    ...chosen.flatMap((span, i) => withoutBloomFilters(description, span, rowGroups[i]!)),
     description.subarray(groupList.end),
   ]);
 }
 
-const ZERO_OFFSET = Buffer.from(long(0).bytes);
+const ZERO_OFFSET = Buffer.from(thriftLong(0).bytes);
 
 /** Zeroes the Bloom filter offsets. The filters are not fetched: not every writer records their length, and a partial one hides rows. */
 function withoutBloomFilters(description: Buffer, { start, end }: Span, { chunks }: RowGroup): Buffer[] {

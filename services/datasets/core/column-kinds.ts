@@ -17,7 +17,7 @@ import {
   INTEGER,
   TIME,
   TIMESTAMP,
-  WHOLE,
+  ZERO_FRACTION,
 } from './value-kinds.ts';
 
 export interface ColumnType {
@@ -26,7 +26,7 @@ export interface ColumnType {
   also?: string;
 }
 
-const EXACT: readonly [kind: number, type: string][] = [
+const ROUND_TRIP_TYPES: readonly [kind: number, type: string][] = [
   [INTEGER, 'BIGINT'],
   [DECIMAL, 'DECIMAL'],
   [DOUBLE, 'DOUBLE'],
@@ -35,7 +35,7 @@ const EXACT: readonly [kind: number, type: string][] = [
   [TIMESTAMP, 'TIMESTAMP'],
   [TIME, 'TIME'],
 ];
-const LOOSE: readonly [kind: number, type: string][] = [
+const ALTERNATIVE_TYPES: readonly [kind: number, type: string][] = [
   [AS_INTEGER, 'HUGEINT'],
   [AS_NUMBER, 'DOUBLE'],
   [AS_BOOLEAN, 'BOOLEAN'],
@@ -74,15 +74,15 @@ export class ColumnKinds {
 
   /** @param kinds the next value's result of `kindsOf`: its kind bits, packed with its counts of digits and decimal places */
   add(kinds: number): void {
-    const before = this.values++ === 0 ? 0 : this.#kinds;
+    const kindsBefore = this.values++ === 0 ? 0 : this.#kinds;
     this.#kinds &= kinds;
-    if (this.#kinds === 0 && before !== 0)
-      this.before = (before & AS_NUMBER) !== 0 ? 'DOUBLE' : (before & AS_TIMESTAMP) !== 0 ? 'TIMESTAMP' : undefined;
-    if ((kinds & WHOLE) !== 0) this.#hasZeros = true;
+    if (this.#kinds === 0 && kindsBefore !== 0)
+      this.before = (kindsBefore & AS_NUMBER) !== 0 ? 'DOUBLE' : (kindsBefore & AS_TIMESTAMP) !== 0 ? 'TIMESTAMP' : undefined;
+    if ((kinds & ZERO_FRACTION) !== 0) this.#hasZeros = true;
     else if ((kinds & AS_INTEGER) !== 0) this.#hasPlain = true;
     if ((kinds & (AS_INTEGER | DOUBLE)) === AS_INTEGER) this.#isLong = true;
     if ((this.#kinds & DECIMAL) !== 0)
-      this.#number((kinds & WHOLE) === 0 ? decimalsOf(kinds) : 0, (kinds & WHOLE) === 0 ? 0 : decimalsOf(kinds), digitsOf(kinds));
+      this.#number((kinds & ZERO_FRACTION) === 0 ? decimalsOf(kinds) : 0, (kinds & ZERO_FRACTION) === 0 ? 0 : decimalsOf(kinds), digitsOf(kinds));
   }
 
   /** Merges the observations of the same column in another file. */
@@ -120,11 +120,11 @@ export class ColumnKinds {
     if (this.values === 0) return { type: 'VARCHAR', also: 'DOUBLE' };
     const decimals = this.#decimals || this.#zeros;
     const fits = this.#digits + decimals <= DECIMAL_DIGITS_MAX;
-    const exact = EXACT.find(([kind]) => (this.#kinds & kind) !== 0 && (kind !== DECIMAL || fits));
+    const exact = ROUND_TRIP_TYPES.find(([kind]) => (this.#kinds & kind) !== 0 && (kind !== DECIMAL || fits));
     if (exact) return { type: exact[0] === DECIMAL ? `DECIMAL(${DECIMAL_DIGITS_MAX},${decimals})` : exact[1] };
-    const loose = LOOSE.find(([kind]) => (this.#kinds & kind) !== 0);
-    if (!loose) return { type: 'VARCHAR' };
-    return { type: 'VARCHAR', also: loose[0] === AS_NUMBER && this.#isLong ? LONG_NUMBERS : loose[1] };
+    const alternative = ALTERNATIVE_TYPES.find(([kind]) => (this.#kinds & kind) !== 0);
+    if (!alternative) return { type: 'VARCHAR' };
+    return { type: 'VARCHAR', also: alternative[0] === AS_NUMBER && this.#isLong ? LONG_NUMBERS : alternative[1] };
   }
 }
 
@@ -132,14 +132,14 @@ export class ColumnKinds {
  * Returns a check that a value fits its column's type, which may come from samples. Types that inference never produces are left to DuckDB.
  * @param isAlternative whether `type` is the column's alternative type (`also`), which values need not round-trip through
  */
-export function typeCheckOf(type: string, also: boolean): ((kinds: number) => boolean) | undefined {
-  const kind = (also ? LOOSE : EXACT).find(([, name]) => name === type)?.[0];
+export function typeCheckOf(type: string, isAlternative: boolean): ((kinds: number) => boolean) | undefined {
+  const kind = (isAlternative ? ALTERNATIVE_TYPES : ROUND_TRIP_TYPES).find(([, name]) => name === type)?.[0];
   if (kind !== undefined) return (kinds) => (kinds & kind) !== 0;
   const decimals = /^DECIMAL\(18,(\d+)\)$/.exec(type)?.[1];
   if (decimals === undefined) return undefined;
   const wanted = Number(decimals);
   return (kinds) =>
     (kinds & DECIMAL) !== 0 &&
-    ((kinds & WHOLE) !== 0 || decimalsOf(kinds) === 0 || decimalsOf(kinds) === wanted) &&
+    ((kinds & ZERO_FRACTION) !== 0 || decimalsOf(kinds) === 0 || decimalsOf(kinds) === wanted) &&
     digitsOf(kinds) + wanted <= DECIMAL_DIGITS_MAX;
 }

@@ -4,8 +4,8 @@
  */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import type { ColumnKinds } from './column-kinds.ts';
-import { inGivenSpelling } from './given-spelling.ts';
-import { AMBIGUOUS_DOTS, exampleIn, spellingNote } from './other-spellings.ts';
+import { withGivenFormat } from './given-spelling.ts';
+import { AMBIGUOUS_DOTS, exampleIn, conversionNote } from './conversion-hints.ts';
 import { sqlName } from './sql-name.ts';
 
 export interface FoundColumn {
@@ -23,31 +23,31 @@ export function csvColumns(
   const decimal = mayInfer ? sharedDecimalSeparator(found) : undefined;
   const all = found.map(({ name, kinds }) => ({
     kinds,
-    column: inGivenSpelling((mayInfer && spelledColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
+    column: withGivenFormat((mayInfer && localeNumberColumn(name, kinds, decimal)) || plainColumn(name, kinds), options),
   }));
   const converted = all.flatMap(({ column: { name, type, written } }) => (written ? [`${name} ${type}`] : []));
   const given = new Set(Object.keys(options.types ?? {}).map((name) => name.toLowerCase()));
   const guessed = all.filter(({ column }) => !column.written && !given.has(column.name.toLowerCase()));
-  const list = (matches: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
+  const noteOnColumns = (matches: (column: TableColumn, kinds: ColumnKinds) => unknown, text: (first: TableColumn) => string): string[] => {
     const matching = guessed.flatMap(({ column, kinds }) => (kinds.values > 0 && matches(column, kinds) ? [column] : []));
     return matching[0] ? [`${matching.map(({ name }) => name).join(', ')}: ${text(matching[0])}`] : [];
   };
   const notes = [
-    ...list(
+    ...noteOnColumns(
       ({ also = '', alsoWritten }) => !alsoWritten && /^(DOUBLE|DECIMAL)/.test(also),
       (first) => `text, because numbers are written in several ways, such as 1.5 and 1.50; to compare them, write ${castOf(first)}`,
     ),
-    ...list(
+    ...noteOnColumns(
       ({ also = '' }) => also.startsWith('TIMESTAMP'),
       (first) => `text, because times are written in another way than 2024-12-31 23:59:59; to compare them, write ${castOf(first)}`,
     ),
     ...guessed.flatMap(({ column, kinds }) => noteOnText(column, kinds) ?? []),
-    ...list(
+    ...noteOnColumns(
       ({ type }, { spellings }) => mayInfer && delimiters.has(';') && type.startsWith('DECIMAL') && spellings.isAmbiguous,
       () => 'read with a decimal point; if the dots separate thousands, set "thousands": "." in "table"',
     ),
     ...(converted.length > 0 ? [`read in the given spelling: ${converted.join(', ')}`] : []),
-    ...list(
+    ...noteOnColumns(
       ({ type, isMixed }) => type === 'VARCHAR' && isMixed,
       () => '5 and 5.0 are the same number, and both are read as 5',
     ),
@@ -68,7 +68,7 @@ function sharedDecimalSeparator(found: readonly FoundColumn[]): string | undefin
 }
 
 /** A column of locale-formatted numbers stays text, so that its values are returned as written. @returns undefined for other columns */
-function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
+function localeNumberColumn(name: string, { isText, example, spellings }: ColumnKinds, decimal: string | undefined): TableColumn | undefined {
   // SQL would read 1.000 as 1, which is unlikely in a table with decimal commas.
   if (!isText && !(spellings.isAmbiguous && decimal === ',')) return undefined;
   const numbers = spellings.numbers(decimal);
@@ -79,7 +79,7 @@ function spelledColumn(name: string, { isText, example, spellings }: ColumnKinds
 
 function noteOnText({ name, because, alsoWritten }: TableColumn, { before }: ColumnKinds): string | undefined {
   if (because === undefined) return undefined;
-  if (!alsoWritten) return spellingNote(name, because, before);
+  if (!alsoWritten) return conversionNote(name, because, before);
   const separator = alsoWritten.decimal === ',' ? 'comma' : 'point';
   return `${name}: numbers with a decimal ${separator}, such as "${exampleIn(because)}"; a query that only selects them gets the text as it is written`;
 }

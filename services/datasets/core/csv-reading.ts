@@ -35,32 +35,32 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
   const table = new Columns();
   const forms = new Map<string, number>();
   const formOf = Array.from({ length: files }, () => 0);
-  const parts: string[] = [];
-  const guessed: string[] = [];
+  const headerless: string[] = [];
+  const maybeHeaded: string[] = [];
   const renamed = new Set<string>();
-  const titled = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
+  const withPreamble = inspections.filter(({ start }) => start.titles > 0).map(({ path }) => path);
 
   for (const inspection of inspections) {
     const { syntax, skip, rows, width } = inspection.start;
-    const own = hasHeader(inspection);
-    if (!own && header) {
+    const hasOwnHeader = hasHeader(inspection);
+    if (!hasOwnHeader && header) {
       if (!isOneHeader || header.start.width !== width)
         return {
           ok: false,
           problem: `${inspection.path} has no header, and ${header.path} has one with other columns. ${SEPARATE_INPUTS_HINT}`,
         };
-      parts.push(inspection.path);
+      headerless.push(inspection.path);
     }
-    if (!own && !header && options.header === undefined && inspection.firstKinds.every(({ isText, values }) => isText || values === 0))
-      guessed.push(inspection.path);
-    const written = namesIn(own ? rows[0]! : (header?.start.rows[0] ?? []), width);
-    const names = uniqueNames(written);
-    for (const note of renamedNotes(written, names)) renamed.add(note);
+    if (!hasOwnHeader && !header && options.header === undefined && inspection.firstKinds.every(({ isText, values }) => isText || values === 0))
+      maybeHeaded.push(inspection.path);
+    const namesInFile = namesIn(hasOwnHeader ? rows[0]! : (header?.start.rows[0] ?? []), width);
+    const names = uniqueNames(namesInFile);
+    for (const note of renamedNotes(namesInFile, names)) renamed.add(note);
     const columns = names.map((name, cell) =>
-      table.add(name, own ? [inspection.kinds[cell]] : [inspection.kinds[cell], inspection.firstKinds[cell]]),
+      table.add(name, hasOwnHeader ? [inspection.kinds[cell]] : [inspection.kinds[cell], inspection.firstKinds[cell]]),
     );
     const { encoding } = inspection;
-    const form = JSON.stringify({ ...syntax, skip, header: own, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
+    const form = JSON.stringify({ ...syntax, skip, header: hasOwnHeader, columns, ...(encoding ? { encoding } : {}) } satisfies CsvForm);
     formOf[inspection.file] = forms.get(form) ?? forms.size;
     forms.set(form, formOf[inspection.file]!);
   }
@@ -69,27 +69,27 @@ export function csvReading(inspections: readonly CsvInspection[], files: number,
     new Set(inspections.map(({ start }) => start.syntax.delimiter)),
     options,
   );
-  const sparse = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
-  const lines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
+  const withEmptyRows = inspections.filter(({ hasEmptyRows }) => hasEmptyRows).map(({ path }) => path);
+  const preambleLines = inspections.reduce((most, { start }) => Math.max(most, start.titles), 0);
   const second = inspections.find(({ secondHeader }) => secondHeader !== undefined);
-  const western = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
+  const notUtf8 = inspections.filter(({ encoding }) => encoding).map(({ path }) => path);
   const notes = [
-    ...(western.length > 0
-      ? [`${listOf(western)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
+    ...(notUtf8.length > 0
+      ? [`${listOf(notUtf8)}: not UTF-8, so read as Windows-1252 (Latin-1); if characters look wrong, set "encoding" in "table"`]
       : []),
     ...(second
       ? [`row ${second.secondHeader} of ${second.path} looks like a second header, and is read as data; two tables need a file each`]
       : []),
-    ...(titled.length > 0
+    ...(withPreamble.length > 0
       ? [
-          `what stands above the table in ${listOf(titled)} is left out${lines > 1 ? `, up to ${lines} lines; if they are rows, set "header": false in "table"` : ''}`,
+          `what stands above the table in ${listOf(withPreamble)} is left out${preambleLines > 1 ? `, up to ${preambleLines} lines; if they are rows, set "header": false in "table"` : ''}`,
         ]
       : []),
-    ...(parts.length > 0 ? [`${someOf(parts)} no header, and ${verb(parts)} read with that of ${header!.path}`] : []),
-    ...(guessed.length > 0
-      ? [`nothing shows that the first row of ${listOf(guessed)} is a header, so it is data; if it is one, set "header": true in "table"`]
+    ...(headerless.length > 0 ? [`${filesHave(headerless)} no header, and ${isOrAre(headerless)} read with that of ${header!.path}`] : []),
+    ...(maybeHeaded.length > 0
+      ? [`nothing shows that the first row of ${listOf(maybeHeaded)} is a header, so it is data; if it is one, set "header": true in "table"`]
       : []),
-    ...(sparse.length > 0 ? [`rows of only separators in ${listOf(sparse)} are left out, like blank lines`] : []),
+    ...(withEmptyRows.length > 0 ? [`rows of only separators in ${listOf(withEmptyRows)} are left out, like blank lines`] : []),
     ...renamed,
     ...columnNotes,
   ];
@@ -123,8 +123,8 @@ const rowKey = (row: readonly string[]): string => JSON.stringify(row);
 
 const listOf = (paths: readonly string[]): string =>
   paths.length > 2 ? `${paths[0]} and ${quantity(paths.length - 1, 'other file')}` : paths.join(' and ');
-const someOf = (paths: readonly string[]): string => `${listOf(paths)} ${paths.length === 1 ? 'has' : 'have'}`;
-const verb = (paths: readonly string[]): string => (paths.length === 1 ? 'is' : 'are');
+const filesHave = (paths: readonly string[]): string => `${listOf(paths)} ${paths.length === 1 ? 'has' : 'have'}`;
+const isOrAre = (paths: readonly string[]): string => (paths.length === 1 ? 'is' : 'are');
 
 /** The columns of all files. Names that differ only in case are one column, as in SQL. */
 class Columns {

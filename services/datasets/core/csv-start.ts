@@ -39,28 +39,28 @@ interface Row extends FirstRow {
  * @param isWhole whether `bytes` is the whole file
  * @param named the columns that the query references, in lowercase. A row with one of these names is a header
  */
-export function csvStart(
+export function sniffCsv(
   bytes: Uint8Array,
   isWhole: boolean,
   named: ReadonlySet<string>,
   { delimiter: given, header }: Pick<TableOptions, 'delimiter' | 'header'>,
 ): CsvStart {
-  const known = { named, hasPreamble: header !== false };
+  const sniffOptions = { named, hasPreamble: header !== false };
   const separatorLine = SEPARATOR_LINE.exec(Buffer.from(bytes.subarray(0, 12)).toString('latin1'));
   const skip = separatorLine ? separatorLine[0].length : 0;
   const table = bytes.subarray(skip);
   const delimiters = given !== undefined ? [given] : separatorLine ? [separatorLine[1]!] : DELIMITERS;
   const hasBackslash = Buffer.from(table.buffer, table.byteOffset, table.length).includes('\\"');
   const tries = delimiters.flatMap((delimiter) => {
-    const plain = tryDialect(table, isWhole, { delimiter }, known);
-    return hasBackslash && plain.problems > 0 ? [plain, tryDialect(table, isWhole, { delimiter, backslash: true }, known)] : [plain];
+    const plain = tryDialect(table, isWhole, { delimiter }, sniffOptions);
+    return hasBackslash && plain.problems > 0 ? [plain, tryDialect(table, isWhole, { delimiter, backslash: true }, sniffOptions)] : [plain];
   });
   const regular = tries.filter(({ share, width }) => width > 1 && share > 0.5);
   // If the rows all differ in length, a header still reveals the delimiter. The rows are refused later, with their numbers.
   const headed = tries.filter(({ start }) => start.header && start.rows[0]!.length > 1);
-  const [best] = (regular.length > 0 ? regular : headed).sort(better);
-  const plain = best ?? oneColumn(table, isWhole, hasBackslash, known);
-  const found = isPadded(plain.start) ? tryDialect(table, isWhole, { ...plain.start.syntax, padded: true }, known) : plain;
+  const [best] = (regular.length > 0 ? regular : headed).sort(compareCandidates);
+  const plain = best ?? oneColumn(table, isWhole, hasBackslash, sniffOptions);
+  const found = isPadded(plain.start) ? tryDialect(table, isWhole, { ...plain.start.syntax, padded: true }, sniffOptions) : plain;
   return { ...found.start, skip: skip + found.start.skip };
 }
 
@@ -80,7 +80,7 @@ interface Candidate {
   decimalCommas: boolean;
 }
 
-const better = (a: Candidate, b: Candidate): number =>
+const compareCandidates = (a: Candidate, b: Candidate): number =>
   a.problems - b.problems || b.share - a.share || Number(b.decimalCommas) - Number(a.decimalCommas) || b.width - a.width;
 
 function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { named, hasPreamble }: SniffOptions): Candidate {
@@ -88,18 +88,18 @@ function tryDialect(bytes: Uint8Array, isWhole: boolean, syntax: CsvSyntax, { na
   const counts = new Map<number, number>();
   for (const { cells } of rows) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
   let [width] = [...counts].sort((a, b) => b[1] - a[1] || b[0] - a[0])[0] ?? [0];
-  let above = syntax.delimiter === '' || !hasPreamble ? 0 : preambleRows(rows, width, named);
+  let preambleCount = syntax.delimiter === '' || !hasPreamble ? 0 : preambleRows(rows, width, named);
   // If a short table has a long preamble, the most common width is the preamble's.
   const widest = Math.max(0, ...counts.keys());
   const aboveWidest = widest > width && hasPreamble ? preambleRows(rows, widest, named) : 0;
   if (aboveWidest > 0 && (width === 1 || rows.slice(aboveWidest).every(({ cells }) => cells.length === widest)))
-    [above, width] = [aboveWidest, widest];
-  const table = rows.slice(above);
+    [preambleCount, width] = [aboveWidest, widest];
+  const table = rows.slice(preambleCount);
   const cells = table.map((row) => row.cells);
   const fitting = cells.filter(({ length }) => length === width).length;
   const header = table.length > 0 && isHeader(cells[0]!, cells.slice(1), named);
   return {
-    start: { syntax, skip: table[0]?.start ?? 0, titles: above, rows: cells, width, header },
+    start: { syntax, skip: table[0]?.start ?? 0, titles: preambleCount, rows: cells, width, header },
     width,
     share: table.length === 0 ? 0 : fitting / table.length,
     problems,
@@ -112,10 +112,10 @@ function hasDecimalCommas(cells: readonly string[]): boolean {
   return withCommas.length > 0 && withCommas.every((cell) => /^ *[-+]?\d[\d.]*,\d+ *$/.test(cell));
 }
 
-function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, known: SniffOptions): Candidate {
-  const plain = tryDialect(bytes, isWhole, { delimiter: '' }, known);
+function oneColumn(bytes: Uint8Array, isWhole: boolean, hasBackslash: boolean, sniffOptions: SniffOptions): Candidate {
+  const plain = tryDialect(bytes, isWhole, { delimiter: '' }, sniffOptions);
   if (plain.problems === 0 || !hasBackslash) return plain;
-  const other = tryDialect(bytes, isWhole, { delimiter: '', backslash: true }, known);
+  const other = tryDialect(bytes, isWhole, { delimiter: '', backslash: true }, sniffOptions);
   return other.problems < plain.problems ? other : plain;
 }
 

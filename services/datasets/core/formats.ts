@@ -13,4 +13,4 @@ const FORMATS: Record<InputFormat['kind'], { text: boolean; cut: 'lines' | 'reco
   file: { text: false, cut: 'never' },
 };
 
-export const formatFacts = ({ kind }: InputFormat) => FORMATS[kind];
+export const formatTraits = ({ kind }: InputFormat) => FORMATS[kind];

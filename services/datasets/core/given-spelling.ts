@@ -1,12 +1,12 @@
 /** Finds the CSV columns whose dates or numbers are in the format (*spelling*) that the user specified, such as `31.12.2024` and `1.234,50`. */
 import type { TableColumn, TableOptions } from '../contract.ts';
 import { numberPattern } from './number-spellings.ts';
-import { exampleIn, looksLikeDate } from './other-spellings.ts';
+import { exampleIn, looksLikeDate } from './conversion-hints.ts';
 
 const DATES = /^(date|timestamp)/i;
 const FRACTIONS = /^(decimal|numeric|double|float|real)/i;
 export const INTEGER_TYPE = /^u?(tiny|small|big|huge)?int/i;
-const CLOCK = /%-?[HIMSTXc]/;
+const TIME_SPECIFIER = /%-?[HIMSTXc]/;
 
 const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_TYPE.test(type);
 
@@ -14,26 +14,26 @@ const isNumberType = (type: string): boolean => FRACTIONS.test(type) || INTEGER_
  * Sets a column's format (`written`) to the user's, if the type that the user gave calls for it, or if the value that made the column text (in
  * `because`) matches. `also` is a text column's alternative type, and `alsoWritten` the format inferred for that type.
  */
-export function inGivenSpelling(column: TableColumn, options: TableOptions): TableColumn {
+export function withGivenFormat(column: TableColumn, options: TableOptions): TableColumn {
   const { name } = column;
-  const given = Object.entries(options.types ?? {}).find(([each]) => each.toLowerCase() === name.toLowerCase())?.[1];
+  const givenType = Object.entries(options.types ?? {}).find(([each]) => each.toLowerCase() === name.toLowerCase())?.[1];
   const { dateFormat, thousands } = options;
   const example = exampleIn(column.because ?? '');
   if (dateFormat !== undefined) {
     // A date such as 2024-01-02 may be year-day-month.
     const isDate = looksLikeDate(example) || (DATES.test(column.type) && dateFormat.startsWith('%Y-%d'));
-    const type = given ?? (isDate ? (CLOCK.test(dateFormat) ? 'TIMESTAMP' : 'DATE') : '');
+    const type = givenType ?? (isDate ? (TIME_SPECIFIER.test(dateFormat) ? 'TIMESTAMP' : 'DATE') : '');
     if (DATES.test(type)) return { name, type, written: { dateFormat } };
   }
   if (options.decimal === undefined && thousands === undefined)
-    return column.alsoWritten && given && isNumberType(given) ? { name, type: given, written: column.alsoWritten } : column;
+    return column.alsoWritten && givenType && isNumberType(givenType) ? { name, type: givenType, written: column.alsoWritten } : column;
   const written = { decimal: options.decimal ?? (thousands === '.' ? ',' : '.'), thousands: thousands ?? '' };
   // With dots as thousands separators, 1.234 was inferred as an ordinary decimal.
   const hasDots = written.decimal === ',' && FRACTIONS.test(column.also ?? column.type);
-  if (hasDots && thousands !== '.' && given === undefined && column.type !== 'VARCHAR')
+  if (hasDots && thousands !== '.' && givenType === undefined && column.type !== 'VARCHAR')
     return { name, type: 'VARCHAR', because: 'its dots, which are neither the decimal separator nor that of thousands' };
   // Require a separator: a column of plain digits is text only if it holds codes.
-  const isSpelled = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written)}$`).test(example);
-  const type = given ?? ((hasDots && thousands === '.') || isSpelled ? 'DOUBLE' : '');
+  const matchesFormat = /\d\D\d/.test(example) && new RegExp(`^${numberPattern(written)}$`).test(example);
+  const type = givenType ?? ((hasDots && thousands === '.') || matchesFormat ? 'DOUBLE' : '');
   return isNumberType(type) ? { name, type, written } : column;
 }

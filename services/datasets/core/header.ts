@@ -1,6 +1,6 @@
 /** Detects whether a table's first row is a header. It needs positive evidence, or the first row of a headerless file would be lost. */
-import { isSpelledNumber } from './number-spellings.ts';
-import { looksLikeDate } from './other-spellings.ts';
+import { isLocaleNumber } from './number-spellings.ts';
+import { looksLikeDate } from './conversion-hints.ts';
 import { BOOLEAN, kindsOf } from './value-kinds.ts';
 
 /** Common column names in several languages, which rarely occur as values. */
@@ -34,8 +34,8 @@ export function isHeader(first: readonly string[], below: readonly (readonly str
   const cells = first.map((cell) => cell.trim());
   if (cells.some((cell) => named.has(cell.toLowerCase()))) return true;
   // Years are the only numbers accepted as column names.
-  if (cells.some((cell) => isTyped(cell) && !YEAR.test(cell))) return false;
-  if (namesTypedValues(first, below)) return true;
+  if (cells.some((cell) => hasSqlFormat(cell) && !YEAR.test(cell))) return false;
+  if (isTextAboveValues(first, below)) return true;
   if (cells.some((cell) => HEADER_WORDS.has(cell.toLowerCase()))) return true;
   if (cells.includes('')) return false;
   return columnsOf(first, below).some(
@@ -47,11 +47,11 @@ export function isHeader(first: readonly string[], below: readonly (readonly str
 }
 
 /** Whether the row has a text cell above a column of numbers or dates. */
-export function namesTypedValues(first: readonly string[], below: readonly (readonly string[])[]): boolean {
+export function isTextAboveValues(first: readonly string[], below: readonly (readonly string[])[]): boolean {
   return columnsOf(first, below).some(({ name, values }) => {
     const known = values.filter((value) => !MISSING.test(value.trim()));
     // A cell such as A12 above a single 13 may be data too.
-    return isText(name) && (!/\d/.test(name) || values.length >= VALUES_MIN) && known.length > 0 && known.every(isValue);
+    return isText(name) && (!/\d/.test(name) || values.length >= VALUES_MIN) && known.length > 0 && known.every(isTypedValue);
   });
 }
 
@@ -61,19 +61,19 @@ const columnsOf = (first: readonly string[], below: readonly (readonly string[])
 export const isColumnName = (cell: string): boolean => HEADER_WORDS.has(cell.toLowerCase()) || IDENTIFIER.test(cell);
 
 /** Whether a cell is a number, date or boolean, including locale formats. */
-export const isValue = (cell: string): boolean => isTyped(cell) || isSpelledNumber(cell) || looksLikeDate(cell.trim());
+export const isTypedValue = (cell: string): boolean => hasSqlFormat(cell) || isLocaleNumber(cell) || looksLikeDate(cell.trim());
 
-const isText = (cell: string): boolean => cell !== '' && !isValue(cell) && !MISSING.test(cell);
+const isText = (cell: string): boolean => cell !== '' && !isTypedValue(cell) && !MISSING.test(cell);
 
 /** Short booleans such as `t` and `no` count as text. */
-function isTyped(cell: string): boolean {
+function hasSqlFormat(cell: string): boolean {
   const bytes = Buffer.from(cell);
   const kinds = kindsOf(bytes, 0, bytes.length);
   return kinds !== 0 && (cell.length > 3 || (kinds & BOOLEAN) !== 0 || /\d/.test(cell));
 }
 
-const allHave = (mark: RegExp, name: string, values: readonly string[]): boolean =>
-  !mark.test(name) && values.every((value) => mark.test(value));
+const allHave = (pattern: RegExp, name: string, values: readonly string[]): boolean =>
+  !pattern.test(name) && values.every((value) => pattern.test(value));
 
 /** Whether every value occurs several times, while the first row's never does. */
 function allRepeat(name: string, values: readonly string[]): boolean {

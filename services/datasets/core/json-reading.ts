@@ -7,8 +7,8 @@ export function jsonColumns(shape: JsonShape): TableColumn[] {
   const names = uniqueNames([...shape.fields.keys()].map((key, i) => key || `C${i}`));
   return [...shape.fields].map(([key, field], i) => {
     const name = names[i]!;
-    const [type, also] = [field.type(), field.type(true)];
+    const [type, alternativeType] = [field.type(), field.type(true)];
     const isMixed = type === 'VARCHAR' && field.hasNumbers;
-    return { name, type, ...(isMixed ? { isMixed } : {}), ...(also === type ? {} : { also }), ...(name === key ? {} : { key }) };
+    return { name, type, ...(isMixed ? { isMixed } : {}), ...(alternativeType === type ? {} : { also: alternativeType }), ...(name === key ? {} : { key }) };
   });
 }

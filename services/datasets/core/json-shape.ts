@@ -13,18 +13,18 @@ const kindsOfText = (text: string): number => {
 /** An object with more keys probably uses data as keys, such as dates, so it becomes a MAP. */
 const KEYS_MAX = 200;
 /** Marks a number that was quoted before parsing, to preserve all its digits. */
-const NUMBER = '\uE000';
-const TEXTS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+const NUMBER_MARKER = '\uE000';
+const STRINGS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const LONG_NUMBER = /\d{16}/;
 
 /** Matches strings, NaN and Infinity (as Python writes them), and trailing commas. DuckDB accepts all of these. */
-const TEXTS_AND_ODDITIES = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\b(?:NaN|Infinity|inf)\b|,(?=\s*[}\]])/gi;
+const STRINGS_AND_EXTENSIONS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\b(?:NaN|Infinity|inf)\b|,(?=\s*[}\]])/gi;
 
-export function parseWithDigits(text: string): unknown {
+export function parseKeepingDigits(text: string): unknown {
   try {
     return parse(text);
   } catch (error) {
-    const plain = text.replace(TEXTS_AND_ODDITIES, (part) => (part[0] === '"' ? part : part === ',' ? '' : '0.5'));
+    const plain = text.replace(STRINGS_AND_EXTENSIONS, (part) => (part[0] === '"' ? part : part === ',' ? '' : '0.5'));
     if (plain === text) throw error;
     return parse(plain);
   }
@@ -32,7 +32,7 @@ export function parseWithDigits(text: string): unknown {
 
 function parse(text: string): unknown {
   if (!LONG_NUMBER.test(text)) return JSON.parse(text);
-  return JSON.parse(text.replace(TEXTS_AND_NUMBERS, (part) => (part[0] === '"' ? part : `"${NUMBER}${part}"`)));
+  return JSON.parse(text.replace(STRINGS_AND_NUMBERS, (part) => (part[0] === '"' ? part : `"${NUMBER_MARKER}${part}"`)));
 }
 
 export class JsonShape {
@@ -53,7 +53,7 @@ export class JsonShape {
     this.#values++;
     if (typeof value === 'boolean') this.#booleans++;
     else if (typeof value === 'number') this.#addNumber(String(value));
-    else if (typeof value === 'string' && value.startsWith(NUMBER)) this.#addNumber(value.slice(1));
+    else if (typeof value === 'string' && value.startsWith(NUMBER_MARKER)) this.#addNumber(value.slice(1));
     else if (typeof value === 'string') this.#addText(value);
     else if (Array.isArray(value)) {
       this.#lists++;

@@ -21,10 +21,10 @@ export const canHaveRows = (known: KnownRanges, { filters }: TableReads): boolea
   filters.some((byColumn) =>
     [...byColumn].every(([name, filter]) => {
       const range = known.get(name);
-      const values = range && storedType(range.type);
-      if (!values) return true;
-      const [min, max] = [range.min, range.max].map((text) => storedText(text, values));
-      return !min || !max || canPass(filter, { min, max }, values);
+      const valueType = range && storedType(range.type);
+      if (!valueType) return true;
+      const [min, max] = [range.min, range.max].map((text) => encodeStatistic(text, valueType));
+      return !min || !max || canPass(filter, { min, max }, valueType);
     }),
   );
 
@@ -48,20 +48,20 @@ function storedType(type: string): ValueType | undefined {
 }
 
 /** Encodes a value as Parquet statistics would store it. Returns undefined if that can't be done exactly. */
-function storedText(text: string, { type, scale }: ValueType): Buffer | undefined {
+function encodeStatistic(text: string, { type, scale }: ValueType): Buffer | undefined {
   if (type === 'VARCHAR') return Buffer.from(text);
   const bytes = Buffer.alloc(8);
   if (type === 'DOUBLE') {
     bytes.writeDoubleLE(Number(text));
     return Number.isFinite(Number(text)) ? bytes : undefined;
   }
-  const number = type === 'DATE' || type.startsWith('TIMESTAMP') ? timeOf(text, type) : wholeNumber(text, scale);
+  const number = type === 'DATE' || type.startsWith('TIMESTAMP') ? timeOf(text, type) : unscaledDecimal(text, scale);
   if (number === undefined || BigInt.asIntN(64, number) !== number) return undefined;
   bytes.writeBigInt64LE(number);
   return bytes;
 }
 
-function wholeNumber(text: string, scale: number): bigint | undefined {
+function unscaledDecimal(text: string, scale: number): bigint | undefined {
   const [, whole, decimals = ''] = /^(-?\d+)(?:\.(\d+))?$/.exec(text) ?? [];
   return whole !== undefined && decimals.length === scale ? BigInt(whole + decimals) : undefined;
 }

@@ -9,21 +9,21 @@ export function allocate(bytes: number): Uint8Array {
   return Buffer.from(new ArrayBuffer(bytes));
 }
 
-const returned: Uint8Array[] = [];
-const RETURNED_MAX = 4;
+const pool: Uint8Array[] = [];
+const POOLED_MAX = 4;
 
 /**
  * Takes a large buffer from a pool, with stale contents. Return it with `giveBack` when nothing refers to it any more. Allocating one per attempt
  * triggers a garbage collection each time, which takes half of the time of a small attempt.
  */
 export function borrow(bytes: number): Uint8Array {
-  const i = returned.findIndex((buffer) => buffer.length === bytes);
-  return i < 0 ? allocate(bytes) : returned.splice(i, 1)[0]!;
+  const i = pool.findIndex((buffer) => buffer.length === bytes);
+  return i < 0 ? allocate(bytes) : pool.splice(i, 1)[0]!;
 }
 
 export function giveBack(buffer: Uint8Array): void {
-  returned.push(buffer);
-  if (returned.length > RETURNED_MAX) returned.shift();
+  pool.push(buffer);
+  if (pool.length > POOLED_MAX) pool.shift();
 }
 
 /** Returns a larger copy. The size doubles, but not beyond `bytesMax` unless `needed` is more. */

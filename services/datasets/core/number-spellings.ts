@@ -90,4 +90,4 @@ function widen(candidate: Candidate, digits: number, decimals: number): void {
   if (decimals > candidate.decimals) candidate.decimals = decimals;
 }
 
-export const isSpelledNumber = (text: string): boolean => PATTERNS.some((pattern) => pattern.test(text));
+export const isLocaleNumber = (text: string): boolean => PATTERNS.some((pattern) => pattern.test(text));

@@ -1,5 +1,5 @@
 /** Parses the footer of a Parquet file: its columns, and the byte range of each column in each row group. */
-import { PARQUET_MAGIC, TAIL_BYTES } from './parquet.ts';
+import { PARQUET_MAGIC, TRAILER_BYTES } from './parquet.ts';
 import { columnsOf, type ParquetColumn } from './parquet-schema.ts';
 import { type Span, ThriftReader } from './thrift-reader.ts';
 
@@ -9,7 +9,7 @@ const GROUP = { chunks: 1, rows: 3 };
 const CHUNK = { facts: 3 };
 const COLUMN_METADATA = { bytes: 7, data: 9, dictionary: 11, statistics: 12, bloomFilter: 14 };
 const STATISTICS = { max: 5, min: 6 };
-const ENCRYPTED_MARK = 'PARE';
+const ENCRYPTED_MAGIC = 'PARE';
 /** The lowest valid dictionary offset. Some writers store zero if there is no dictionary. */
 const DICTIONARY_START_MIN = PARQUET_MAGIC.length;
 
@@ -42,12 +42,12 @@ export interface ColumnChunk {
 
 /** @param end the tail of the file, including the whole footer. Throws RangeError if it can't be parsed. */
 export function readFooter(end: Buffer): ParquetFooter {
-  const mark = end.subarray(-PARQUET_MAGIC.length);
-  if (String(mark) === ENCRYPTED_MARK) throw new RangeError('it is encrypted');
-  if (!PARQUET_MAGIC.equals(mark)) throw new RangeError('it does not end as a Parquet file');
-  const length = end.readUInt32LE(end.length - TAIL_BYTES);
-  if (end.length < length + TAIL_BYTES) throw new RangeError('its description is not complete');
-  const description = end.subarray(end.length - TAIL_BYTES - length, -TAIL_BYTES);
+  const magic = end.subarray(-PARQUET_MAGIC.length);
+  if (String(magic) === ENCRYPTED_MAGIC) throw new RangeError('it is encrypted');
+  if (!PARQUET_MAGIC.equals(magic)) throw new RangeError('it does not end as a Parquet file');
+  const length = end.readUInt32LE(end.length - TRAILER_BYTES);
+  if (end.length < length + TRAILER_BYTES) throw new RangeError('its description is not complete');
+  const description = end.subarray(end.length - TRAILER_BYTES - length, -TRAILER_BYTES);
   const reader = new ThriftReader(description);
   const spans: { schema?: Span; rows?: Span; groupList?: Span } = {};
   let columns: ParquetColumn[] = [];

@@ -22,7 +22,7 @@ export interface ValueType {
 const ELEMENT = { stored: 1, repetition: 3, name: 4, children: 5, meaning: 6, scale: 7, logical: 10 };
 const LOGICAL_TIMESTAMP = 8;
 const TIMESTAMP = { isUtc: 1, unit: 2 };
-const STORED = { 1: 'int32', 2: 'int64', 5: 'double', 6: 'bytes', 7: 'bytes' } as const;
+const PHYSICAL_TYPES = { 1: 'int32', 2: 'int64', 5: 'double', 6: 'bytes', 7: 'bytes' } as const;
 const REPEATED = 2;
 /** DuckDB types by Parquet's ConvertedType. */
 const BY_CONVERTED_TYPE: Readonly<Record<number, ValueType['type']>> = {
@@ -63,17 +63,17 @@ export function columnsOf(description: Buffer, elements: readonly Span[]): Parqu
 
 function readElement(description: Buffer, { start }: Span): Element {
   const reader = new ThriftReader(description, start);
-  const facts = { stored: 0, repetition: 0, name: '', children: 0, meaning: -1, scale: 0 };
+  const fields = { stored: 0, repetition: 0, name: '', children: 0, meaning: -1, scale: 0 };
   let timestamp: Pick<ValueType, 'type' | 'factor'> | undefined;
   for (const { id } of reader.fields()) {
-    if (id === ELEMENT.name) facts.name = String(reader.text());
+    if (id === ELEMENT.name) fields.name = String(reader.text());
     else if (id === ELEMENT.logical) timestamp = readTimestamp(reader);
     else
       for (const key of ['stored', 'repetition', 'children', 'meaning', 'scale'] as const)
-        if (id === ELEMENT[key]) facts[key] = reader.number();
+        if (id === ELEMENT[key]) fields[key] = reader.number();
   }
-  const { name, children, meaning, scale, repetition } = facts;
-  const storedAs = STORED[facts.stored as keyof typeof STORED];
+  const { name, children, meaning, scale, repetition } = fields;
+  const storedAs = PHYSICAL_TYPES[fields.stored as keyof typeof PHYSICAL_TYPES];
   const type = timestamp?.type ?? (meaning < 0 ? BY_PHYSICAL_TYPE[storedAs] : BY_CONVERTED_TYPE[meaning]);
   if (!storedAs || !type || repetition === REPEATED) return { name, children };
   return { name, children, values: { type, storedAs, scale, factor: timestamp?.factor ?? (meaning === TIMESTAMP_MILLIS ? 1000 : 1) } };

@@ -10,7 +10,7 @@ interface Encoded {
 }
 
 const int = (value: number): Encoded => ({ type: 5, bytes: varint(2 * value) });
-export const long = (value: number): Encoded => ({ type: 6, bytes: varint(2 * value) });
+export const thriftLong = (value: number): Encoded => ({ type: 6, bytes: varint(2 * value) });
 const text = (value: string): Encoded => ({ type: 8, bytes: [...varint(Buffer.byteLength(value)), ...Buffer.from(value)] });
 
 function list(items: Encoded[]): Encoded {
@@ -19,7 +19,7 @@ function list(items: Encoded[]): Encoded {
 
 const listHead = (type: number, size: number): number[] => (size < 15 ? [(size << 4) | type] : [0xf0 | type, ...varint(size)]);
 
-export const structsHead = (size: number): number[] => listHead(STRUCT, size);
+export const structListHeader = (size: number): number[] => listHead(STRUCT, size);
 
 /** Encodes a struct from its fields by id. JavaScript iterates integer keys in ascending order, as the encoding requires. */
 function struct(fields: Record<number, Encoded>): Encoded {
@@ -69,25 +69,25 @@ export function parquetFooter(columns: readonly string[], groups: readonly RowGr
     ...columns.map((name) => struct({ 1: int(BYTE_ARRAY), 3: int(REQUIRED), 4: text(name), 6: int(UTF8) })),
   ];
   const chunk = (name: string, rows: number, { offset, length }: RowGroup['columns'][number]): Encoded => {
-    const facts = { 1: int(BYTE_ARRAY), 2: list([int(PLAIN)]), 3: list([text(name)]), 4: int(UNCOMPRESSED) };
-    return struct({ 2: long(offset), 3: struct({ ...facts, 5: long(rows), 6: long(length), 7: long(length), 9: long(offset) }) });
+    const metadata = { 1: int(BYTE_ARRAY), 2: list([int(PLAIN)]), 3: list([text(name)]), 4: int(UNCOMPRESSED) };
+    return struct({ 2: thriftLong(offset), 3: struct({ ...metadata, 5: thriftLong(rows), 6: thriftLong(length), 7: thriftLong(length), 9: thriftLong(offset) }) });
   };
   const rowGroups = groups.map(({ rows, columns: pages }) =>
     struct({
       1: list(pages.map((page, i) => chunk(columns[i]!, rows, page))),
-      2: long(pages.reduce((sum, { length }) => sum + length, 0)),
-      3: long(rows),
+      2: thriftLong(pages.reduce((sum, { length }) => sum + length, 0)),
+      3: thriftLong(rows),
     }),
   );
   const rows = groups.reduce((sum, group) => sum + group.rows, 0);
-  return withTail([Buffer.from(struct({ 1: int(1), 2: list(schema), 3: long(rows), 4: list(rowGroups) }).bytes)]);
+  return withTrailer([Buffer.from(struct({ 1: int(1), 2: list(schema), 3: thriftLong(rows), 4: list(rowGroups) }).bytes)]);
 }
 
 /** Size of the trailer after the metadata: the metadata's length and the magic bytes. */
-export const TAIL_BYTES = 8;
+export const TRAILER_BYTES = 8;
 
-export function withTail(description: readonly Uint8Array[]): Uint8Array {
+export function withTrailer(metadata: readonly Uint8Array[]): Uint8Array {
   const length = Buffer.alloc(4);
-  length.writeUInt32LE(description.reduce((sum, part) => sum + part.length, 0));
-  return Buffer.concat([...description, length, PARQUET_MAGIC]);
+  length.writeUInt32LE(metadata.reduce((sum, part) => sum + part.length, 0));
+  return Buffer.concat([...metadata, length, PARQUET_MAGIC]);
 }

@@ -2,8 +2,8 @@
  * Detects a preamble above a table, such as a title or a bank's account details. Preambles are skipped, so anything beyond a plain title needs strong
  * evidence. Without it, the file is read from its first line, and refused if its rows don't fit.
  */
-import { isColumnName, isHeader, isValue, namesTypedValues } from './header.ts';
-import { isSpelledNumber } from './number-spellings.ts';
+import { isColumnName, isHeader, isTypedValue, isTextAboveValues } from './header.ts';
+import { isLocaleNumber } from './number-spellings.ts';
 
 export const PREAMBLE_ROWS_MAX = 20;
 
@@ -12,7 +12,7 @@ export interface FirstRow {
   isBelowBlank: boolean;
 }
 
-const filled = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
+const filledCells = ({ cells }: Pick<FirstRow, 'cells'>): string[] => cells.map((cell) => cell.trim()).filter((cell) => cell !== '');
 
 /** @param named the columns that the query references @returns how many rows are above the header of a table with `width` columns */
 export function preambleRows(rows: readonly FirstRow[], width: number, named: ReadonlySet<string>): number {
@@ -20,36 +20,36 @@ export function preambleRows(rows: readonly FirstRow[], width: number, named: Re
   const canBeHeader = (at: number): boolean =>
     at > 0 && at <= PREAMBLE_ROWS_MAX && at + 1 < rows.length && isHeader(rows[at]!.cells, below(at), named);
   const fitting = rows.filter(({ cells }) => cells.length === width);
-  const most = Math.max(0, ...fitting.map((row) => filled(row).length));
-  if (most < 2) return 0;
+  const filledMax = Math.max(0, ...fitting.map((row) => filledCells(row).length));
+  if (filledMax < 2) return 0;
 
   if (rows[1]?.cells.length === width && canBeHeader(1) && isSentence(rows[0]!, rows[1], named)) return 1;
-  const header = rows.findIndex((row) => row.cells.length === width && filled(row).length === most);
+  const header = rows.findIndex((row) => row.cells.length === width && filledCells(row).length === filledMax);
   if (canBeHeader(header) && arePlainLines(rows.slice(0, header), rows[header]!, below(header), named)) return header;
   // Lines with a single non-empty cell count as a title above any header.
-  const first = rows.findIndex((row) => filled(row).length > 1);
+  const first = rows.findIndex((row) => filledCells(row).length > 1);
   return rows[first]!.cells.length === width && canBeHeader(first) ? first : 0;
 }
 
 /** Whether the lines with several cells are prose or label-value pairs, rather than part of a table. */
 function arePlainLines(above: readonly FirstRow[], header: FirstRow, below: readonly string[][], named: ReadonlySet<string>): boolean {
-  const names = filled(header);
-  const lines = above.filter((row) => filled(row).length > 1);
-  if (lines.some((row) => filled(row).length >= names.length || row.cells[0]!.trim() === '' || isValue(row.cells[0]!))) return false;
+  const names = filledCells(header);
+  const lines = above.filter((row) => filledCells(row).length > 1);
+  if (lines.some((row) => filledCells(row).length >= names.length || row.cells[0]!.trim() === '' || isTypedValue(row.cells[0]!))) return false;
   // Lines as wide as the table could be its real header, and rows with empty cells.
-  const widest = Math.max(...lines.map((row) => filled(row).length));
+  const widest = Math.max(...lines.map((row) => filledCells(row).length));
   const isApart = header.isBelowBlank || lines.every((row) => row.cells[0]!.trim().endsWith(':'));
-  const isWider = 2 * below.filter((cells) => filled({ cells }).length > widest).length > below.length;
+  const isWider = 2 * below.filter((cells) => filledCells({ cells }).length > widest).length > below.length;
   if (lines.some((row) => row.cells.length === header.cells.length) && !(isApart && isWider)) return false;
-  const isName = namesIn(named);
-  const [first, ...others] = lines.map(filled);
-  if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || (namesNumbers(first, others) && !isSummary(lines, header)))
+  const isName = columnNameTest(named);
+  const [first, ...others] = lines.map(filledCells);
+  if (!first || first.every((cell) => isName(cell) || names.includes(cell)) || (isSmallTable(first, others) && !isSummary(lines, header)))
     return false;
-  if (names.some(isValue)) return false;
-  return header.isBelowBlank || namesTypedValues(header.cells, below) || 2 * names.filter(isName).length >= names.length;
+  if (names.some(isTypedValue)) return false;
+  return header.isBelowBlank || isTextAboveValues(header.cells, below) || 2 * names.filter(isName).length >= names.length;
 }
 
-const namesIn =
+const columnNameTest =
   (named: ReadonlySet<string>) =>
   (cell: string): boolean =>
     isColumnName(cell) || named.has(cell.toLowerCase());
@@ -57,9 +57,9 @@ const namesIn =
 /** A title such as `Sales, March 2026` has a space after each comma, unlike the header below it. */
 function isSentence(title: FirstRow, header: FirstRow, named: ReadonlySet<string>): boolean {
   const isSpaced = ({ cells }: FirstRow): boolean => cells.length > 1 && cells.slice(1).every((cell) => /^ \S/.test(cell));
-  const [isName, names] = [namesIn(named), filled(header)];
-  const hasNames = 2 * names.filter(isName).length >= names.length && !names.some(isValue);
-  return isSpaced(title) && !isSpaced(header) && hasNames && !filled(title).every((cell) => isName(cell) || isValue(cell));
+  const [isName, names] = [columnNameTest(named), filledCells(header)];
+  const hasNames = 2 * names.filter(isName).length >= names.length && !names.some(isTypedValue);
+  return isSpaced(title) && !isSpaced(header) && hasNames && !filledCells(title).every((cell) => isName(cell) || isTypedValue(cell));
 }
 
 /** Bank statements put the opening and closing balance above the transactions. */
@@ -67,7 +67,7 @@ const isSummary = (lines: readonly FirstRow[], header: FirstRow): boolean =>
   header.isBelowBlank && lines.some(({ cells }) => /balance|saldo|kontostand|solde/i.test(cells[0]!));
 
 /** Whether the lines form a small table of their own, with names above numbers. */
-const namesNumbers = (first: readonly string[], others: readonly string[][]): boolean =>
+const isSmallTable = (first: readonly string[], others: readonly string[][]): boolean =>
   others.length > 1 &&
   !first[0]!.endsWith(':') &&
-  first.some((cell, i) => !/\d/.test(cell) && others.every((row) => isSpelledNumber(row[i] ?? '')));
+  first.some((cell, i) => !/\d/.test(cell) && others.every((row) => isLocaleNumber(row[i] ?? '')));

@@ -9,12 +9,12 @@ import { kindsOf } from './value-kinds.ts';
  * with a notice. @param kinds the types that each column's values have fitted so far
  */
 export function isSecondHeader(cells: CsvCells, bytes: Uint8Array, { header, rows }: CsvStart, kinds: readonly ColumnKinds[]): boolean {
-  const first = header ? rows[0]! : [];
-  if (!cells.isBelowBlank && (first.length < 2 || cells.ends[0]! - cells.starts[0]! !== Buffer.byteLength(first[0]!))) return false;
+  const headerNames = header ? rows[0]! : [];
+  if (!cells.isBelowBlank && (headerNames.length < 2 || cells.ends[0]! - cells.starts[0]! !== Buffer.byteLength(headerNames[0]!))) return false;
   const texts = cells.texts(bytes);
-  if (first.length > 1 && first.every((name, i) => name === texts[i])) return true;
+  if (headerNames.length > 1 && headerNames.every((name, i) => name === texts[i])) return true;
   if (!cells.isBelowBlank) return false;
   const isText = texts.every((text) => text === '' || kindsOf(Buffer.from(text), 0, Buffer.byteLength(text)) === 0);
-  const names = new Set(first.map((name) => name.trim().toLowerCase()));
+  const names = new Set(headerNames.map((name) => name.trim().toLowerCase()));
   return isText && (kinds.some(({ values, isText }, i) => values > 0 && !isText && Boolean(texts[i])) || isHeader(texts, [], names));
 }

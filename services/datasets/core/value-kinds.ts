@@ -32,7 +32,7 @@ const DIGITS_SHIFT = 22;
 export const decimalsOf = (kinds: number): number => (kinds >>> DECIMALS_SHIFT) & 63;
 export const digitsOf = (kinds: number): number => (kinds >>> DIGITS_SHIFT) & 63;
 /** The fraction is all zeros, as in 5.00, so the value equals the integer. */
-export const WHOLE = 1 << 28;
+export const ZERO_FRACTION = 1 << 28;
 
 /** Precision of DuckDB's fast, 64-bit decimals. */
 export const DECIMAL_DIGITS_MAX = 18;
@@ -84,7 +84,7 @@ export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
   if (anyDigit === 0 && first === MINUS) return AS_NUMBER; // -0.0
   let kinds = AS_NUMBER;
   if (digits + decimals <= DECIMAL_DIGITS_MAX) kinds |= DECIMAL | (decimals << DECIMALS_SHIFT) | (digits << DIGITS_SHIFT);
-  if (isWhole) return kinds | WHOLE | (digits <= DOUBLE_DIGITS_MAX ? DOUBLE : 0);
+  if (isWhole) return kinds | ZERO_FRACTION | (digits <= DOUBLE_DIGITS_MAX ? DOUBLE : 0);
   const isShortest = bytes[end - 1] !== ZERO;
   // DuckDB prints a small number with an exponent: 1e-05.
   const isSmall = digits === 1 && bytes[digitsStart] === ZERO && decimals > 4;
@@ -93,13 +93,13 @@ export function kindsOf(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** For a value in a column that is already text: whether it is an integer, and whether it is written as 5 or as 5.0. */
-export function wholeKinds(bytes: Uint8Array, start: number, end: number): number {
+export function integerKinds(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] === MINUS ? start + 1 : start;
   let at = first;
   while (at < end && isDigit(bytes[at]!)) at++;
   if (at === first || (at > first + 1 && bytes[first] === ZERO)) return 0;
   if (at === end) return AS_INTEGER;
-  return bytes[at] === POINT && at + 1 < end && isZero(bytes, at + 1, end) ? WHOLE : 0;
+  return bytes[at] === POINT && at + 1 < end && isZero(bytes, at + 1, end) ? ZERO_FRACTION : 0;
 }
 
 function isZero(bytes: Uint8Array, start: number, end: number): boolean {
@@ -130,10 +130,10 @@ const textOf = (bytes: Uint8Array, start: number, end: number): string => {
   return text;
 };
 
-const doubleKind = (text: string): number => (asDuckDbWrites(Number(text)) === text ? DOUBLE : 0);
+const doubleKind = (text: string): number => (formatDouble(Number(text)) === text ? DOUBLE : 0);
 
 /** Formats a DOUBLE as DuckDB does: the shortest text that parses back to the same number. */
-export function asDuckDbWrites(value: number): string {
+export function formatDouble(value: number): string {
   const [digits, exponentText] = value.toExponential().split('e') as [string, string];
   const exponent = Number(exponentText);
   if (exponent < -4 || exponent >= 16) return `${digits}e${exponent < 0 ? '-' : '+'}${String(Math.abs(exponent)).padStart(2, '0')}`;
@@ -154,12 +154,12 @@ const LOOSE_BOOLEAN = /^(true|false|t|f|yes|no|y|n)$/i;
 function unusualKinds(bytes: Uint8Array, start: number, end: number): number {
   const written = textOf(bytes, start, end);
   const text = written.trim();
-  const spaces = written === text ? -1 : LOOSE;
-  return spaces & kindsOfText(text);
+  const allowedKinds = written === text ? -1 : AS_KINDS;
+  return allowedKinds & kindsOfText(text);
 }
 
 /** The only kinds allowed for values with surrounding spaces, as in fixed-width columns. */
-const LOOSE = AS_INTEGER | AS_NUMBER | AS_BOOLEAN | AS_TIMESTAMP | AS_ZONED_TIMESTAMP | AS_TIME;
+const AS_KINDS = AS_INTEGER | AS_NUMBER | AS_BOOLEAN | AS_TIMESTAMP | AS_ZONED_TIMESTAMP | AS_TIME;
 
 function kindsOfText(text: string): number {
   if (!isDigit(text.charCodeAt(0)) && text.charCodeAt(0) !== MINUS && text.charCodeAt(0) !== PLUS && text.charCodeAt(0) !== POINT) {

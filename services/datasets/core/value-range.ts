@@ -23,42 +23,42 @@ interface Constant {
 
 type Value = number | Buffer;
 
-export function canPass(filter: Filter, chunk: Pick<ColumnChunk, 'min' | 'max'>, values: ValueType | undefined): boolean {
+export function canPass(filter: Filter, chunk: Pick<ColumnChunk, 'min' | 'max'>, valueType: ValueType | undefined): boolean {
   const { filter_type: kind, constant, child_filter: child, child_filters: children = [] } = filter;
-  if (kind === 'CONJUNCTION_AND') return children.every((part) => canPass(part, chunk, values));
-  if (kind === 'CONJUNCTION_OR') return children.some((part) => canPass(part, chunk, values));
-  if (kind === 'OPTIONAL_FILTER') return child === undefined || canPass(child, chunk, values);
+  if (kind === 'CONJUNCTION_AND') return children.every((part) => canPass(part, chunk, valueType));
+  if (kind === 'CONJUNCTION_OR') return children.some((part) => canPass(part, chunk, valueType));
+  if (kind === 'OPTIONAL_FILTER') return child === undefined || canPass(child, chunk, valueType);
   const { min, max } = chunk;
-  if (!values || !min || !max) return true;
-  const [low, high] = [storedValue(min, values), storedValue(max, values)];
-  const holds = (comparison: string, constant: Constant): boolean => {
-    const value = constantValue(constant, values);
+  if (!valueType || !min || !max) return true;
+  const [low, high] = [storedValue(min, valueType), storedValue(max, valueType)];
+  const mayHold = (comparison: string, constant: Constant): boolean => {
+    const value = constantValue(constant, valueType);
     if (value === undefined || low === undefined || high === undefined) return true;
     // Statistics exclude NaN, which DuckDB orders above all other values.
-    return (values.type === 'DOUBLE' && comparison.startsWith('COMPARE_GREATER')) || isPossible(comparison, value, low, high);
+    return (valueType.type === 'DOUBLE' && comparison.startsWith('COMPARE_GREATER')) || isPossible(comparison, value, low, high);
   };
-  if (kind === 'IN_FILTER') return filter.values!.some((value) => holds('COMPARE_EQUAL', value));
-  return kind !== 'CONSTANT_COMPARISON' || holds(filter.comparison_type!, constant!);
+  if (kind === 'IN_FILTER') return filter.values!.some((value) => mayHold('COMPARE_EQUAL', value));
+  return kind !== 'CONSTANT_COMPARISON' || mayHold(filter.comparison_type!, constant!);
 }
 
 function isPossible(comparison: string, value: Value, low: Value, high: Value): boolean {
   switch (comparison) {
     case 'COMPARE_EQUAL':
-      return order(low, value) <= 0 && order(value, high) <= 0;
+      return compare(low, value) <= 0 && compare(value, high) <= 0;
     case 'COMPARE_LESSTHAN':
-      return order(low, value) < 0;
+      return compare(low, value) < 0;
     case 'COMPARE_LESSTHANOREQUALTO':
-      return order(low, value) <= 0;
+      return compare(low, value) <= 0;
     case 'COMPARE_GREATERTHAN':
-      return order(high, value) > 0;
+      return compare(high, value) > 0;
     case 'COMPARE_GREATERTHANOREQUALTO':
-      return order(high, value) >= 0;
+      return compare(high, value) >= 0;
     default:
       return true;
   }
 }
 
-const order = (a: Value, b: Value): number => (typeof a === 'number' ? a - (b as number) : Buffer.compare(a, b as Buffer));
+const compare = (a: Value, b: Value): number => (typeof a === 'number' ? a - (b as number) : Buffer.compare(a, b as Buffer));
 
 /** Decodes a min or max statistic. @returns undefined if it can't be compared */
 function storedValue(bytes: Buffer, { type, storedAs, factor }: ValueType): Value | undefined {
@@ -77,15 +77,15 @@ const READ: Readonly<Record<ValueType['storedAs'], (bytes: Buffer) => number>> =
 };
 
 /** Converts a filter's constant. @returns undefined if it can't be compared with the stored values */
-function constantValue({ type: { id, type_info: info }, is_null: isNull, value }: Constant, values: ValueType): Value | undefined {
-  const type = WHOLE_NUMBERS.has(id) ? 'BIGINT' : id;
-  if (isNull || type !== values.type || (type === 'DECIMAL' && info?.scale !== values.scale)) return undefined;
+function constantValue({ type: { id, type_info: info }, is_null: isNull, value }: Constant, valueType: ValueType): Value | undefined {
+  const type = INTEGER_TYPES.has(id) ? 'BIGINT' : id;
+  if (isNull || type !== valueType.type || (type === 'DECIMAL' && info?.scale !== valueType.scale)) return undefined;
   if (type === 'VARCHAR') return typeof value === 'string' ? Buffer.from(value) : undefined;
-  const number = isLong(value) && value.upper === 0 ? value.lower : value;
+  const number = isHugeint(value) && value.upper === 0 ? value.lower : value;
   return (type === 'DOUBLE' ? Number.isFinite(number) : Number.isSafeInteger(number)) ? (number as number) : undefined;
 }
 
 /** DuckDB serializes a 128-bit integer as its two halves. */
-const isLong = (value: unknown): value is { upper: number; lower: number } => typeof value === 'object' && value !== null;
+const isHugeint = (value: unknown): value is { upper: number; lower: number } => typeof value === 'object' && value !== null;
 
-const WHOLE_NUMBERS = new Set(['TINYINT', 'SMALLINT', 'INTEGER', 'BIGINT']);
+const INTEGER_TYPES = new Set(['TINYINT', 'SMALLINT', 'INTEGER', 'BIGINT']);

@@ -26,10 +26,10 @@ async function isQuery(connection: DuckDBConnection, sql: string): Promise<boole
 }
 
 /** Also checks names, so the table `input` must exist unless the task reads nothing. @param feedsTask whether the rows go to another task */
-export async function queryProblem(connection: DuckDBConnection, sql: string, forTask: boolean): Promise<string | undefined> {
+export async function queryProblem(connection: DuckDBConnection, sql: string, feedsTask: boolean): Promise<string | undefined> {
   try {
     const columns = await columnCount(connection, sql);
-    if (!forTask || columns <= 2) return undefined;
+    if (!feedsTask || columns <= 2) return undefined;
     return `it gives ${quantity(columns, 'column')}, but the next task takes two: the key and the value`;
   } catch (error) {
     return duckDbMessage(error);

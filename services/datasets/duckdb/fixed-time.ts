@@ -15,7 +15,7 @@ const FUNCTIONS = {
 const NAMES = new RegExp(`\\b(${Object.values(FUNCTIONS).flat().join('|')})\\b`, 'i');
 
 /** @returns statements that pin the time for a connection; empty if the query does not use the current time */
-export function fixedTime(sql: string, now: Date): string {
+export function pinTimeSql(sql: string, now: Date): string {
   if (!NAMES.test(sql)) return '';
   const time = `cast(${quoted(now.toISOString())} as timestamp with time zone)`;
   return Object.entries(FUNCTIONS)

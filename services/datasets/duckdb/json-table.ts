@@ -3,9 +3,9 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type TableColumn, type TableReading } from '../contract.ts';
 import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import type { StoredFiles } from './store-input.ts';
-import { emptyColumn, listOf, normalizeMixedNumber, pathColumnValue, refuseFiles } from './stored-files.ts';
+import { nullColumnSql, pathListSql, normalizeMixedNumber, pathColumnValue, rethrowWithSource } from './stored-files.ts';
 
-const CHECKED = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
+const CHECKED_TYPES = /^(BIGINT|DOUBLE|BOOLEAN|DATE|TIME|TIMESTAMP)$/;
 
 /** Builds a strict cast. Types were inferred from samples, so other values may not fit, and DuckDB would silently round 1.5 to an integer. */
 function strictCast(text: string, { name, type }: TableColumn, input: string): string {
@@ -38,27 +38,27 @@ export async function fillFromJson(
   isStar: boolean,
 ): Promise<void> {
   const options = `maximum_object_size = ${Math.max(OBJECT_BYTES_DEFAULT, lineBytes + 1)}`;
-  const isChecked = ({ type, isGiven }: TableColumn): boolean => sampled === true && !isGiven && CHECKED.test(type);
+  const isChecked = ({ type, isGiven }: TableColumn): boolean => sampled === true && !isGiven && CHECKED_TYPES.test(type);
   const stored = columns.filter(({ isOfPath }) => !isOfPath);
-  const keyed = columns.some(({ key }) => key !== undefined);
+  const hasRenamedKeys = columns.some(({ key }) => key !== undefined);
   const select = columns.map((column) => {
-    const { name: title, key = title, type } = column;
-    if (column.isOfPath) return `${pathColumnValue(column, files)} as ${quotedName(title)}`;
-    const at = quoted(`/${key.replaceAll('~', '~0').replaceAll('/', '~1')}`);
+    const { name: columnName, key = columnName, type } = column;
+    if (column.isOfPath) return `${pathColumnValue(column, files)} as ${quotedName(columnName)}`;
+    const jsonPointer = quoted(`/${key.replaceAll('~', '~0').replaceAll('/', '~1')}`);
     const isText = /^(varchar|text|string)$/i.test(type) || isChecked(column);
-    const value = keyed ? (isText ? `(json->>${at})` : `cast(json->${at} as ${type})`) : quotedName(title);
-    return `${isChecked(column) ? strictCast(value, column, name) : normalizeMixedNumber(value, column)} as ${quotedName(title)}`;
+    const value = hasRenamedKeys ? (isText ? `(json->>${jsonPointer})` : `cast(json->${jsonPointer} as ${type})`) : quotedName(columnName);
+    return `${isChecked(column) ? strictCast(value, column, name) : normalizeMixedNumber(value, column)} as ${quotedName(columnName)}`;
   });
   const fields = stored.map((column) => `${quotedName(column.name)}: ${quoted(isChecked(column) ? 'VARCHAR' : column.type)}`);
-  const from = keyed
-    ? `read_json_objects(${listOf(files)}, ${options})`
-    : `read_json(${listOf(files)}, columns = {${fields.join(', ')}}, ${options})`;
+  const from = hasRenamedKeys
+    ? `read_json_objects(${pathListSql(files)}, ${options})`
+    : `read_json(${pathListSql(files)}, columns = {${fields.join(', ')}}, ${options})`;
   const rows =
-    files.length === 0 ? `select ${columns.map(emptyColumn).join(', ')} where false` : `select ${select.join(', ')} from ${from}`;
+    files.length === 0 ? `select ${columns.map(nullColumnSql).join(', ')} where false` : `select ${select.join(', ')} from ${from}`;
   await connection.run(`drop view if exists ${quotedName(name)}`);
-  await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => refuseFiles(error, files));
+  await connection.run(`create temp table ${quotedName(name)} as ${rows}`).catch((error) => rethrowWithSource(error, files));
   if (sampled && isStar && files.length > 0)
-    await refuseOtherKeys(connection, name, stored, `read_json_objects(${listOf(files)}, ${options})`);
+    await refuseOtherKeys(connection, name, stored, `read_json_objects(${pathListSql(files)}, ${options})`);
 }
 
 /** Fails on a key that the samples lacked, because `select *` would silently omit it. */

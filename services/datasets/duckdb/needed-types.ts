@@ -6,7 +6,7 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
-import { textNote } from '../core/other-spellings.ts';
+import { explainTextColumn } from '../core/conversion-hints.ts';
 import { queryProblem } from './check-query.ts';
 import { duckDbMessage } from './database.ts';
 import { hasNumbersInText } from './numbers-in-text.ts';
@@ -28,33 +28,33 @@ export interface QueryMismatch {
 }
 
 /** Sets the column types in place, by trying the query on a one-row stub of each table. @returns the query's error, if any */
-export async function chooseTypes(
+export async function chooseColumnTypes(
   connection: DuckDBConnection,
   sql: string,
   tables: readonly TypedTable[],
-  forTask: boolean,
+  feedsTask: boolean,
 ): Promise<QueryMismatch | undefined> {
   const texts = [sql, ...tables.flatMap(({ query }) => query ?? [])];
   const words = new Set(texts.join(' ').toLowerCase().match(WORDS));
   const isNamed = ({ name }: TableColumn): boolean => (name.toLowerCase().match(WORDS) ?? []).every((word) => words.has(word));
   const columns = tables.flatMap((table) => table.columns);
-  const choices = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
+  const switchable = columns.filter((column) => hasNumbersInText(column) && isNamed(column));
   const bind = async (): Promise<string | undefined> => {
     for (const { name, columns, query } of tables) {
       const row = columns.map((column) => `${sampleValue(column.type)} as ${quotedName(column.name)}`).join(', ');
       await connection.run(`create or replace temp view ${quotedName(name)} as ${query ?? `select ${row}`}`);
     }
-    return queryProblem(connection, sql, forTask);
+    return queryProblem(connection, sql, feedsTask);
   };
-  const fits = async (): Promise<boolean> => (await bind()) === undefined && (choices.length === 0 || (await converts(connection, sql)));
+  const fits = async (): Promise<boolean> => (await bind()) === undefined && (switchable.length === 0 || (await runsWithoutCastError(connection, sql)));
 
-  const ambiguous = await chooseRegional(connection, texts, columns);
+  const ambiguous = await switchLocaleColumns(connection, texts, columns);
   if (ambiguous) {
     await bind();
     return { problem: usedAsBoth(ambiguous), reasons: [] };
   }
   if (await fits()) return undefined;
-  await switchNeededTypes(choices, fits);
+  await switchNeededTypes(switchable, fits);
   const problem = await bind();
   if (problem === undefined) return undefined;
   const suspects = columns.filter((column) => isNamed(column) && column.because && !column.also).slice(0, REASONS_MAX);
@@ -64,17 +64,17 @@ export async function chooseTypes(
 }
 
 /** Makes columns such as `1.234,50` numeric, unless the query uses them as text. @returns a column that the query uses both ways */
-async function chooseRegional(
+async function switchLocaleColumns(
   connection: DuckDBConnection,
   texts: readonly string[],
   columns: readonly TableColumn[],
 ): Promise<TableColumn | undefined> {
-  const regional = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
-  if (regional.length === 0) return undefined;
+  const localeColumns = columns.filter(({ alsoWritten, isNeeded }) => alsoWritten && !isNeeded);
+  if (localeColumns.length === 0) return undefined;
   const useOf = await regionalUses(connection, texts);
-  for (const column of regional)
+  for (const column of localeColumns)
     if (useOf(column.name) === 'numbers') Object.assign(column, { type: column.also, written: column.alsoWritten, isNeeded: true });
-  return regional.find(({ name }) => useOf(name) === 'both');
+  return localeColumns.find(({ name }) => useOf(name) === 'both');
 }
 
 const usedAsBoth = ({ name, because }: TableColumn): string =>
@@ -82,18 +82,18 @@ const usedAsBoth = ({ name, because }: TableColumn): string =>
   'For its numbers, leave out casts to text, functions of text and comparisons with text; an empty cell is null. For its text, give it the type text';
 
 /** Switches as few columns as possible to their alternative type, such that the query works. */
-async function switchNeededTypes(choices: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
-  const types = new Map(choices.map((column) => [column, column.type]));
-  const need = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
-  const leave = (column: TableColumn): void => {
+async function switchNeededTypes(switchable: readonly TableColumn[], fits: () => Promise<boolean>): Promise<void> {
+  const types = new Map(switchable.map((column) => [column, column.type]));
+  const switchType = (column: TableColumn): void => void Object.assign(column, { type: column.also, isNeeded: true });
+  const restoreType = (column: TableColumn): void => {
     column.type = types.get(column)!;
     delete column.isNeeded;
   };
-  for (const column of choices) need(column);
-  const isHelped = choices.length > 0 && (await fits());
-  for (const column of choices) {
-    leave(column);
-    if (isHelped && !(await fits())) need(column);
+  for (const column of switchable) switchType(column);
+  const worksWithAll = switchable.length > 0 && (await fits());
+  for (const column of switchable) {
+    restoreType(column);
+    if (worksWithAll && !(await fits())) switchType(column);
   }
 }
 
@@ -105,7 +105,7 @@ async function findCause(suspects: readonly TableColumn[], bind: () => Promise<s
       const problem = await bind();
       column.type = 'VARCHAR';
       await bind();
-      if (problem === undefined) return textNote(column, wanted);
+      if (problem === undefined) return explainTextColumn(column, wanted);
     }
   return undefined;
 }
@@ -114,7 +114,7 @@ const WORDS = /[\p{L}\p{N}_]+/gu;
 const REASONS_MAX = 10;
 
 /** DuckDB compares a text column with the number 1.1 by casting all its values. That cast shows only at run time, so this runs the query. */
-async function converts(connection: DuckDBConnection, sql: string): Promise<boolean> {
+async function runsWithoutCastError(connection: DuckDBConnection, sql: string): Promise<boolean> {
   return connection.run(`from query(${quoted(sql)}) limit 1`).then(
     () => true,
     (error) => !/^Conversion Error/.test(duckDbMessage(error)),

@@ -12,7 +12,7 @@ export interface NamedTable {
 export const hasNumbersInText = ({ also, alsoWritten, isNeeded }: TableColumn): boolean => also !== undefined && !alsoWritten && !isNeeded;
 
 /** @returns a function that resolves a reference such as `['a', 'price']` to its column, if that column certainly holds numbers as text */
-export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
+export function numericTextResolver(tree: unknown, tables: readonly NamedTable[]): (reference: readonly string[]) => TableColumn | undefined {
   const nodes = [...nodesOf(tree)];
   /** Columns that each name may refer to. Undefined stands for an ordinary text column. */
   const meanings = new Map<string, (TableColumn | undefined)[]>();
@@ -20,16 +20,16 @@ export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (re
     const key = name.toLowerCase();
     meanings.set(key, [...(meanings.get(key) ?? []), column]);
   };
-  const only = (name: string): TableColumn | undefined => {
+  const resolveName = (name: string): TableColumn | undefined => {
     const [first, ...others] = meanings.get(name.toLowerCase()) ?? [];
     return others.every((other) => other !== undefined) ? first : undefined;
   };
-  const find = (reference: readonly string[]): TableColumn | undefined => {
+  const resolve = (reference: readonly string[]): TableColumn | undefined => {
     const [name = '', qualifier] = reference.map((part) => part.toLowerCase()).reverse();
-    const named = nodes.filter((node) => 'sample' in node && String(node.alias || node.table_name).toLowerCase() === qualifier);
-    const table = named.length === 1 ? tables.find((each) => each.name === named[0]!.table_name) : undefined;
+    const tableRefs = nodes.filter((node) => 'sample' in node && String(node.alias || node.table_name).toLowerCase() === qualifier);
+    const table = tableRefs.length === 1 ? tables.find((each) => each.name === tableRefs[0]!.table_name) : undefined;
     const column = table?.columns.find((each) => each.name.toLowerCase() === name);
-    return column ? (hasNumbersInText(column) ? column : undefined) : only(name);
+    return column ? (hasNumbersInText(column) ? column : undefined) : resolveName(name);
   };
 
   const columns = tables.flatMap((table) => table.columns);
@@ -37,8 +37,8 @@ export function numbersInText(tree: unknown, tables: readonly NamedTable[]): (re
   // Subqueries come first, so an alias can propagate to the outer query.
   for (const { class: kind, alias, column_names: names } of nodes)
     if (kind === 'COLUMN_REF' && alias && meanings.has((names as string[]).at(-1)!.toLowerCase()))
-      add(String(alias), find(names as string[]));
-  return find;
+      add(String(alias), resolve(names as string[]));
+  return resolve;
 }
 
 /** Yields the nodes of a syntax tree, with a query's CTEs and `from` clause before its other parts. */

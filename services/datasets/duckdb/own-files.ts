@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import type { TableReading } from '../contract.ts';
-import type { Piece } from '../files/input-files.ts';
-import { planTable } from '../schema/plan-table.ts';
+import type { InputSlice } from '../files/input-files.ts';
+import { inferTable } from '../schema/infer-table.ts';
 import type { TableFile } from '../schema/samples.ts';
 import { storeFiles } from './store-input.ts';
 
@@ -13,11 +13,11 @@ const BLOCK_BYTES = 2 << 20;
  * no schema. `named` has the columns that the query references. The returned `rows` replays the input blocks (`pieces`) from the stored files.
  */
 export async function inferFromOwnFiles(
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   format: 'csv' | 'json',
   named: ReadonlySet<string>,
   directory: string,
-): Promise<{ reading: TableReading; rows: AsyncIterable<Piece>; files: string[] }> {
+): Promise<{ reading: TableReading; rows: AsyncIterable<InputSlice>; files: string[] }> {
   const { files } = await storeFiles(pieces, `own.${format}`, directory, { bytesIn: 0, recordsIn: 0 });
   async function* read(path: string, start = 0, length = Number.POSITIVE_INFINITY): AsyncGenerator<Uint8Array> {
     const end = start + length - 1;
@@ -30,8 +30,8 @@ export async function inferFromOwnFiles(
       return { path: source, size, isCompressed: false, read: (start, length) => read(path, start, length) };
     }),
   );
-  const reading = await planTable(found, format, named);
-  async function* rows(): AsyncGenerator<Piece> {
+  const reading = await inferTable(found, format, named);
+  async function* rows(): AsyncGenerator<InputSlice> {
     for (const { path, source } of files) {
       let first = true;
       for await (const block of read(path)) {

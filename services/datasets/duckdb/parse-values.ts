@@ -12,18 +12,18 @@ export function parseFormatted(text: string, column: TableColumn, spelling: Spel
   const [read, wanted] =
     'dateFormat' in spelling
       ? [`try_strptime(${value}, ${quoted(spelling.dateFormat)})`, `date in the format ${spelling.dateFormat}`]
-      : [numberIn(value, column, spelling), wantedNumber(column)];
+      : [parseNumberSql(value, column, spelling), describeExpected(column)];
   const failure = `error(${quoted(`column ${column.name}: `)} || ${text} || ${quoted(` is no ${wanted}`)})`;
   return `case when ${text} is not null then coalesce(${read}, ${failure}) end`;
 }
 
-function wantedNumber({ type, isGiven, isNeeded }: TableColumn): string {
+function describeExpected({ type, isGiven, isNeeded }: TableColumn): string {
   if (isNeeded) return `${type} like the values in the samples; set the type of the column, and its decimal and thousands separators`;
   return `${type} in the given spelling${isGiven ? '' : `, with at most ${DOUBLE_DIGITS} digits`}`;
 }
 
 /** Only a type that the user has chosen (`isGiven`) may round a value. */
-function numberIn(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
+function parseNumberSql(value: string, { type, isGiven }: TableColumn, spelling: NumberSpelling): string {
   const plain = `replace(replace(${value}, ${quoted(spelling.thousands)}, ''), ${quoted(spelling.decimal)}, '.')`;
   const scale = isGiven ? undefined : /^DECIMAL\(\d+,(\d+)\)$/.exec(type)?.[1];
   const fraction = INTEGER_TYPE.test(type) ? '0+' : scale ? `[0-9]{0,${scale}}0*` : undefined;

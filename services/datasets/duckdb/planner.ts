@@ -10,13 +10,13 @@ export interface Planner extends Database {
   directory: string;
 }
 
-export async function openPlanner(directory: string, more: Partial<Parameters<typeof openDatabase>[0]> = {}): Promise<Planner> {
+export async function openPlanner(directory: string, overrides: Partial<Parameters<typeof openDatabase>[0]> = {}): Promise<Planner> {
   const database = await openDatabase({
     threads: 1,
     memoryMiB: MEMORY_MIB,
     directories: [directory],
     spillDirectory: '',
-    ...more,
+    ...overrides,
     settings: { disabled_optimizers: OPTIMIZERS_OFF },
   });
   return { ...database, directory };

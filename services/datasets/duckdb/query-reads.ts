@@ -9,7 +9,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { parseRounded } from '../core/duckdb-json.ts';
 import type { TableReads } from '../core/needed-parts.ts';
 import type { Filter } from '../core/value-range.ts';
-import { fixedTime } from './fixed-time.ts';
+import { pinTimeSql } from './fixed-time.ts';
 import type { Planner } from './planner.ts';
 import { createStub, type PlannedTable, type Stub } from './stubs.ts';
 import type { Node } from './syntax-tree.ts';
@@ -20,7 +20,7 @@ const EVERYTHING: TableReads = { filters: [new Map()], rowsMax: Number.POSITIVE_
  * @param running the connection that will run the query. Its `now()` is pinned too, because the plan depends on it
  * @returns the columns, filters and row limit that the query needs, by table name
  */
-export async function readsOf(
+export async function derivePushdown(
   planner: Planner,
   running: DuckDBConnection,
   sql: string,
@@ -29,7 +29,7 @@ export async function readsOf(
   const directory = await mkdtemp(join(planner.directory, 'plan-'));
   const connection = await planner.connect();
   try {
-    const time = fixedTime(sql, new Date());
+    const time = pinTimeSql(sql, new Date());
     if (time !== '') for (const each of [connection, running]) await each.run(time);
     const stubs = new Map<string, Stub>();
     for (const [i, table] of tables.entries())
@@ -58,14 +58,14 @@ function readsOfTable(all: readonly Scan[], { paths, names }: Stub): TableReads 
   const scans = all.filter((scan) => scan.paths.some((path) => partitionIndexes.has(path)));
   const nameOf = (column: string): string => names.get(column) ?? column;
   // A limit can't be pushed down if different scans read different partitions.
-  const takesAll = (scan: Scan): boolean => scans.length === 1 || scan.paths.length === paths.length;
+  const readsAllPartitions = (scan: Scan): boolean => scans.length === 1 || scan.paths.length === paths.length;
   // The plan has already pruned on the partition columns (`p0`, `p1` … in the stubs), but the real query still has to read them.
   const partitionColumns = [...names.keys()].filter((column) => column.startsWith('p'));
   return {
     columns: new Set(scans.flatMap(({ columns }) => [...columns, ...partitionColumns].map(nameOf))),
     filters: scans.map(({ filters }) => new Map([...filters].map(([column, filter]) => [nameOf(column), filter]))),
     ...(paths.length > 1 ? { partitions: scans.map((scan) => new Set(scan.paths.map((path) => partitionIndexes.get(path)!))) } : {}),
-    rowsMax: Math.max(0, ...scans.map((scan) => (takesAll(scan) ? scan.rowsMax : Number.POSITIVE_INFINITY))),
+    rowsMax: Math.max(0, ...scans.map((scan) => (readsAllPartitions(scan) ? scan.rowsMax : Number.POSITIVE_INFINITY))),
   };
 }
 

@@ -33,8 +33,8 @@ function useOf(nodes: readonly Node[], name: string): Use {
       : keepsText(node) && isColumn(operandsOf(node)[0]!);
   for (const node of nodes) if (node.alias && node.class && isColumn(node)) names.add(String(node.alias).toLowerCase());
 
-  const users = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
-  const asText = users.filter((node) => keepsText(node) || takesText(node));
+  const parents = nodes.filter((node) => node.class && operandsOf(node).some(isColumn));
+  const asText = parents.filter((node) => keepsText(node) || takesText(node));
   const selected = nodes.flatMap((node) => (node.select_list ?? []) as Node[]);
   const hasStar = selected.some((item) => item.class === 'STAR');
   const isSorted = nodes.some((node) =>
@@ -45,10 +45,10 @@ function useOf(nodes: readonly Node[], name: string): Use {
       return items.some((item) => item.class === 'STAR') || isColumn(items[Number((key.value as Node).value) - 1] ?? {});
     }),
   );
-  const needsNumbers = isSorted || nodes.some(hidesNames) || users.some((node) => !asText.includes(node) && !takesEither(node));
+  const needsNumbers = isSorted || nodes.some(hidesNames) || parents.some((node) => !asText.includes(node) && !takesEither(node));
   if (asText.length === 0) {
-    const isPassedOn = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
-    return isPassedOn && !needsNumbers ? 'text' : 'numbers';
+    const isOnlySelected = names.size === 1 && nodes.filter(isColumn).every((node) => selected.includes(node)) && !nodes.some(combinesRows);
+    return isOnlySelected && !needsNumbers ? 'text' : 'numbers';
   }
   // As in `replace(amount, ',', '.')::double as amount`. Other uses of the name mean that result.
   const isRedefined = selected.some(
@@ -78,17 +78,17 @@ const textOf = (node: Node): string | undefined =>
   node.class === 'CONSTANT' && ((node.value as Node).type as Node).id === 'VARCHAR' ? String((node.value as Node).value) : undefined;
 
 /** `'20.5'` is meant as a number, but `'1.000'` and `''` are not. */
-const hasText = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
+const hasTextLiteral = (node: Node): boolean => operandsOf(node).some((operand) => !PLAIN_NUMBER.test(textOf(operand) ?? '0'));
 
 function keepsText(node: Node): boolean {
   if (node.class === 'CAST') return (node.cast_type as Node).id === 'VARCHAR';
   return (
-    KEEPS_TEXT.test(String(node.function_name)) || ((node.function_name === 'nullif' || node.type === 'OPERATOR_COALESCE') && hasText(node))
+    KEEPS_TEXT.test(String(node.function_name)) || ((node.function_name === 'nullif' || node.type === 'OPERATOR_COALESCE') && hasTextLiteral(node))
   );
 }
 
 const takesText = (node: Node): boolean =>
-  TEXT_FUNCTION.test(String(node.function_name)) || (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasText(node));
+  TEXT_FUNCTION.test(String(node.function_name)) || (/^COMPARE_(EQUAL|NOTEQUAL|IN|NOT_IN)$/.test(String(node.type)) && hasTextLiteral(node));
 
 const takesEither = (node: Node): boolean => node.function_name === 'count' || /^OPERATOR_IS_(NOT_)?NULL$/.test(String(node.type));
 

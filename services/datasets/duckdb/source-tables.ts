@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { type CsvForm, DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
-import type { Piece } from '../files/input-files.ts';
+import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts, OpenInput } from '../files/open-input.ts';
 import { openParquet } from '../parquet/parquet-table.ts';
 import { fillFromJson } from './json-table.ts';
 import { inferFromOwnFiles } from './own-files.ts';
 import { parseFormatted, refuseRounding } from './parse-values.ts';
-import type { QueryFacts } from './query-facts.ts';
+import type { QueryAnalysis } from './analyze-query.ts';
 import { storeCsv, storedName } from './store-csv.ts';
 import { storeFiles, storeLines, storePairs } from './store-input.ts';
 import { normalizeMixedNumber } from './stored-files.ts';
@@ -29,19 +29,19 @@ export async function openTable(
   name: string,
   input: Exclude<OpenInput, { kind: 'none' }>,
   plan: SplitsFile | undefined,
-  facts: QueryFacts,
+  analysis: QueryAnalysis,
   directory: string,
 ): Promise<SourceTable | undefined> {
   const path = join(directory, 'rows');
-  const text = (column: string): TableColumn => ({ name: column, type: 'VARCHAR' });
-  const view = (query: string) => connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
+  const textColumn = (column: string): TableColumn => ({ name: column, type: 'VARCHAR' });
+  const createView = (query: string) => connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
   if (input.kind === 'shuffle')
     return {
       name,
-      columns: ['key', 'value'].map(text),
+      columns: ['key', 'value'].map(textColumn),
       fill: async (counts) => {
         await storePairs(input.cursor, path, counts);
-        await view(`from read_parquet(${quoted(path)})`);
+        await createView(`from read_parquet(${quoted(path)})`);
       },
     };
   const { pieces } = input;
@@ -49,26 +49,26 @@ export async function openTable(
   if (format === 'lines')
     return {
       name,
-      columns: [text('line')],
+      columns: [textColumn('line')],
       fill: async (counts) => {
         await storeLines(pieces, path, counts);
-        await view(`select unnest(string_split(lines, chr(10))) as line from read_parquet(${quoted(path)})`);
+        await createView(`select unnest(string_split(lines, chr(10))) as line from read_parquet(${quoted(path)})`);
       },
     };
   if (format === 'parquet') return openParquet(connection, name, pieces, directory, plan?.table?.columns ?? []);
   if (format !== 'csv' && format !== 'json') throw new DatasetError('InvalidJob', `SQL does not read the format ${format}`);
-  const known = plan?.table;
-  const { reading, rows, files } = known
+  const planned = plan?.table;
+  const { reading, rows, files } = planned
     ? {
-        reading: { ...known, columns: known.columns.map((column) => ({ ...column })) },
+        reading: { ...planned, columns: planned.columns.map((column) => ({ ...column })) },
         rows: pieces,
         files: plan.files,
       }
-    : await inferFromOwnFiles(pieces, format, facts.columns, directory);
+    : await inferFromOwnFiles(pieces, format, analysis.columns, directory);
   if (reading.columns.length === 0) {
     if (plan?.instances.length !== 1) return undefined;
     // Empty input, such as a day without data: use an empty table with the columns that the query references.
-    reading.columns = [...facts.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
+    reading.columns = [...analysis.columns, 'column0'].map((column) => ({ name: column, type: 'VARCHAR', also: 'DOUBLE' }));
   }
   const fileIndexes = new Map(files.map((file, i) => [file, i]));
   const formOf = (file: string): CsvForm | undefined => reading.forms?.[reading.formOf?.[fileIndexes.get(file) ?? 0] ?? 0];
@@ -76,20 +76,20 @@ export async function openTable(
     const decoded = inUtf8(rows, (file) => formOf(file)?.encoding ?? reading.encoding);
     if (format === 'csv') {
       await storeCsv(decoded, reading.columns, formOf, path, counts, name);
-      await view(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
-    } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), facts.isStar);
+      await createView(`select ${reading.columns.map(storedColumn).join(', ')} from read_parquet(${quoted(path)})`);
+    } else await fillFromJson(connection, name, reading, await storeFiles(decoded, format, directory, counts), analysis.isStar);
   };
   return { name, columns: reading.columns, fill };
 }
 
 /** SQL that parses a stored CSV column into its type, using its locale format (`written`) if it has one. An empty cell is null. */
 function storedColumn(column: TableColumn, index: number): string {
-  const text = `nullif(${storedName(index)}, '')`;
-  const value = column.written ? parseFormatted(text, column, column.written) : normalizeMixedNumber(refuseRounding(text, column), column);
+  const textColumn = `nullif(${storedName(index)}, '')`;
+  const value = column.written ? parseFormatted(textColumn, column, column.written) : normalizeMixedNumber(refuseRounding(textColumn, column), column);
   return `cast(${value} as ${column.type}) as ${quotedName(column.name)}`;
 }
 
-async function* inUtf8(pieces: AsyncIterable<Piece>, encodingOf: (path: string) => string | undefined): AsyncGenerator<Piece> {
+async function* inUtf8(pieces: AsyncIterable<InputSlice>, encodingOf: (path: string) => string | undefined): AsyncGenerator<InputSlice> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   for await (const piece of pieces) {
     if (piece.first) {

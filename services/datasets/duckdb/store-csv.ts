@@ -6,14 +6,14 @@ import { NO_BYTES } from '../core/memory.ts';
 import { pathValue } from '../core/path-columns.ts';
 import { typeMismatchMessage } from '../core/type-mismatch.ts';
 import { kindsOf } from '../core/value-kinds.ts';
-import type { Piece } from '../files/input-files.ts';
+import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
 import { notUtf8 } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
 
 /** Numeric types, which can be widened to double if a number does not fit. */
 const NUMBERS = /^(BIGINT|DECIMAL|DOUBLE)/;
-const BLANK: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
+const EMPTY_FORM: CsvForm = { delimiter: '', skip: 0, header: false, columns: [0] };
 const VALUE_LENGTH_MAX = 60;
 
 /** A column's name in the stored table, where all columns are text. */
@@ -24,7 +24,7 @@ export const storedName = (columnIndex: number): string => `c${columnIndex}`;
  * is checked against its column's type, since that may come from samples. `input` is the table's name, for messages.
  */
 export async function storeCsv(
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   columns: readonly TableColumn[],
   formOf: (path: string) => CsvForm | undefined,
   path: string,
@@ -36,12 +36,12 @@ export async function storeCsv(
     path,
     columns.map((_, i) => storedName(i)),
   );
-  const holds = columns.map(({ type, isNeeded, written }) => (written ? undefined : typeCheckOf(type, isNeeded === true)));
+  const typeChecks = columns.map(({ type, isNeeded, written }) => (written ? undefined : typeCheckOf(type, isNeeded === true)));
   let file: CsvFile | undefined;
   for await (const { block, start, end, first, path: source } of pieces) {
     if (first) {
       file?.end();
-      file = new CsvFile(source, formOf(source) ?? BLANK, columns, holds, table, counts, mismatches);
+      file = new CsvFile(source, formOf(source) ?? EMPTY_FORM, columns, typeChecks, table, counts, mismatches);
     }
     file!.push(block, start, end);
     counts.bytesIn += end - start;
@@ -72,7 +72,7 @@ class CsvFile {
     path: string,
     form: CsvForm,
     columns: readonly TableColumn[],
-    holds: readonly TypeCheck[],
+    typeChecks: readonly TypeCheck[],
     table: TextTable,
     counts: InputCounts,
     mismatches: Mismatches,
@@ -93,7 +93,7 @@ class CsvFile {
         const isEscaped = cells.escaped[i] !== 0;
         const from = isEscaped ? cells.unescaped(bytes, i) : bytes;
         const [start, end] = isEscaped ? [0, cells.textEnd] : [cells.starts[i]!, cells.ends[i]!];
-        const fits = holds[columnIndex];
+        const fits = typeChecks[columnIndex];
         if (fits && start < end && !fits(kindsOf(from, start, end)))
           noteMismatch(mismatches, `${path}, row ${row}`, columns[columnIndex]!, from.subarray(start, end));
         if (!table.add(columnIndex, from, start, end)) throw notUtf8(`${path}, row ${row},`);
@@ -105,9 +105,9 @@ class CsvFile {
   }
 
   push(block: Uint8Array, start: number, end: number): void {
-    const above = Math.min(this.#skip, end - start);
-    this.#skip -= above;
-    if (this.#rows.push(block, start + above, end)) return;
+    const skipped = Math.min(this.#skip, end - start);
+    this.#skip -= skipped;
+    if (this.#rows.push(block, start + skipped, end)) return;
     throw new DatasetError(
       'InputCorrupt',
       `${this.#path}, row ${this.#rows.row + 1}: it is longer than ${ROW_BYTES_MAX >> 20} MiB; perhaps a quote is never closed`,

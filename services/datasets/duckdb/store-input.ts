@@ -9,7 +9,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { countNewlines } from '../core/bytes.ts';
 import type { Cursor } from '../core/cursor.ts';
 import { NO_BYTES } from '../core/memory.ts';
-import type { Piece } from '../files/input-files.ts';
+import type { InputSlice } from '../files/input-files.ts';
 import type { InputCounts } from '../files/open-input.ts';
 import { textOfBytes } from '../schema/encodings.ts';
 import { TextTable } from './text-table.ts';
@@ -20,7 +20,7 @@ const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 const LINES_BYTES = 1 << 16;
 
-type Pieces = AsyncIterable<Piece>;
+type Pieces = AsyncIterable<InputSlice>;
 
 /**
  * Stores a table with the column `lines`, with many lines per value, since DuckDB splits them five times as fast as JavaScript. As for other

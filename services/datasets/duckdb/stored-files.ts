@@ -7,7 +7,7 @@ import { duckDbMessage, withoutSql } from './database.ts';
 import type { StoredFile } from './store-input.ts';
 
 /** SQL for an all-null column, in place of one that the files lack. */
-export const emptyColumn = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
+export const nullColumnSql = ({ name, type }: TableColumn): string => `cast(null as ${type}) as ${quotedName(name)}`;
 
 /** SQL that turns `12.0` into `12` in a text column where integers appear both ways (`isMixed`). @param value a SQL expression */
 export const normalizeMixedNumber = (value: string, { type, isMixed }: TableColumn): string =>
@@ -24,18 +24,18 @@ export function groupFiles<File>(files: readonly File[], kindOf: (file: File) =>
   return [...groups.values()];
 }
 
-export const listOf = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
+export const pathListSql = (files: readonly StoredFile[]): string => `[${files.map(({ path }) => quoted(path)).join(', ')}]`;
 
-/** SQL for a per-file constant. @param values in the order of `listOf` */
-export const byFile = (values: readonly (string | number | null)[]): string =>
+/** SQL for a per-file constant. @param values in the order of `pathListSql` */
+export const perFileSql = (values: readonly (string | number | null)[]): string =>
   `[${values.map((value) => (typeof value === 'string' ? quoted(value) : value)).join(', ')}][file_index::bigint + 1]`;
 
 /** SQL for a column whose value comes from the file's path. */
 export const pathColumnValue = ({ name, type }: TableColumn, files: readonly StoredFile[]): string =>
-  `cast(${byFile(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
+  `cast(${perFileSql(files.map(({ source }) => pathValue(source, name)))} as ${type})`;
 
 /** Rethrows DuckDB's error with the file's original path instead of the local one. */
-export function refuseFiles(error: unknown, files: readonly StoredFile[]): never {
+export function rethrowWithSource(error: unknown, files: readonly StoredFile[]): never {
   const message = withoutSql(duckDbMessage(error));
   if (message.startsWith('Out of Memory')) throw outOfMemory(message, error);
   const named = files.find(({ path }) => message.includes(path));

@@ -54,7 +54,7 @@ export async function createStub(connection: DuckDBConnection, table: PlannedTab
 
 /** Whether the values can be directory names. DuckDB would read the text "null" as null. */
 const areValidDirectoryNames = (values: readonly (string | null)[]): boolean =>
-  values.every((value) => value === null || (!/^null$/i.test(value) && encoded(value).length <= NAME_BYTES_MAX));
+  values.every((value) => value === null || (!/^null$/i.test(value) && encodeDirectoryValue(value).length <= NAME_BYTES_MAX));
 
 /** Builds the partition directories from symlinks, so that all paths lead to the same empty file. */
 async function linkPartitions(directory: string, partitions: Partitions['values']): Promise<string[]> {
@@ -63,12 +63,12 @@ async function linkPartitions(directory: string, partitions: Partitions['values'
     const level = join(directory, `${i}`);
     await mkdir(level);
     for (const value of new Set(partitions.map((values) => values[i]!)))
-      await symlink(join('..', i + 1 < width ? `${i + 1}` : 'files'), join(level, `p${i}=${encoded(value)}`));
+      await symlink(join('..', i + 1 < width ? `${i + 1}` : 'files'), join(level, `p${i}=${encodeDirectoryValue(value)}`));
   }
-  return partitions.map((values) => join(directory, '0', ...values.map((value, i) => `p${i}=${encoded(value)}`), 'empty.parquet'));
+  return partitions.map((values) => join(directory, '0', ...values.map((value, i) => `p${i}=${encodeDirectoryValue(value)}`), 'empty.parquet'));
 }
 
 const NULL = '__HIVE_DEFAULT_PARTITION__';
 
-const encoded = (value: string | null): string =>
+const encodeDirectoryValue = (value: string | null): string =>
   value === null ? NULL : encodeURIComponent(value).replace(/[!'()*]|^_/g, (char) => `%${char.charCodeAt(0).toString(16)}`);

@@ -1,6 +1,6 @@
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ossFilesService } from '../../oss/files-contract.ts';
-import { matcherOf } from '../../pangu/client.ts';
+import { globMatcher } from '../../pangu/client.ts';
 import { objectPath, parseObjectPath } from '../core/object-path.ts';
 
 const WILDCARD = /[*?[{\\]/;
@@ -30,7 +30,7 @@ export async function findObjects(
   const wild = key.search(WILDCARD);
   const below = key === '' || key.endsWith('/') ? key : `${key}/`;
   const matches =
-    wild >= 0 ? matcherOf(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
+    wild >= 0 ? globMatcher(key.replace(ANY_DIRECTORIES, '{,**/}')) : (each: string): boolean => each === key || each.startsWith(below);
   const found: FoundObject[] = [];
   let after: string | undefined;
   do {

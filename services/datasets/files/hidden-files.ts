@@ -2,7 +2,7 @@
  * Hidden files are excluded from input, as in Hadoop and Spark. These and other tools write non-data files next to the data: `_SUCCESS`, checksums
  * such as `.part-00000.crc`, macOS's `._x` and `.DS_Store`, or `_temporary/…` of an unfinished job.
  */
-import { matcherOf } from '../../pangu/client.ts';
+import { globMatcher } from '../../pangu/client.ts';
 
 /** A name such as `_year=2024` is a partition, and not hidden. Hadoop appends `._COPYING_` to a file that it is still copying. */
 const isHiddenName = (name: string): boolean =>
@@ -24,7 +24,7 @@ export function hiddenFor(pattern: string): (path: string) => boolean {
 function matcherOfName(part: string): (name: string) => boolean {
   let matches = (_: string): boolean => false;
   try {
-    matches = matcherOf(part);
+    matches = globMatcher(part);
   } catch {}
   return (name) => name === part || matches(name);
 }

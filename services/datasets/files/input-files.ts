@@ -9,7 +9,7 @@ import { FeitianError, messageOf } from '../../base/errors.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { DatasetError, type InputFormat, type Splits } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type Compression, type DetectedCompression, detectCompression } from '../core/compression.ts';
-import { formatFacts } from '../core/formats.ts';
+import { formatTraits } from '../core/formats.ts';
 import { NO_BYTES } from '../core/memory.ts';
 import { isObject } from '../core/object-path.ts';
 import { type RangeTrimmer, trimFixed, trimLines } from '../core/records.ts';
@@ -21,7 +21,7 @@ import type { ObjectFile, ObjectFiles } from './object-files.ts';
 import { type PlannedFiles, readSplits } from './read-splits.ts';
 import type { SharedFile } from './shared-file.ts';
 import { SharedFiles } from './shared-files.ts';
-import { refuseCompressed, textPieces } from './text-pieces.ts';
+import { refuseCompressed, checkedText } from './text-pieces.ts';
 
 /** Large enough that the cost per request does not matter, small enough for a container's memory. */
 const BLOCK_BYTES = 2 << 20;
@@ -33,7 +33,7 @@ const BEYOND_BYTES = 64 << 10;
 const RANGES_AHEAD = 12;
 const RANGES_AHEAD_BYTES = 8 << 20;
 
-export interface Piece {
+export interface InputSlice {
   block: Uint8Array;
   start: number;
   end: number;
@@ -86,7 +86,7 @@ export class FileInput {
     this.#format = format;
   }
 
-  async *pieces(splits: Splits, instance: number): AsyncGenerator<Piece> {
+  async *pieces(splits: Splits, instance: number): AsyncGenerator<InputSlice> {
     const planned: PlannedFiles = typeof splits === 'string' ? await this.#readSplits(splits) : splits;
     const { files, versions, instances, leftOut = [] } = planned;
     const ranges = instances[instance];
@@ -114,7 +114,7 @@ export class FileInput {
         const [, offset, length] = ranges[i]!;
         try {
           if (length === 0 && this.#format.kind === 'file') yield { block: NO_BYTES, start: 0, end: 0, path: range.path, first: true };
-          yield* formatFacts(this.#format).text ? this.#readText(range, offset) : this.#read(range);
+          yield* formatTraits(this.#format).text ? this.#readText(range, offset) : this.#read(range);
         } finally {
           await close(range);
         }
@@ -132,7 +132,7 @@ export class FileInput {
   async #open(path: string, version = '', offset: number, length: number): Promise<OpenRange> {
     try {
       const recordBytes = this.#format.kind === 'fixed' ? this.#format.bytes : 1;
-      const trimmer = formatFacts(this.#format).cut === 'lines' ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
+      const trimmer = formatTraits(this.#format).cut === 'lines' ? trimLines(offset, length) : trimFixed(offset, length, recordBytes);
       if (recordBytes > 1 && isInPangu(path)) await this.#checkLength(path, recordBytes);
       const range: OpenRange = {
         path,
@@ -144,7 +144,7 @@ export class FileInput {
         compression: Promise.resolve(undefined),
       };
       if (!trimmer.done) requestNextBlock(range);
-      if (formatFacts(this.#format).text) range.compression = this.#detectCompression(range, offset);
+      if (formatTraits(this.#format).text) range.compression = this.#detectCompression(range, offset);
       range.compression.catch(() => {});
       return range;
     } catch (error) {
@@ -179,14 +179,14 @@ export class FileInput {
     return compression;
   }
 
-  async *#readText(range: OpenRange, offset: number): AsyncGenerator<Piece> {
+  async *#readText(range: OpenRange, offset: number): AsyncGenerator<InputSlice> {
     const { path } = range;
     const compression = await range.compression.catch((error) => {
       throw inputFailure(error, path);
     });
     if (compression?.kind === 'other') refuseCompressed(path, compression);
     if (offset === 0)
-      yield* textPieces(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');
+      yield* checkedText(compression ? this.#decompress(range, compression.kind) : this.#read(range), this.#format.kind === 'lines');
     // A compressed file can only be read from its beginning, so the instance with offset 0 reads all of it.
     else if (!compression) yield* this.#read(range);
   }
@@ -195,7 +195,7 @@ export class FileInput {
     return this.#format.kind === 'csv' || this.#format.kind === 'json';
   }
 
-  async *#decompress(range: OpenRange, compression: Compression | 'utf-16'): AsyncGenerator<Piece> {
+  async *#decompress(range: OpenRange, compression: Compression | 'utf-16'): AsyncGenerator<InputSlice> {
     const { decompress } = await import('./decompress.ts');
     const { path } = range;
     let first = true;
@@ -214,7 +214,7 @@ export class FileInput {
     }
   }
 
-  async *#read(range: OpenRange): AsyncGenerator<Piece> {
+  async *#read(range: OpenRange): AsyncGenerator<InputSlice> {
     const { trimmer, path } = range;
     if (trimmer.done) return;
     let first = true;

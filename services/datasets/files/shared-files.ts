@@ -8,7 +8,7 @@ import { constants, type Dirent } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, realpath, rm, rmdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import { type GlobEntry, glob } from '../../pangu/client.ts';
 import { PanguError } from '../../pangu/contract.ts';
@@ -25,7 +25,7 @@ const STAGING = '.feitian-copy';
 /** Staging files left by a terminated job are removed after this time. */
 const STAGING_TTL_MS = 7 * 86_400_000;
 /** O_NONBLOCK because opening a FIFO would block; O_NOFOLLOW because a symlink may have replaced the file. */
-const READ = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
+const READ_FLAGS = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
 
 export class SharedFiles implements SharedStore {
   readonly #allowed: readonly string[];
@@ -58,7 +58,7 @@ export class SharedFiles implements SharedStore {
       STATS_AT_ONCE,
       () => true,
       async ([i, path]) => {
-        found[i] = await this.stat(path).catch(unlessErrno('ENOENT')); // it may have been removed since it was listed
+        found[i] = await this.stat(path).catch(ignoreErrno('ENOENT')); // it may have been removed since it was listed
       },
     );
     return found.filter((file) => file !== undefined);
@@ -68,7 +68,7 @@ export class SharedFiles implements SharedStore {
   async open(path: string, version: string): Promise<SharedFile> {
     let handle: FileHandle | undefined;
     try {
-      handle = await open(await this.#realPath(pathOnNode(path)), READ);
+      handle = await open(await this.#realPath(pathOnNode(path)), READ_FLAGS);
       const file = new SharedFile(path, handle, version);
       await file.check();
       return file;
@@ -127,19 +127,19 @@ export class SharedFiles implements SharedStore {
   }
 
   async beginCopies(directory: string, runId: string): Promise<void> {
-    const parts = await this.makeDirectory(`${directory}/${STAGING}`);
+    const staging = await this.makeDirectory(`${directory}/${STAGING}`);
     await this.makeDirectory(stagingDirectoryOf(directory, runId));
-    for (const run of await readdir(parts)) {
-      const leftover = `${parts}/${run}`;
+    for (const run of await readdir(staging)) {
+      const leftover = `${staging}/${run}`;
       const { mtimeMs } = await stat(leftover);
       if (run !== runId && mtimeMs < Date.now() - STAGING_TTL_MS) await rm(leftover, { recursive: true, force: true });
     }
   }
 
   async endCopies(directory: string, runId: string): Promise<void> {
-    const parts = String(await this.#realPath(`${pathOnNode(directory)}/${STAGING}`));
-    await rm(`${parts}/${runId}`, { recursive: true, force: true });
-    await rmdir(parts).catch(() => {}); // another job may use it
+    const staging = String(await this.#realPath(`${pathOnNode(directory)}/${STAGING}`));
+    await rm(`${staging}/${runId}`, { recursive: true, force: true });
+    await rmdir(staging).catch(() => {}); // another job may use it
   }
 
   async *#readdir(path: string): AsyncGenerator<GlobEntry> {

@@ -1,7 +1,7 @@
 import { DatasetError } from '../contract.ts';
 import { COMPRESSION_HEADER_BYTES, type DetectedCompression, detectCompression } from '../core/compression.ts';
 import { textStart } from '../core/text-start.ts';
-import type { Piece } from './input-files.ts';
+import type { InputSlice } from './input-files.ts';
 
 const NEWLINE = 0x0a;
 /** A `\r` that is not part of `\r\n`. */
@@ -9,8 +9,8 @@ const LONE_RETURN = /\r(?!\n|$)/;
 const INSPECTED_BYTES = 64 * 1024;
 
 /** Passes on the slices of a decompressed text file, minus a byte-order mark. Rejects UTF-16 and binary formats. `lines`: each line is a record. */
-export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean): AsyncGenerator<Piece> {
-  let beginning: Piece | undefined;
+export async function* checkedText(pieces: AsyncIterable<InputSlice>, lines: boolean): AsyncGenerator<InputSlice> {
+  let beginning: InputSlice | undefined;
   let begun = false;
   for await (const piece of pieces) {
     if (begun) {
@@ -20,10 +20,10 @@ export async function* textPieces(pieces: AsyncIterable<Piece>, lines: boolean):
     beginning = beginning ? joined(beginning, piece) : piece;
     if (beginning.end - beginning.start < COMPRESSION_HEADER_BYTES) continue;
     begun = true;
-    yield withoutMark(beginning, lines);
+    yield checkStart(beginning, lines);
   }
   if (begun || !beginning) return;
-  const short = withoutMark(beginning, lines);
+  const short = checkStart(beginning, lines);
   if (short.start < short.end) yield short;
 }
 
@@ -33,7 +33,7 @@ export function refuseCompressed(path: string, compression: DetectedCompression,
   throw new DatasetError('InputCorrupt', `${path} ${within}is ${what}, and not text: ${todo}`);
 }
 
-function withoutMark(piece: Piece, lines: boolean): Piece {
+function checkStart(piece: InputSlice, lines: boolean): InputSlice {
   const compression = detectCompression('', piece.block.subarray(piece.start, piece.end));
   if (compression) refuseCompressed(piece.path, compression, 'is packed, and what is in it ');
   const text = textStart(piece.block, piece.start);
@@ -52,7 +52,7 @@ function warnOfLoneReturns(bytes: Uint8Array, path: string): void {
   );
 }
 
-function joined(a: Piece, b: Piece): Piece {
+function joined(a: InputSlice, b: InputSlice): InputSlice {
   const block = Buffer.concat([a.block.subarray(a.start, a.end), b.block.subarray(b.start, b.end)]);
   return { ...a, block, start: 0, end: block.length };
 }

@@ -29,9 +29,9 @@ const TABLES_BYTES = 25_000;
 
 export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const waiting: Uint8Array[] = [];
-  let held = 0;
+  let receivedBytes = 0;
   let bits: Bits | undefined;
-  const left = (): number => held - (bits?.bytesRead ?? 0);
+  const unreadBytes = (): number => receivedBytes - (bits?.bytesRead ?? 0);
   let member: { blockBytes: number; checksum: number } | undefined;
 
   const step = (): Uint8Array[] => {
@@ -40,7 +40,7 @@ export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGener
       member = { blockBytes: 100_000 * bzip2.header(bits), checksum: 0 };
       return [];
     }
-    const pieces = new Pieces();
+    const pieces = new OutputBuffers();
     const { blockBytes } = member;
     const checksum = bzip2.decompress(bits, (byte) => pieces.put(byte), new Int32Array(blockBytes), blockBytes, member.checksum);
     member = checksum === null ? undefined : { blockBytes, checksum };
@@ -50,14 +50,14 @@ export async function* unbzip(compressed: AsyncIterable<Uint8Array>): AsyncGener
   for await (const bytes of compressed) {
     if (bytes.length === 0) continue;
     waiting.push(bytes);
-    held += bytes.length;
-    while (left() >= (member ? member.blockBytes + TABLES_BYTES : HEADER_BYTES)) yield* step();
+    receivedBytes += bytes.length;
+    while (unreadBytes() >= (member ? member.blockBytes + TABLES_BYTES : HEADER_BYTES)) yield* step();
   }
-  while (left() > 0) yield* step();
+  while (unreadBytes() > 0) yield* step();
   if (member) throw new Error('it ends too early');
 }
 
-class Pieces {
+class OutputBuffers {
   readonly #full: Uint8Array[] = [];
   #piece = allocate(PIECE_BYTES);
   #used = 0;

@@ -13,7 +13,7 @@ import type { Span } from '../core/thrift-reader.ts';
 import type { LocalFile, UsedFiles } from '../duckdb/local-files.ts';
 import type { TableFile } from '../schema/samples.ts';
 import { type ParsedFooter, parsedFooter } from './parsed-footers.ts';
-import { readFooterBytes } from './plan-parquet.ts';
+import { readFooterBytes } from './infer-parquet-schema.ts';
 
 export interface ParquetFile extends TableFile {
   /** Path and version together identify immutable content. Without a version, nothing is cached for other queries. */
@@ -41,11 +41,11 @@ const PIECES = 32;
 const GAP_BYTES_MAX = 256 << 10;
 const READS_AT_ONCE = 4;
 
-const keyOf = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
+const cacheKey = ({ path, version = '' }: ParquetFile, part: string): string => JSON.stringify([path, version, part]);
 
 /** Fetches the file's footer into the local cache, where its key is `end`. @returns the path of the local copy */
-async function fetchFooter(used: UsedFiles, file: ParquetFile): Promise<string> {
-  const local = used.use(keyOf(file, 'end'), file.version !== undefined);
+async function fetchFooter(cache: UsedFiles, file: ParquetFile): Promise<string> {
+  const local = cache.use(cacheKey(file, 'end'), file.version !== undefined);
   await local.complete(['end'], async () => {
     const end = await readFooterBytes(file);
     await writeFile(local.path, end);
@@ -54,11 +54,11 @@ async function fetchFooter(used: UsedFiles, file: ParquetFile): Promise<string> 
   return local.path;
 }
 
-export const endOf = async (used: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchFooter(used, file));
+export const cachedFooterBytes = async (cache: UsedFiles, file: ParquetFile): Promise<Buffer> => readFile(await fetchFooter(cache, file));
 
 /** Errors: RangeError if the footer can't be parsed. */
-export async function footerOf(used: UsedFiles, file: ParquetFile): Promise<ParsedFooter> {
-  const path = await fetchFooter(used, file);
+export async function footerOf(cache: UsedFiles, file: ParquetFile): Promise<ParsedFooter> {
+  const path = await fetchFooter(cache, file);
   return parsedFooter(path, () => readFile(path));
 }
 
@@ -90,11 +90,11 @@ export function splitIntoPieces(file: ParquetFile, footer: ParsedFooter, ranges:
 
 /** @param columns column indexes in the file. @returns the path of a local file that contains these columns */
 export async function fetchPiece(
-  used: UsedFiles,
+  cache: UsedFiles,
   { file, footer, range, groups }: ParquetPiece,
   columns: readonly number[],
 ): Promise<string> {
-  const local = used.use(keyOf(file, range.join('+')), file.version !== undefined);
+  const local = cache.use(cacheKey(file, range.join('+')), file.version !== undefined);
   await local.complete(['end'], async () => {
     const end = chooseRowGroups(footer, range);
     await write(local, 'w', [end], file.size - end.length);

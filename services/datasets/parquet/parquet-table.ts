@@ -3,26 +3,26 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import type { SourceTable } from '../duckdb/source-tables.ts';
 import { type StoredFile, storeFiles } from '../duckdb/store-input.ts';
-import { emptyColumn, groupFiles, listOf, normalizeMixedNumber, refuseFiles } from '../duckdb/stored-files.ts';
-import type { Piece } from '../files/input-files.ts';
+import { nullColumnSql, groupFiles, pathListSql, normalizeMixedNumber, rethrowWithSource } from '../duckdb/stored-files.ts';
+import type { InputSlice } from '../files/input-files.ts';
 
 /** Stores an instance's Parquet input in `directory`, as a table for its query. `planned` has the columns of all input files, which these may lack. */
 export async function openParquet(
   connection: DuckDBConnection,
   name: string,
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   directory: string,
   planned: TableColumn[],
 ): Promise<SourceTable | undefined> {
   const counted = { bytesIn: 0, recordsIn: 0 };
   const { files } = await storeFiles(pieces, 'parquet', directory, counted);
   if (files.length === 0) return undefined;
-  const groups = await byTypes(connection, files, planned);
-  const parts = await Promise.all(groups.map((group) => parquetQuery(connection, group, planned)));
-  const query = parts.map((part) => part.query).join(' union all ');
+  const groups = await groupByTypes(connection, files, planned);
+  const queries = await Promise.all(groups.map((group) => parquetQuery(connection, group, planned)));
+  const query = queries.map((part) => part.query).join(' union all ');
   return {
     name,
-    columns: parts[0]!.columns,
+    columns: queries[0]!.columns,
     fill: async (counts) => {
       counts.bytesIn += counted.bytesIn;
       await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`);
@@ -31,14 +31,14 @@ export async function openParquet(
 }
 
 /** Groups the files by their types for the `isMixed` columns: long ids that some files store as doubles, which would corrupt the others. */
-async function byTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
+async function groupByTypes(connection: DuckDBConnection, files: StoredFile[], planned: readonly TableColumn[]): Promise<StoredFile[][]> {
   const mixed = planned.flatMap(({ name, isMixed }) => (isMixed ? [quoted(name.toLowerCase())] : []));
   if (mixed.length === 0) return [files];
   const found = await connection
     .runAndReadAll(
-      `select file_name, string_agg(name || type) from parquet_schema(${listOf(files)}) where lower(name) in (${mixed}) group by all`,
+      `select file_name, string_agg(name || type) from parquet_schema(${pathListSql(files)}) where lower(name) in (${mixed}) group by all`,
     )
-    .catch((error) => refuseFiles(error, files));
+    .catch((error) => rethrowWithSource(error, files));
   const types = new Map(found.getRows() as [string, string][]);
   return groupFiles(files, ({ path }) => types.get(path) ?? '');
 }
@@ -49,15 +49,15 @@ export async function parquetQuery(
   files: readonly StoredFile[],
   planned: TableColumn[],
 ): Promise<{ columns: TableColumn[]; query: string }> {
-  const rows = `read_parquet(${listOf(files)}, union_by_name = true)`;
+  const rows = `read_parquet(${pathListSql(files)}, union_by_name = true)`;
   const found = await connection
     .runAndReadAll(`select column_name, column_type from (describe from ${rows})`)
-    .catch((error) => refuseFiles(error, files));
-  const own: TableColumn[] = found.getRows().map(([column, type]) => ({ name: String(column), type: String(type) }));
-  const has = new Set(own.map((column) => column.name.toLowerCase()));
-  const columns = planned.length > 0 ? planned : own;
+    .catch((error) => rethrowWithSource(error, files));
+  const inFiles: TableColumn[] = found.getRows().map(([column, type]) => ({ name: String(column), type: String(type) }));
+  const has = new Set(inFiles.map((column) => column.name.toLowerCase()));
+  const columns = planned.length > 0 ? planned : inFiles;
   const select = columns.map((column) =>
-    column.isVirtual || has.has((column.key ?? column.name).toLowerCase()) ? typedColumn(column) : emptyColumn(column),
+    column.isVirtual || has.has((column.key ?? column.name).toLowerCase()) ? typedColumn(column) : nullColumnSql(column),
   );
   return { columns, query: `select ${select.join(', ')} from ${rows}` };
 }

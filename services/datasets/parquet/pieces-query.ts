@@ -2,7 +2,7 @@ import { quoted, quotedName } from '../../base/sql-quote.ts';
 import type { TableColumn } from '../contract.ts';
 import { hasCaseCollision, type TableReads } from '../core/needed-parts.ts';
 import type { StoredFile } from '../duckdb/store-input.ts';
-import { byFile, emptyColumn, groupFiles, listOf, normalizeMixedNumber, pathColumnValue } from '../duckdb/stored-files.ts';
+import { perFileSql, nullColumnSql, groupFiles, pathListSql, normalizeMixedNumber, pathColumnValue } from '../duckdb/stored-files.ts';
 import type { ParquetPiece } from './parquet-pieces.ts';
 
 export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | 'firstRow'> {
@@ -15,7 +15,7 @@ export interface StoredPiece extends StoredFile, Pick<ParquetPiece, 'footer' | '
  * column raises an error, so holes are never mistaken for data. @param fetched column names as in the files @default all
  */
 export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
-  if (pieces.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;
+  if (pieces.length === 0) return `select ${columns.map(nullColumnSql).join(', ')} where false`;
   const mixed = new Set(columns.flatMap(({ name, isMixed }) => (isMixed ? [name.toLowerCase()] : [])));
   const groups = groupFiles(pieces, ({ footer }) =>
     footer.columns.flatMap(({ name, values }) => (mixed.has(name.toLowerCase()) ? [name, values?.type] : [])).join(),
@@ -26,21 +26,21 @@ export function queryOfPieces(pieces: readonly StoredPiece[], columns: readonly 
 function queryOfGroup(pieces: readonly StoredPiece[], columns: readonly TableColumn[], fetched: TableReads['columns']): string {
   const schemas = [...new Set(pieces.map(({ footer }) => footer))].map((footer) => footer.columns);
   const hasRenamed = schemas.some(hasCaseCollision);
-  const has = new Set(schemas.flat().map(({ name }) => name.toLowerCase()));
+  const storedNames = new Set(schemas.flat().map(({ name }) => name.toLowerCase()));
   const select = columns.map((column) => {
     const { name, type, key = name } = column;
     if (column.isOfPath) return `${pathColumnValue(column, pieces)} as ${quotedName(name)}`;
     const value = column.isVirtual ? virtualColumn(key, pieces) : quotedName(key);
-    if (!column.isVirtual && !hasRenamed && !has.has(key.toLowerCase())) return emptyColumn(column);
+    if (!column.isVirtual && !hasRenamed && !storedNames.has(key.toLowerCase())) return nullColumnSql(column);
     const isFetched = column.isVirtual || hasRenamed || !fetched || fetched.has(key);
     const typed = `cast(${isFetched ? value : `error(${quoted(`the column ${name} was not fetched`)})`} as ${type})`;
     return `${normalizeMixedNumber(typed, column)} as ${quotedName(name)}`;
   });
-  return `select ${select.join(', ')} from read_parquet(${listOf(pieces)}, union_by_name = true, hive_partitioning = false)`;
+  return `select ${select.join(', ')} from read_parquet(${pathListSql(pieces)}, union_by_name = true, hive_partitioning = false)`;
 }
 
 /** Translates DuckDB's virtual columns (file index, row number), which refer to the pieces, to the original files. */
 function virtualColumn(column: string, pieces: readonly StoredPiece[]): string {
-  if (column === 'file_index') return byFile(pieces.map(({ fileIndex }) => fileIndex));
-  return `${quotedName(column)} + ${byFile(pieces.map(({ firstRow }) => firstRow))}`;
+  if (column === 'file_index') return perFileSql(pieces.map(({ fileIndex }) => fileIndex));
+  return `${quotedName(column)} + ${perFileSql(pieces.map(({ firstRow }) => firstRow))}`;
 }

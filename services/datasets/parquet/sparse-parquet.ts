@@ -8,9 +8,9 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { DatasetError, type SplitsFile, type TableColumn } from '../contract.ts';
 import type { GroupRange } from '../core/chosen-row-groups.ts';
 import { canHaveRows } from '../core/known-ranges.ts';
-import { hasNeededRows, inFiles, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';
+import { hasNeededRows, withFileColumnNames, inPartition, neededColumnIndexes, type TableReads } from '../core/needed-parts.ts';
 import type { UsedFiles } from '../duckdb/local-files.ts';
-import { refuseFiles } from '../duckdb/stored-files.ts';
+import { rethrowWithSource } from '../duckdb/stored-files.ts';
 import { fetchPiece, footerOf, type ParquetFile, type ParquetPiece, splitIntoPieces } from './parquet-pieces.ts';
 import { queryOfPieces, type StoredPiece } from './pieces-query.ts';
 
@@ -62,14 +62,14 @@ export function sparseTable(
     name,
     columns,
     async choose(wanted) {
-      const reads = inFiles(wanted, columns);
+      const reads = withFileColumnNames(wanted, columns);
       const pieces: NeededPiece[] = [];
       let rows = 0;
       for (let at = 0; at < files.length && rows < reads.rowsMax; at += FILES_AT_ONCE) {
         const opened = await Promise.all(
           files.slice(at, at + FILES_AT_ONCE).map((file, i) => (isNeeded(file, reads) ? openPieces(used, file, rangesOf(at + i)) : [])),
         );
-        for (const [i, piece] of opened.flatMap((own, i) => own.map((piece) => [at + i, piece] as const))) {
+        for (const [i, piece] of opened.flatMap((ofFile, i) => ofFile.map((piece) => [at + i, piece] as const))) {
           const { columns: stored } = piece.footer;
           if (
             rows >= reads.rowsMax ||
@@ -81,7 +81,7 @@ export function sparseTable(
         }
       }
       const groups = pieces.flatMap(groupsOf);
-      const make = async (hasRows: boolean): Promise<void> => {
+      const createView = async (hasRows: boolean): Promise<void> => {
         const stored: StoredPiece[] = [];
         await inParallel(
           pieces.entries(),
@@ -93,14 +93,14 @@ export function sparseTable(
           },
         );
         const query = queryOfPieces(stored, columns, reads.columns);
-        await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`).catch((error) => refuseFiles(error, stored));
+        await connection.run(`create or replace temp view ${quotedName(name)} as ${query}`).catch((error) => rethrowWithSource(error, stored));
       };
       return {
         rowGroups: groups,
         rows,
         bytes: groups.reduce((sum, { bytes }) => sum + bytes, 0),
-        fetch: () => make(true),
-        plan: () => make(false),
+        fetch: () => createView(true),
+        plan: () => createView(false),
       };
     },
   };
@@ -108,8 +108,8 @@ export function sparseTable(
 
 /** Whether the file can contain matching rows, judging by its partition and known value ranges. */
 function isNeeded({ partition, ranges }: ParquetFile, reads: TableReads): boolean {
-  const own = inPartition(reads, partition);
-  return ranges ? canHaveRows(ranges, own) : own.filters.length > 0;
+  const ofFile = inPartition(reads, partition);
+  return ranges ? canHaveRows(ranges, ofFile) : ofFile.filters.length > 0;
 }
 
 interface NeededPiece extends ParquetPiece {

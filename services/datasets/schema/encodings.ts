@@ -4,7 +4,7 @@ import { DatasetError } from '../contract.ts';
 /** The Western European encoding of Windows. It has all letters of Latin-1. */
 export const WESTERN = 'windows-1252';
 
-export async function* decoded(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
+export async function* toUtf8(parts: AsyncIterable<Uint8Array>, encoding: string | undefined): AsyncGenerator<Uint8Array> {
   if (encoding === undefined) return yield* parts;
   const decoder = new TextDecoder(encoding);
   for await (const part of parts) yield asBytes(decoder.decode(part, { stream: true }));
@@ -19,7 +19,7 @@ function asBytes(text: string): Uint8Array {
 }
 
 /** Whether a part of a text is valid UTF-8. It may start or end in the middle of a character. */
-export function hasUtf8(part: Uint8Array): boolean {
+export function isUtf8Fragment(part: Uint8Array): boolean {
   let [start, end] = [0, part.length];
   while (start < 3 && start < end && (part[start]! & 0xc0) === 0x80) start++;
   for (let back = 1; back <= 3 && end - back >= start; back++) {

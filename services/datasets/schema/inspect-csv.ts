@@ -4,10 +4,10 @@ import { ColumnKinds } from '../core/column-kinds.ts';
 import type { CsvInspection } from '../core/csv-reading.ts';
 import { rowProblem } from '../core/csv-row-problem.ts';
 import { CsvRows } from '../core/csv-rows.ts';
-import { CSV_START_BYTES, type CsvStart, csvStart } from '../core/csv-start.ts';
+import { CSV_START_BYTES, type CsvStart, sniffCsv } from '../core/csv-start.ts';
 import { isSecondHeader } from '../core/second-header.ts';
-import { kindsOf, wholeKinds } from '../core/value-kinds.ts';
-import { decoded, hasUtf8, looksWestern, notUtf8, WESTERN } from './encodings.ts';
+import { kindsOf, integerKinds } from '../core/value-kinds.ts';
+import { toUtf8, isUtf8Fragment, looksWestern, notUtf8, WESTERN } from './encodings.ts';
 import type { Sample, TableFile } from './samples.ts';
 
 const EXAMPLE_LENGTH_MAX = 40;
@@ -27,20 +27,20 @@ export async function inspectCsv(
   let wanted = CSV_START_BYTES;
   let scan: CsvScan | undefined;
   let bytes = 0;
-  let isPlain = true;
-  for await (const part of decoded(file.read(0, sample.bytes), options.encoding)) {
-    if (!hasUtf8(part)) {
-      if (!isPlain || !looksWestern(part)) throw notUtf8(file.path);
+  let isAsciiSoFar = true;
+  for await (const part of toUtf8(file.read(0, sample.bytes), options.encoding)) {
+    if (!isUtf8Fragment(part)) {
+      if (!isAsciiSoFar || !looksWestern(part)) throw notUtf8(file.path);
       const inspection = await inspectCsv(file, fileIndex, sample, named, { ...options, encoding: WESTERN });
       return inspection && { ...inspection, encoding: WESTERN };
     }
-    isPlain &&= isAscii(part);
+    isAsciiSoFar &&= isAscii(part);
     bytes += part.length;
     if (scan) scan.push(part);
     else {
       head = head.length === 0 ? part : Buffer.concat([head, part]);
       if (head.length < wanted) continue;
-      const start = csvStart(head, false, named, options);
+      const start = sniffCsv(head, false, named, options);
       // A single row gives nothing to compare, and the next may be long, so read more.
       if (start.rows.length > 1) (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
       else wanted *= 4;
@@ -49,7 +49,7 @@ export async function inspectCsv(
   }
   const isWhole = bytes < sample.bytes;
   if (!scan) {
-    const start = csvStart(head, isWhole, named, options);
+    const start = sniffCsv(head, isWhole, named, options);
     if (start.rows.length === 0) return undefined;
     (scan = new CsvScan(file.path, start)).push(head.subarray(start.skip));
   }
@@ -101,7 +101,7 @@ function addKinds({ cells }: CsvRows, bytes: Uint8Array, kinds: readonly ColumnK
     if (start === end) continue;
     const found = column.isText ? 0 : kindsOf(bytes, start, end);
     column.spellings.add(found, bytes, start, end);
-    if (column.isText) column.add(column.isMixed ? 0 : wholeKinds(bytes, start, end));
+    if (column.isText) column.add(column.isMixed ? 0 : integerKinds(bytes, start, end));
     else {
       column.add(found);
       if (column.isText)
@@ -126,6 +126,6 @@ async function samplePart(
     if (rowProblem(rows.cells, width)) mismatches++;
     else addKinds(rows, bytes, found, `${file.path}, about ${position} bytes from its beginning`);
   });
-  for await (const part of decoded(file.read(position, length), encoding)) rows.push(part);
+  for await (const part of toUtf8(file.read(position, length), encoding)) rows.push(part);
   if (mismatches === 0) for (const [i, column] of found.entries()) kinds[i]!.merge(column);
 }

@@ -25,7 +25,7 @@ import { Application } from './application.ts';
 import { Changes } from './changes.ts';
 import { type ExecContext, type InstanceServices, RoleInstance } from './instance.ts';
 import { applicationPaths } from './paths.ts';
-import { reportUse } from './report-use.ts';
+import { reportResourceUse } from './report-use.ts';
 import { ServiceEntry } from './service-entry.ts';
 import { readState } from './state-file.ts';
 
@@ -36,18 +36,18 @@ export interface AgentOptions {
   nuwa: NuwaClient;
   pangu: PanguClient;
   /** Called when the resources that the instances reserve change. */
-  onUse?(use: InstancesUse): void;
+  onUse?(use: ReservedResources): void;
   log: Logger;
 }
 
 /** Total resources that the node's instances reserve. */
-export interface InstancesUse {
+export interface ReservedResources {
   cpu: number;
   memoryMiB: number;
 }
 
 /** Interval of log maintenance, and so the resolution of log timestamps. */
-const TEND_LOGS_EVERY_MS = 1_000;
+const LOG_MAINTENANCE_MS = 1_000;
 
 export class Agent implements DayuAgent {
   readonly node: string;
@@ -61,7 +61,7 @@ export class Agent implements DayuAgent {
   readonly #metrics = createMetrics(DAYU_AGENT_METRICS);
   #tending: NodeJS.Timeout | undefined;
   #stopReporting: (() => void) | undefined;
-  #use: InstancesUse = { cpu: 0, memoryMiB: 0 };
+  #use: ReservedResources = { cpu: 0, memoryMiB: 0 };
 
   constructor(options: AgentOptions) {
     this.#options = options;
@@ -85,8 +85,8 @@ export class Agent implements DayuAgent {
         log.error({ error, application: name }, 'application.not_resumed');
       }
     }
-    this.#stopReporting = reportUse(() => this.list());
-    this.#tending = setInterval(() => this.#tendLogs(), TEND_LOGS_EVERY_MS);
+    this.#stopReporting = reportResourceUse(() => this.list());
+    this.#tending = setInterval(() => this.#tendLogs(), LOG_MAINTENANCE_MS);
     this.#tending.unref();
   }
 
@@ -164,16 +164,16 @@ export class Agent implements DayuAgent {
     const paths = applicationPaths(directory, name);
     const log = this.#options.log.child({ application: name });
     const onChange = (): void => this.#changes.notify();
-    const createInstance: ConstructorParameters<typeof Application>[0]['createInstance'] = (instance, deployment, record, past) => {
+    const createInstance: ConstructorParameters<typeof Application>[0]['createInstance'] = (instance, deployment, record, inherited) => {
       const { role } = instance;
       const named = { application: name, service: role };
       const roleLog = log.child({ role, version: deployment.release.version });
       // Without a first value of 0, Prometheus would not see the first restart as an increase.
-      this.#metrics.restarts.inc(named, Math.min(past.restarts, 1));
+      this.#metrics.restarts.inc(named, Math.min(inherited.restarts, 1));
       const onRestart = (): void => this.#metrics.restarts.inc(named);
       const services: InstanceServices = { facts, paths, nuwa, pangu, record, onChange, onRestart, log: roleLog };
       if (Object.keys(deployment.release.descriptor.roles[role]!.ports).length === 0)
-        return new RoleInstance(instance, deployment, services, past);
+        return new RoleInstance(instance, deployment, services, inherited);
       const entry = new ServiceEntry({
         nuwa,
         service: serviceName(name, role),
@@ -182,7 +182,7 @@ export class Agent implements DayuAgent {
         closing: this.#closing.signal,
         log: roleLog,
       });
-      return new RoleInstance(instance, deployment, { ...services, entry }, past);
+      return new RoleInstance(instance, deployment, { ...services, entry }, inherited);
     };
     const { node } = this;
     const application = new Application({

@@ -27,10 +27,10 @@ import { LogMarks, readMarks } from './log-marks.ts';
 import type { ApplicationPaths } from './paths.ts';
 import { probePages } from './probe-page.ts';
 import { findProcessRun } from './process-run.ts';
-import { ensureRelease, keepReleases } from './releases.ts';
+import { ensureRelease, removeReleasesExcept } from './releases.ts';
 import { RequestQueue } from './request-queue.ts';
 import { type ApplicationState, type InstanceRecord, StateFile } from './state-file.ts';
-import { watchAnswers } from './watch-answers.ts';
+import { watchResponses } from './watch-answers.ts';
 
 export interface ApplicationOptions {
   application: string;
@@ -42,7 +42,7 @@ export interface ApplicationOptions {
     name: InstanceName,
     deployment: Deployment,
     record: (record: InstanceRecord | undefined) => Promise<void>,
-    past: InheritedState,
+    inherited: InheritedState,
   ): RoleInstance;
   nuwa: Pick<NuwaClient, 'present' | 'list'>;
   /** Removes the entry in Nuwa that a previous agent left for an instance, if there is one. */
@@ -137,7 +137,7 @@ export class Application {
       if (page) await probePages([...this.#instances.values()], { path: page.path, withinMs: healthyWithinMs, signal: given });
       heartbeat(`waiting until the instances of ${application} before have answered their requests`);
       await orAborted(this.#untilFinished(), given);
-      await keepReleases(this.paths, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
+      await removeReleasesExcept(this.paths, [deployment.release.digest, ...(this.#state.previous ? [this.#state.previous] : [])]);
       return this.list();
     });
   }
@@ -160,18 +160,18 @@ export class Application {
     heartbeat(`watching ${application}`);
     await this.#converging;
     const all = (): RoleInstance[] => [...this.#instances.values()];
-    const returning = ({ state, exitCount: ends }: RoleInstance): boolean => state === 'starting' && ends === 0;
+    const isRestarting = ({ state, exitCount: ends }: RoleInstance): boolean => state === 'starting' && ends === 0;
     // Wait for instances that the agent is restarting after its own restart.
-    await changes.until(() => (all().some(returning) ? undefined : true), { signal, withinMs: RESUME_GRACE_MS });
+    await changes.until(() => (all().some(isRestarting) ? undefined : true), { signal, withinMs: RESUME_GRACE_MS });
     if (all().length === 0) throw new DayuError('Unhealthy', `no instance of ${application} is running on ${node}`);
     const over = new AbortController();
     const watching = AbortSignal.any([signal, over.signal]);
-    const judging = watchAnswers(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
-    const worse = judging.then((verdicts) => (verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {})));
+    const comparingResponses = watchResponses(this.#options.nuwa, all(), { rolloutMs, baked: watching, signal });
+    const responsesWorse = comparingResponses.then((verdicts) => (verdicts.some(({ failure }) => failure) ? undefined : new Promise<never>(() => {})));
     const checking = changes.until(() => all().find(({ state }) => state !== 'healthy'), { signal: watching, withinMs: ms });
-    const unhealthy = await Promise.race([checking, worse]).finally(() => over.abort());
+    const unhealthy = await Promise.race([checking, responsesWorse]).finally(() => over.abort());
     if (unhealthy) throw await unhealthy.failure('Unhealthy');
-    const verdicts = await orAborted(judging, signal);
+    const verdicts = await orAborted(comparingResponses, signal);
     const bad = verdicts.find(({ failure }) => failure);
     if (bad)
       throw await all()
@@ -281,12 +281,12 @@ export class Application {
   /** Errors: StartFailed, Unhealthy, the signal's reason. */
   async #untilServing(withinMs: number, signal: AbortSignal): Promise<void> {
     const instances = [...this.#instances.values()];
-    const endsBefore = new Map(instances.map((instance) => [instance, instance.exitCount]));
-    const ended = (): RoleInstance | undefined => instances.find((instance) => instance.exitCount > endsBefore.get(instance)!);
+    const exitsBefore = new Map(instances.map((instance) => [instance, instance.exitCount]));
+    const ended = (): RoleInstance | undefined => instances.find((instance) => instance.exitCount > exitsBefore.get(instance)!);
     const all = (): true | undefined => (instances.every((instance) => instance.isServing) ? true : undefined);
     const outcome = await this.#options.changes.until(() => ended() ?? all(), { signal, withinMs });
     if (outcome === true) {
-      await Promise.all(instances.map(({ saved: writtenDown }) => writtenDown));
+      await Promise.all(instances.map(({ saved }) => saved));
       return;
     }
     if (outcome) throw await outcome.failure('StartFailed');
@@ -311,11 +311,11 @@ export class Application {
       this.#state = { ...this.#state, [list]: record ? { ...others, [name]: record } : others };
       await this.#file.write(this.#state);
     };
-    const past = { adopted, restarts: this.#restarts.get(name) ?? 0 };
+    const inherited = { adopted, restarts: this.#restarts.get(name) ?? 0 };
     this.#restarts.delete(name);
     this.#noteWriter(name, deployment);
     const tmp = this.#leaving.get(name)?.tmp === name ? `${name}~` : name;
-    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, past);
+    const instance = this.#options.createInstance({ name, role: roleIn(name), tmp }, deployment, record, inherited);
     return instance;
   }
 

@@ -9,10 +9,10 @@ const PROGRAM = fileURLToPath(new URL('../../../infra/bin/feitian.mjs', import.m
 const OWN_SETTING = /^(FEITIAN_(?!BUILD$|LOG_LEVEL$)|TEMPORAL_|PG|NODE_CHANNEL_)/;
 
 /** The command and environment of built-in roles. `config` (with port 0 in `listen`) and `agentEnv` are those of the agent. */
-export function builtInOf(config: RoleConfig, own: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
+export function builtInLaunchOf(config: RoleConfig, agentEnv: NodeJS.ProcessEnv): NonNullable<NodeFacts['builtIn']> {
   const { cluster, node, dataDir, listen, nuwa, security, httpTokenFile } = config;
   const metrics = (config.metrics ?? '127.0.0.1:0').replace(/:\d+$/, ':0');
   const given = JSON.stringify({ cluster, node, dataDir, listen, nuwa, security, httpTokenFile, metrics });
-  const passed = Object.entries(own).flatMap(([name, value]) => (value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]]));
+  const passed = Object.entries(agentEnv).flatMap(([name, value]) => (value === undefined || OWN_SETTING.test(name) ? [] : [[name, value]]));
   return { command: [process.execPath, PROGRAM], environment: { ...Object.fromEntries(passed), [BUILT_IN_CONFIG]: given } };
 }

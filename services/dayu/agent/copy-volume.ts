@@ -15,10 +15,10 @@ import {
   type Manifest,
   NO_COPY,
   packsOf,
-  type Reusable,
-  reusable,
+  type ReusableBlocks,
+  reusableBlocks,
 } from '../core/volume-copy.ts';
-import { scanVolume, unlessGone } from './scan-volume.ts';
+import { scanVolume, ignoreIfMissing } from './scan-volume.ts';
 
 /** Writes are batched up to this size, so that small files are sent together. */
 const SEND_BYTES = 4 * 1024 * 1024;
@@ -38,7 +38,7 @@ export interface CopyOptions {
 export async function copyVolume(options: CopyOptions): Promise<{ manifest: Manifest; isNew: boolean }> {
   const { pangu, directory, to, before, name, signal } = options;
   const beganAtMs = Date.now();
-  const known = reusable(before);
+  const known = reusableBlocks(before);
   const pack = new PackWriter(pangu, `${to}/${name}.pack`, name);
   const entries: CopiedEntry[] = [];
   try {
@@ -59,13 +59,13 @@ export async function copyVolume(options: CopyOptions): Promise<{ manifest: Mani
   return { manifest, isNew };
 }
 
-type Copying = { directory: string; known: Reusable; pack: PackWriter; signal: AbortSignal };
+type CopyContext = { directory: string; known: ReusableBlocks; pack: PackWriter; signal: AbortSignal };
 
-async function copyEntry(found: FoundEntry, { directory, known, pack, signal }: Copying): Promise<CopiedEntry | undefined> {
+async function copyEntry(found: FoundEntry, { directory, known, pack, signal }: CopyContext): Promise<CopiedEntry | undefined> {
   if (found.kind !== 'file') return found;
   const unchanged = known.blocksOf(found);
   if (unchanged) return { ...found, blocks: [...unchanged] };
-  const file = await unlessGone(open(join(directory, found.path), 'r'));
+  const file = await ignoreIfMissing(open(join(directory, found.path), 'r'));
   if (!file) return undefined;
   const blocks: Block[] = [];
   try {

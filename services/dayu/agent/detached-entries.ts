@@ -41,11 +41,11 @@ type Replacement = { value: Uint8Array } & ({ ttlMs: number } | { ephemeral: tru
 async function replaceEntry(
   nuwa: Nuwa,
   path: string,
-  by: (value: Uint8Array, owner: string | undefined) => Replacement | undefined,
+  replace: (value: Uint8Array, owner: string | undefined) => Replacement | undefined,
 ): Promise<void> {
   try {
     const { value, ephemeralOwner } = await nuwa.get(path);
-    const replacement = by(value, ephemeralOwner);
+    const replacement = replace(value, ephemeralOwner);
     if (!replacement) return;
     await nuwa.transact([
       { kind: 'delete', path },

@@ -13,7 +13,7 @@ export interface NodeFacts {
 }
 
 /** Only listed variables are passed, because the agent's environment contains keys and addresses that services must not see. */
-const PASSED = ['PATH', 'HOME', 'LANG', 'TZ'];
+const INHERITED_VARIABLES = ['PATH', 'HOME', 'LANG', 'TZ'];
 /** The launcher of a local cluster uses this variable to find all processes that it started. */
 const LAUNCH_ID = 'FEITIAN_LAUNCH_ID';
 /** Set only for the process of an instance, to identify it. */
@@ -38,7 +38,7 @@ export function instanceEnvironment(instance: InstanceFacts, facts: NodeFacts): 
   const first = Object.values(instance.ports)[0];
   return {
     LANG: UTF8_LOCALE,
-    ...pick(facts.own, PASSED),
+    ...pick(facts.own, INHERITED_VARIABLES),
     ...(builtIn ? facts.builtIn?.environment : {}),
     TMPDIR: instance.tmp,
     ...environment,
@@ -63,4 +63,4 @@ function pick(env: NodeJS.ProcessEnv, names: readonly string[]): Record<string, 
   return Object.fromEntries(names.flatMap((name) => (env[name] === undefined ? [] : [[name, env[name]]])));
 }
 
-export const environmentMark = (id: string): string => `${INSTANCE_ID}=${id}\0`;
+export const instanceIdEntry = (id: string): string => `${INSTANCE_ID}=${id}\0`;

@@ -6,7 +6,7 @@
  * - instances of applications that were stopped.
  */
 import { systemClock } from '../../base/clock.ts';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
@@ -17,7 +17,7 @@ import type { Agent } from './agent.ts';
 const POLL_MS = 5_000;
 /** Applications that cannot move are polled only at startup and then rarely, because each poll costs the master several queries. */
 const FULL_POLL_MS = 60_000;
-const END_MS = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 
 type Master = Pick<ServiceClient<typeof dayuMasterService>, 'application'>;
 
@@ -31,17 +31,17 @@ export function followPlacements(
   const follow = async (deployment: Deployment, signal: AbortSignal): Promise<void> => {
     const { application } = deployment.release;
     const { deployCount } = agent;
-    const wanted = await master.application({ application }, { signal }).catch(unless('UnknownApplication'));
+    const wanted = await master.application({ application }, { signal }).catch(ignoreCodes('UnknownApplication'));
     // The answer is outdated if a rollout has deployed here meanwhile.
     if (!wanted || agent.deployCount !== deployCount) return;
-    const control = { signal: AbortSignal.timeout(END_MS), heartbeat: () => {} };
+    const control = { signal: AbortSignal.timeout(STOP_TIMEOUT_MS), heartbeat: () => {} };
     // A rollout stores a placement before its instances start, and removes it after they have ended.
     if (mayMove(deployment) && !wanted.placements.some(({ node }) => node === agent.node)) {
       log.info({ application }, 'application.moved_away');
       await agent.remove(application, control);
     } else if (hasInstances(deployment) && wanted.stopped && wanted.rollout?.state !== 'running') {
       log.info({ application }, 'application.was_stopped');
-      await agent.deploy(withoutInstances(deployment), { ...control, healthyWithinMs: END_MS });
+      await agent.deploy(withoutInstances(deployment), { ...control, healthyWithinMs: STOP_TIMEOUT_MS });
     }
   };
   const round = async (signal: AbortSignal): Promise<void> => {

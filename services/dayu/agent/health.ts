@@ -49,7 +49,7 @@ async function checkHttp(
 
 type Request = Pick<RequestOptions, 'port' | 'path' | 'headers' | 'signal'>;
 
-export const statusOf = async (options: Request): Promise<number> => (await httpGet(options)).statusCode!;
+export const httpStatusOf = async (options: Request): Promise<number> => (await httpGet(options)).statusCode!;
 
 /** Uses a new connection each time, so that a hanging server is noticed and no connection stays open. */
 function httpGet(options: Request): Promise<IncomingMessage> {

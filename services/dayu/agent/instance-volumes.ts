@@ -12,11 +12,11 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { copiesDirectory, volumeSetId, volumeSetPath } from '../core/volumes.ts';
 import type { Volumes } from '../data-contract.ts';
 import { storageFailure } from '../storage-failure.ts';
-import { readCopy } from './last-copy.ts';
+import { readVolumeCopy } from './last-copy.ts';
 import { restoreVolume } from './restore-volume.ts';
 import { VolumeCopier } from './volume-copier.ts';
 import { VolumeDirectories } from './volume-directories.ts';
-import { HeldSet, readSet, takeVolumeSet } from './volume-sets.ts';
+import { HeldVolumeSet, readVolumeSet, takeVolumeSet } from './volume-sets.ts';
 import { waitFor } from './wait-for.ts';
 
 /** If a volume was taken over while this node was away, its instances are usually stopped within this time. */
@@ -46,7 +46,7 @@ export interface InstanceVolumesOptions {
 export class InstanceVolumes {
   readonly #options: InstanceVolumesOptions;
   readonly #directories: VolumeDirectories;
-  #held: HeldSet | undefined;
+  #held: HeldVolumeSet | undefined;
   #copiers: VolumeCopier[] = [];
 
   constructor(options: InstanceVolumesOptions) {
@@ -87,9 +87,9 @@ export class InstanceVolumes {
     const { nuwa, application, role, node, instance, log } = this.#options;
     const path = volumeSetPath(application, role, number);
     const take = async (): Promise<void> => {
-      const set = await readSet(nuwa, path);
+      const set = await readVolumeSet(nuwa, path);
       const generation = (await this.#directories.list()).get(number)?.generation ?? 0;
-      if (set) this.#hold(new HeldSet({ nuwa, path, role, node, instance, log }, number, { generation, copies: set.copies }));
+      if (set) this.#hold(new HeldVolumeSet({ nuwa, path, role, node, instance, log }, number, { generation, copies: set.copies }));
       else await this.open(signal);
     };
     await retryUntilSuccess(take, { signal, onFailure: (error) => log.warn({ error, volume: number }, 'volume.not_resumed') });
@@ -100,7 +100,7 @@ export class InstanceVolumes {
     return this.#held?.lost.aborted ? messageOf(this.#held.lost.reason) : undefined;
   }
 
-  #hold(held: HeldSet): void {
+  #hold(held: HeldVolumeSet): void {
     this.#held = held;
     held.lost.addEventListener('abort', () => this.#options.onLost());
     this.#startCopying(held);
@@ -143,7 +143,7 @@ export class InstanceVolumes {
     const { nuwa, application, role, node, onWait, log } = this.#options;
     let movedTo: string | undefined;
     for (const [number, mark] of await this.#directories.list()) {
-      const set = await readSet(nuwa, volumeSetPath(application, role, number));
+      const set = await readVolumeSet(nuwa, volumeSetPath(application, role, number));
       if (!set || set.node === node) continue;
       log.warn({ volume: number, movedTo: set.node, ...mark }, 'volume.outdated');
       if (set.node === undefined || !mark.inUse) await this.#directories.remove(number);
@@ -157,7 +157,7 @@ export class InstanceVolumes {
     await delay(MOVED_MS, undefined, { signal });
   }
 
-  async #restore(held: HeldSet, signal: AbortSignal): Promise<void> {
+  async #restore(held: HeldVolumeSet, signal: AbortSignal): Promise<void> {
     const { application, role, pangu, onWait, log } = this.#options;
     const mark = { generation: held.generation, inUse: true };
     const beganMs = performance.now();
@@ -165,7 +165,7 @@ export class InstanceVolumes {
       for (const [volume, { name, bytes }] of Object.entries(held.copies)) {
         onWait(`the last copy of volume ${volumeSetId(role, held.number)}`);
         const from = `${copiesDirectory(application, volumeSetId(role, held.number))}/${volume}`;
-        const copy = await readCopy(pangu, from, name);
+        const copy = await readVolumeCopy(pangu, from, name);
         if (!copy) throw new Error(`there is no copy in ${from}`);
         await restoreVolume({ pangu, from, manifest: copy.manifest, directory: `${directory}/${volume}`, signal });
         log.info({ volume: held.number, name: volume, bytes, ms: performance.now() - beganMs }, 'volume.restored');
@@ -173,7 +173,7 @@ export class InstanceVolumes {
     });
   }
 
-  #startCopying(held: HeldSet): void {
+  #startCopying(held: HeldVolumeSet): void {
     const { application, role, pangu, volumes, log } = this.#options;
     const copied = Object.entries(volumes).filter(([, { copies }]) => copies !== false);
     this.#copiers = copied.map(([volume, { copyEveryMs }]) => {

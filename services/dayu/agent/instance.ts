@@ -15,14 +15,14 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { type DayuCode, DayuError, type Deployment, type Instance, type RoleDescriptor } from '../contract.ts';
 import { type InstanceEvent, type InstanceHealth, STARTING, stepInstance } from '../core/instance-state.ts';
 import { numberIn } from '../core/instances.ts';
-import { openSecrets } from '../secrets/secret-key.ts';
+import { decryptSecrets } from '../secrets/secret-key.ts';
 import { storageFailure } from '../storage-failure.ts';
 import { instanceEnvironment, type NodeFacts } from './environment.ts';
 import { checkHealth } from './health.ts';
 import { InstanceVolumes } from './instance-volumes.ts';
 import { fileBytes, logTail } from './log-file.ts';
 import { memoryOfGroups } from './memory-use.ts';
-import { untilAnswered } from './open-requests.ts';
+import { untilRequestsDrained } from './open-requests.ts';
 import type { ApplicationPaths } from './paths.ts';
 import { choosePorts } from './ports.ts';
 import { type ProcessRun, startProcessRun } from './process-run.ts';
@@ -38,7 +38,7 @@ const RESTART = { firstMs: 500, maxMs: 30_000 };
 /** After this run time a crash does not count as a failed start, and the restart delays begin again with the shortest. */
 const STABLE_RUN_MS = 60_000;
 /** Limit for removing an instance from Nuwa. If Nuwa is down longer than a session lasts, the entry expires anyway. */
-const LEAVE_MS = 5_000;
+const DEREGISTER_MS = 5_000;
 /** Minimum time for in-flight requests before SIGTERM, at which most web servers abort them. Many clients and proxies wait no longer. */
 const REQUESTS_MS_MIN = 30_000;
 /** Shorter limits for when Tubo is shutting down, which has ten seconds in total. The signal `hurry` aborts then. */
@@ -201,7 +201,7 @@ export class RoleInstance {
     };
   }
 
-  /** The working directory and environment of the process, for running other commands beside it. Errors: those of `openSecrets`. */
+  /** The working directory and environment of the process, for running other commands beside it. Errors: those of `decryptSecrets`. */
   async execContext(): Promise<ExecContext> {
     return { cwd: this.#services.paths.release(this.deployment.release.digest), env: await this.#environment() };
   }
@@ -236,7 +236,7 @@ export class RoleInstance {
     await this.#beginning;
     await this.#writing;
     const { entry } = this.#services;
-    if (entry) await waitFor(entry.detach(), { ms: LEAVE_MS, hurry, hurriedMs: LEAVE_MS });
+    if (entry) await waitFor(entry.detach(), { ms: DEREGISTER_MS, hurry, hurriedMs: DEREGISTER_MS });
   }
 
   async #leave(hurry: AbortSignal): Promise<void> {
@@ -249,7 +249,7 @@ export class RoleInstance {
     this.#ending.abort();
     await this.#beginning;
     // If Nuwa is unreachable, routers cannot report their in-flight requests.
-    if (entry && !(await waitFor(entry.leave({ isEnding: true }), { ms: LEAVE_MS, hurry, hurriedMs: HURRIED.leaveMs })))
+    if (entry && !(await waitFor(entry.leave({ isEnding: true }), { ms: DEREGISTER_MS, hurry, hurriedMs: HURRIED.leaveMs })))
       this.#mayHaveRequests = false;
   }
 
@@ -281,7 +281,7 @@ export class RoleInstance {
     const ms = Math.max(this.descriptor.stopGraceMs, REQUESTS_MS_MIN);
     const over = new AbortController();
     const address = { host: facts.host, port: Object.values(this.#record.ports)[0]! };
-    const answered = untilAnswered(nuwa, address, over.signal).catch((error) => log.warn({ error, pid }, 'instance.requests_unknown'));
+    const answered = untilRequestsDrained(nuwa, address, over.signal).catch((error) => log.warn({ error, pid }, 'instance.requests_unknown'));
     if (!(await waitFor(Promise.race([answered, run.ended]), { ms, hurry, hurriedMs: 0 }))) log.warn({ pid, ms }, 'instance.requests_cut');
     over.abort();
   }
@@ -383,8 +383,8 @@ export class RoleInstance {
       if (this.state === 'starting' && this.#health.message !== message) this.#step({ kind: 'ill', why: message });
     };
     const onLost = (): void => this.#endWithoutVolumes();
-    const own = { application, role: this.role, instance: this.name, node: facts.node, root: paths.volumes(this.role) };
-    return new InstanceVolumes({ ...own, volumes, nuwa, pangu, onWait, onLost, log });
+    const identity = { application, role: this.role, instance: this.name, node: facts.node, root: paths.volumes(this.role) };
+    return new InstanceVolumes({ ...identity, volumes, nuwa, pangu, onWait, onLost, log });
   }
 
   /** Kills the process at once if its volumes were lost, because further writes would vanish without its callers knowing. */
@@ -475,7 +475,7 @@ export class RoleInstance {
     const { role, deployment } = this;
     const { id, ports, volume } = this.#record;
     const volumes = volume === undefined ? {} : (this.#volumes?.variables(volume) ?? {});
-    const secrets = await openSecrets(deployment, { nuwa, keyFile: paths.secretKeyFile });
+    const secrets = await decryptSecrets(deployment, { nuwa, keyFile: paths.secretKeyFile });
     return instanceEnvironment({ id, role, deployment, ports, tmp: paths.tmp(this.tmp), secrets, volumes }, facts);
   }
 

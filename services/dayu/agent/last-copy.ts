@@ -12,7 +12,7 @@ export interface LastCopy {
  * Reads from the Pangu directory `from` the copy (backup) of a volume with this name, or else the newest one: in a cluster restored from a backup,
  * the files may be a few seconds older or newer than the volume's record in Nuwa.
  */
-export async function readCopy(pangu: PanguClient, from: string, name: string): Promise<LastCopy | undefined> {
+export async function readVolumeCopy(pangu: PanguClient, from: string, name: string): Promise<LastCopy | undefined> {
   try {
     return await read(pangu, from, name);
   } catch (error) {

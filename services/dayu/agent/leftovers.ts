@@ -8,7 +8,7 @@ import { applicationPaths, servicesDirectory } from './paths.ts';
 import { findProcess } from './process-run.ts';
 import { readState } from './state-file.ts';
 
-export async function findInstances(tuboDataDir: string): Promise<ProcessIdentity[]> {
+export async function findInstanceProcesses(tuboDataDir: string): Promise<ProcessIdentity[]> {
   const directory = servicesDirectory(tuboDataDir);
   const names = await readdir(directory).catch(() => []);
   const found = await Promise.all(names.map((name) => instancesOf(directory, name)));

@@ -2,13 +2,13 @@
 import { pause } from '../../base/pause.ts';
 import type { Instance } from '../contract.ts';
 import { rolesWithPage } from '../core/rollout.ts';
-import { statusOf } from './health.ts';
+import { httpStatusOf } from './health.ts';
 import type { RoleInstance } from './instance.ts';
 
 const TRIES = 3;
 const PAUSE_MS = 500;
 /** A first request may compile code or fill a cache. */
-const ANSWER_MS = 15_000;
+const RESPONSE_TIMEOUT_MS = 15_000;
 /** A server that answers 503 may still be starting. */
 const UNAVAILABLE = 503;
 /** Returned by servers that don't support GET. */
@@ -44,10 +44,10 @@ async function probePage({ application, ports }: Instance, { path, withinMs, sig
     path === undefined ? status < 500 || status === NOT_IMPLEMENTED : status >= 200 && status <= 299;
   for (let tries = 1; ; tries++) {
     // Node garbage-collects a timeout signal that only `AbortSignal.any` refers to. Its use below keeps this one alive.
-    const timeout = AbortSignal.timeout(ANSWER_MS);
-    const status = await statusOf({ ...request, signal: AbortSignal.any([signal, timeout]) }).catch(() => undefined);
+    const timeout = AbortSignal.timeout(RESPONSE_TIMEOUT_MS);
+    const status = await httpStatusOf({ ...request, signal: AbortSignal.any([signal, timeout]) }).catch(() => undefined);
     signal.throwIfAborted();
-    if (status === undefined && timeout.aborted) return `GET ${request.path} got no answer within ${ANSWER_MS / 1_000} s`;
+    if (status === undefined && timeout.aborted) return `GET ${request.path} got no answer within ${RESPONSE_TIMEOUT_MS / 1_000} s`;
     if (status !== undefined && isGood(status)) return undefined;
     if (status === UNAVAILABLE ? performance.now() > untilMs : tries >= TRIES)
       return `GET ${request.path} ${status === undefined ? 'got no answer' : `answered ${status}`}`;

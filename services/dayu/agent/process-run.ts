@@ -13,7 +13,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isSameProcess, killProcessGroup, type ProcessIdentity, processStartTime, sendSignal } from '../../base/process.ts';
 import { runningProcesses } from '../../base/running-processes.ts';
 import { DayuError } from '../contract.ts';
-import { environmentMark } from './environment.ts';
+import { instanceIdEntry } from './environment.ts';
 import type { InstanceRecord } from './state-file.ts';
 
 export interface ProcessRun extends ProcessIdentity {
@@ -78,7 +78,7 @@ export async function findProcess(
   // The pid may belong to another process by now, so check the instance id in its environment. On systems where that can't be read, trust the pid file: each
   // start deletes the previous one.
   const environment = await readFile(`/proc/${written}/environ`, 'latin1').catch(() => undefined);
-  if (process.platform === 'linux' && !environment?.includes(environmentMark(record.id))) return undefined;
+  if (process.platform === 'linux' && !environment?.includes(instanceIdEntry(record.id))) return undefined;
   return { pid: written, startTime: started };
 }
 

@@ -82,7 +82,7 @@ async function checkDescriptor(directory: string, { application, version, digest
 }
 
 /** Removes all other releases, and partly fetched or unpacked files of an agent that died. */
-export async function keepReleases(paths: ApplicationPaths, digests: readonly string[]): Promise<void> {
+export async function removeReleasesExcept(paths: ApplicationPaths, digests: readonly string[]): Promise<void> {
   const names = await readdir(paths.releases).catch(() => []);
   const old = names.filter((name) => !digests.includes(name));
   await Promise.all(old.map((name) => rm(join(paths.releases, name), { recursive: true, force: true, maxRetries: 3 })));

@@ -8,7 +8,7 @@ import type { NuwaClient } from '../../nuwa/contract.ts';
 import { volumeSetsPath } from '../core/volumes.ts';
 import { applicationPaths } from './paths.ts';
 import { VolumeDirectories } from './volume-directories.ts';
-import { childrenOf, parseSet } from './volume-sets.ts';
+import { childrenOf, parseVolumeSet } from './volume-sets.ts';
 
 const POLL_MS = 60_000;
 
@@ -24,7 +24,7 @@ export async function deleteRemovedOnce(directory: string, nuwa: Nuwa, log: Logg
     for (const role of await namesIn(applicationPaths(directory, application).volumes(''))) {
       const directories = new VolumeDirectories(applicationPaths(directory, application).volumes(role));
       for (const { path, value } of await childrenOf(nuwa, join(volumeSetsPath(application), role))) {
-        const { node, generation } = parseSet(value);
+        const { node, generation } = parseVolumeSet(value);
         const number = Number(basename(path));
         if (node === undefined && (await directories.removeBefore(number, generation)))
           log.info({ application, role, number }, 'volume.deleted');

@@ -5,7 +5,7 @@ import { memoryOfGroups } from './memory-use.ts';
 import { withProcessorTime } from './processor-time.ts';
 
 /** Exports the CPU time and memory of each instance as metrics, measured at scrape time. @returns a function that stops it */
-export function reportUse(list: () => readonly Instance[]): () => void {
+export function reportResourceUse(list: () => readonly Instance[]): () => void {
   const metrics = createMetrics(DAYU_AGENT_METRICS);
   const labelsOf = ({ application, role, number = 1 }: Instance) => ({ application, service: role, number });
   const stops = [

@@ -1,6 +1,6 @@
 import { lstat, readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { formatBytes } from '../../base/units.ts';
 import { DayuError } from '../contract.ts';
 import type { FoundEntry } from '../core/volume-copy.ts';
@@ -16,14 +16,14 @@ export async function scanVolume(directory: string): Promise<FoundEntry[]> {
   const scan = async (below: string, names: readonly string[]): Promise<void> => {
     for (const name of names) {
       const path = below === '' ? name : `${below}/${name}`;
-      const entry = await unlessGone(describe(join(directory, path), path));
+      const entry = await ignoreIfMissing(describe(join(directory, path), path));
       if (!entry) continue;
       if (name.includes('\ufffd')) throw refusal(`${path} has a name that is not UTF-8`);
       entries.push(entry);
       if (entries.length > VOLUME_ENTRIES_MAX) throw refusal(`it has more than ${VOLUME_ENTRIES_MAX} files and directories`);
       if (entry.kind === 'file') bytes += entry.bytes;
       if (bytes > VOLUME_BYTES_MAX) throw refusal(`it has more than ${formatBytes(VOLUME_BYTES_MAX)}`);
-      if (entry.kind === 'directory') await scan(path, (await unlessGone(readdir(join(directory, path)))) ?? []);
+      if (entry.kind === 'directory') await scan(path, (await ignoreIfMissing(readdir(join(directory, path)))) ?? []);
     }
   };
   // A missing volume directory may mean a lost disk. It must fail, or an empty copy would replace the last good one.
@@ -44,6 +44,6 @@ async function describe(file: string, path: string): Promise<FoundEntry | undefi
 }
 
 /** Tolerates files that the service removes during the scan. @returns undefined if the file no longer exists */
-export async function unlessGone<T>(work: Promise<T>): Promise<T | undefined> {
-  return await work.catch(unlessErrno('ENOENT', 'ENOTDIR'));
+export async function ignoreIfMissing<T>(work: Promise<T>): Promise<T | undefined> {
+  return await work.catch(ignoreErrno('ENOENT', 'ENOTDIR'));
 }

@@ -10,7 +10,7 @@ import { runRole } from '../../roles/client.ts';
 import type { RoleConfig } from '../../roles/config-contract.ts';
 import { DAYU_AGENT_SERVICE, DAYU_MASTER_SERVICE, type DayuAgent, dayuAgentService, dayuMasterService } from '../contract.ts';
 import { Agent, type AgentOptions } from './agent.ts';
-import { builtInOf } from './built-in.ts';
+import { builtInLaunchOf } from './built-in.ts';
 import { detachNodeEntry, reclaimEntry } from './detached-entries.ts';
 import { followPlacements } from './follow-placements.ts';
 import { createExec } from './ops/exec.ts';
@@ -50,7 +50,7 @@ export async function startDayuAgent(
         nuwa: servers,
         host,
         own: process.env,
-        builtIn: builtInOf(ownConfig, process.env),
+        builtIn: builtInLaunchOf(ownConfig, process.env),
       };
       const { onUse } = options;
       const tuboEntry = `${SERVICES_PATH}/${TUBO_SERVICE}/${node.id}`;

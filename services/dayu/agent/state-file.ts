@@ -4,7 +4,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { z } from 'zod';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { deploymentSchema, digestSchema } from '../contract.ts';
 
@@ -42,7 +42,7 @@ export type ApplicationState = z.output<typeof stateSchema>;
 
 /** @returns undefined if there is no file. Throws if it is not valid. */
 export async function readState(file: string): Promise<ApplicationState | undefined> {
-  const text = await readFile(file, 'utf8').catch(unlessErrno('ENOENT'));
+  const text = await readFile(file, 'utf8').catch(ignoreErrno('ENOENT'));
   if (text === undefined) return undefined;
   return stateSchema.parse(JSON.parse(text));
 }

@@ -7,12 +7,12 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { NO_COPY, nextCopyName } from '../core/volume-copy.ts';
 import { DAYU_AGENT_METRICS } from '../metrics.ts';
 import { copyVolume } from './copy-volume.ts';
-import { type LastCopy, readCopy, removeOldCopies } from './last-copy.ts';
-import type { HeldSet } from './volume-sets.ts';
+import { type LastCopy, readVolumeCopy, removeOldCopies } from './last-copy.ts';
+import type { HeldVolumeSet } from './volume-sets.ts';
 
 export interface CopierOptions {
   pangu: PanguClient;
-  held: HeldSet;
+  held: HeldVolumeSet;
   volume: string;
   directory: string;
   /** Directory in Pangu for its copies. */
@@ -76,7 +76,7 @@ export class VolumeCopier {
   async #copy(signal: AbortSignal): Promise<void> {
     const { pangu, held, volume, directory, to } = this.#options;
     const recorded = held.copies[volume]?.name;
-    const before = this.#last ?? (recorded === undefined ? undefined : await readCopy(pangu, to, recorded));
+    const before = this.#last ?? (recorded === undefined ? undefined : await readVolumeCopy(pangu, to, recorded));
     // Never the same name twice: Nuwa may have recorded a copy whose confirmation was lost.
     this.#name = nextCopyName(held.generation, this.#name ?? before?.name);
     const copied = await copyVolume({ pangu, directory, to, before: before?.manifest ?? NO_COPY, name: this.#name, signal });

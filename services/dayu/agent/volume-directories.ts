@@ -8,15 +8,15 @@ import { z } from 'zod';
 import { replaceFile, syncDirectory } from '../../base/replace-file.ts';
 import { syncTree } from '../package/sync.ts';
 
-const markSchema = z.object({
+const markerSchema = z.object({
   generation: z.int(),
   /** An instance was using the set when this was written, so it may have files that were never copied. */
   inUse: z.boolean(),
 });
-export type Mark = z.output<typeof markSchema>;
+export type Marker = z.output<typeof markerSchema>;
 
 /** Cannot collide with a volume, whose name has no dot. */
-const MARK = '.mark.json';
+const MARKER_FILE = '.mark.json';
 
 export class VolumeDirectories {
   readonly #root: string;
@@ -25,14 +25,14 @@ export class VolumeDirectories {
     this.#root = root;
   }
 
-  async list(): Promise<Map<number, Mark>> {
+  async list(): Promise<Map<number, Marker>> {
     const names = (await readdir(this.#root).catch(() => [])).filter((name) => /^\d+$/.test(name));
-    const found = await Promise.all(names.map(async (name) => [Number(name), await markIn(this.#of(Number(name)))] as const));
-    return new Map(found.filter((each): each is [number, Mark] => each[1] !== undefined));
+    const found = await Promise.all(names.map(async (name) => [Number(name), await readMarker(this.#of(Number(name)))] as const));
+    return new Map(found.filter((each): each is [number, Marker] => each[1] !== undefined));
   }
 
-  async mark(number: number, mark: Mark): Promise<void> {
-    await replaceFile(join(this.#of(number), MARK), JSON.stringify(mark));
+  async mark(number: number, mark: Marker): Promise<void> {
+    await replaceFile(join(this.#of(number), MARKER_FILE), JSON.stringify(mark));
   }
 
   /** Returns the path of a volume, creating its directory if needed. */
@@ -47,12 +47,12 @@ export class VolumeDirectories {
   }
 
   /** Creates a set's directory atomically, even across a power failure. `fill` writes the volumes into a staging directory. */
-  async make(number: number, mark: Mark, fill: (directory: string) => Promise<void>): Promise<void> {
+  async make(number: number, mark: Marker, fill: (directory: string) => Promise<void>): Promise<void> {
     const aside = `${this.#of(number)}.new`;
     await rm(aside, { recursive: true, force: true });
     await mkdir(aside, { recursive: true });
     await fill(aside);
-    await replaceFile(join(aside, MARK), JSON.stringify(mark));
+    await replaceFile(join(aside, MARKER_FILE), JSON.stringify(mark));
     await syncTree(aside);
     await rm(this.#of(number), { recursive: true, force: true });
     await rename(aside, this.#of(number));
@@ -60,18 +60,18 @@ export class VolumeDirectories {
   }
 
   /** Renames an outdated directory to `<number>.old` for manual recovery, replacing the previous one. */
-  async setAside(number: number, { generation }: Mark): Promise<void> {
+  async setAside(number: number, { generation }: Marker): Promise<void> {
     const aside = `${this.#of(number)}.old`;
     await rm(aside, { recursive: true, force: true });
     // Another instance of the role may have just made a new one.
-    if ((await markIn(this.#of(number)))?.generation === generation) await rename(this.#of(number), aside);
+    if ((await readMarker(this.#of(number)))?.generation === generation) await rename(this.#of(number), aside);
   }
 
   /** Removes older generations of a set, including `.old`. Keeps a newer one, which an instance may just have made. @returns whether any existed */
   async removeBefore(number: number, generation: number): Promise<boolean> {
     let isAny = false;
     for (const path of [this.#of(number), `${this.#of(number)}.old`]) {
-      const mark = await markIn(path);
+      const mark = await readMarker(path);
       if (!mark || mark.generation >= generation) continue;
       // Rename before deleting, because an instance may create a new directory at this path meanwhile.
       await rename(path, `${path}.removed`);
@@ -90,7 +90,7 @@ export class VolumeDirectories {
   }
 }
 
-async function markIn(directory: string): Promise<Mark | undefined> {
-  const text = await readFile(join(directory, MARK), 'utf8').catch(() => '{}');
-  return markSchema.safeParse(JSON.parse(text)).data;
+async function readMarker(directory: string): Promise<Marker | undefined> {
+  const text = await readFile(join(directory, MARKER_FILE), 'utf8').catch(() => '{}');
+  return markerSchema.safeParse(JSON.parse(text)).data;
 }

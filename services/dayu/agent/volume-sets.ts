@@ -38,9 +38,9 @@ export interface TakeOptions {
 }
 
 /** `isHere`: the set's newest directory is on this node. Errors: those of Nuwa, the signal's reason. */
-export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldSet; isHere: boolean }> {
+export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldVolumeSet; isHere: boolean }> {
   const { nuwa, application, role, node, signal, onWait } = options;
-  const readFacts = observer(options);
+  const readFacts = createFactsReader(options);
   for (;;) {
     signal.throwIfAborted();
     const { facts, versions } = await readFacts();
@@ -68,12 +68,12 @@ export async function takeVolumeSet(options: TakeOptions): Promise<{ held: HeldS
       if (hasCode(error, 'Conflict', 'BadVersion', 'NodeExists', 'NoNode')) continue;
       throw error;
     }
-    return { held: new HeldSet({ ...options, path }, number, set), isHere };
+    return { held: new HeldVolumeSet({ ...options, path }, number, set), isHere };
   }
 }
 
 /** Creates a function that reads the facts for `chooseVolumeSet`. `versions`: Nuwa version of each record, by set number. */
-function observer(options: TakeOptions): () => Promise<{ facts: VolumeFacts; versions: Map<number, number> }> {
+function createFactsReader(options: TakeOptions): () => Promise<{ facts: VolumeFacts; versions: Map<number, number> }> {
   const { nuwa, application, role, node, instance, directories } = options;
   const firstSeenMs = new Map<string, number>();
   /** Host clocks may differ, so an age is at least the time since this process first saw the revision. */
@@ -87,7 +87,7 @@ function observer(options: TakeOptions): () => Promise<{ facts: VolumeFacts; ver
     const [tubos, records] = await Promise.all([childrenOf(nuwa, TUBOS_PATH), childrenOf(nuwa, `${volumeSetsPath(application)}/${role}`)]);
     const sets = records.map(({ path, value, modifyRevision, modifiedAtMs }) => ({
       number: numberIn(path),
-      set: parseSet(value),
+      set: parseVolumeSet(value),
       unchangedMs: ageMs(path, modifyRevision, modifiedAtMs),
     }));
     const nodes = new Map(
@@ -107,7 +107,7 @@ const numberIn = (path: string): number => Number(path.slice(path.lastIndexOf('/
 type HoldOptions = Pick<TakeOptions, 'nuwa' | 'role' | 'node' | 'instance' | 'log'> & { path: string };
 
 /** A volume set that this instance holds, until `lost` aborts. */
-export class HeldSet {
+export class HeldVolumeSet {
   readonly number: number;
   readonly generation: number;
   /** The set's last copies in Pangu when it was taken. */
@@ -127,7 +127,7 @@ export class HeldSet {
       signal: this.#over.signal,
       take: (update) => {
         const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
-        if (value) this.#checkGeneration(parseSet(value));
+        if (value) this.#checkGeneration(parseVolumeSet(value));
       },
       onError: (error) => log.warn({ error: messageOf(error), path }, 'volume.not_followed'),
     });
@@ -144,7 +144,7 @@ export class HeldSet {
     const { generation } = this;
     for (;;) {
       const { value, version } = await nuwa.get(path);
-      const set = parseSet(value);
+      const set = parseVolumeSet(value);
       this.#checkGeneration(set);
       this.#lost.signal.throwIfAborted();
       try {
@@ -176,9 +176,9 @@ export class HeldSet {
   }
 }
 
-export async function readSet(nuwa: NuwaClient, path: string): Promise<VolumeSet | undefined> {
+export async function readVolumeSet(nuwa: NuwaClient, path: string): Promise<VolumeSet | undefined> {
   try {
-    return parseSet((await nuwa.get(path)).value);
+    return parseVolumeSet((await nuwa.get(path)).value);
   } catch (error) {
     if (hasCode(error, 'NoNode')) return undefined;
     throw error;
@@ -195,4 +195,4 @@ export async function childrenOf(nuwa: Pick<NuwaClient, 'list'>, path: string): 
 }
 
 const encode = (set: VolumeSet): Buffer => Buffer.from(JSON.stringify(set));
-export const parseSet = (value: Uint8Array): VolumeSet => volumeSetSchema.parse(JSON.parse(Buffer.from(value).toString('utf8')));
+export const parseVolumeSet = (value: Uint8Array): VolumeSet => volumeSetSchema.parse(JSON.parse(Buffer.from(value).toString('utf8')));

@@ -16,7 +16,7 @@ import {
   ROUTERS_PATH,
 } from '../answers-contract.ts';
 import type { Instance } from '../contract.ts';
-import { judgeAnswers } from '../core/judge-answers.ts';
+import { compareResponses } from '../core/judge-answers.ts';
 import type { RoleInstance } from './instance.ts';
 import { childrenOf } from './volume-sets.ts';
 
@@ -47,20 +47,20 @@ interface WatchOptions {
  * Compares the instances of one application on this node with those that ran when the rollout began, until the bake time is over or a role is worse.
  * @returns the last verdict on each role
  */
-export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], options: WatchOptions): Promise<Verdict[]> {
+export async function watchResponses(nuwa: Nuwa, all: readonly RoleInstance[], options: WatchOptions): Promise<Verdict[]> {
   const { rolloutMs, baked, signal, reportsWithinMs = REPORTS_WITHIN_MS } = options;
   const judged = all.filter(({ descriptor }) => 'http' in descriptor.ports && !descriptor.health.ignoreAnswers);
   if (rolloutMs === undefined || judged.length === 0) return [];
   const instances = judged.map((instance) => instance.toInstance());
   const { application, node } = instances[0]!;
   const beganAtMs = performance.now() - rolloutMs;
-  let wanted: Presence | undefined;
+  let reportRequest: Presence | undefined;
   let giveUpAtMs: number | undefined;
   try {
     for (;;) {
       const isLast = baked.aborted;
       try {
-        wanted ??= await nuwa.present(`${ANSWERS_WANTED_PATH}/${application}.${node}`, new Uint8Array());
+        reportRequest ??= await nuwa.present(`${ANSWERS_WANTED_PATH}/${application}.${node}`, new Uint8Array());
         const { reports, silent } = await readReports(nuwa, application);
         const verdicts = judge(reports, instances, performance.now() - beganAtMs);
         if (verdicts.some(({ failure }) => failure)) return verdicts;
@@ -75,7 +75,7 @@ export async function watchAnswers(nuwa: Nuwa, all: readonly RoleInstance[], opt
       await pause(ANSWERS_EVERY_MS, isLast ? signal : baked);
     }
   } finally {
-    await wanted?.unregister().catch(() => {}); // the next gate replaces it
+    await reportRequest?.unregister().catch(() => {}); // the next gate replaces it
   }
 }
 
@@ -97,7 +97,7 @@ function judge(reports: readonly InstanceAnswers[], instances: readonly Instance
     !isNew(each) && each.cameAgoMs + ANSWERS_EVERY_MS > rolloutMs && each.leftAgoMs < rolloutMs;
   return [...new Set(instances.map(({ role }) => role))].map((role) => {
     const ofRole = reports.filter((each) => each.role === role);
-    const { isWorse, text } = judgeAnswers(ofRole.filter(isNew), ofRole.filter(ranBefore));
+    const { isWorse, text } = compareResponses(ofRole.filter(isNew), ofRole.filter(ranBefore));
     return { role, text, ...(isWorse ? { failure: `it answers worse: ${text}` } : {}) };
   });
 }

@@ -18,5 +18,5 @@ export const AUTOMATIC_ID = /-(after|by-rule)-.{1,8}$/;
 
 export const isAutomatic = ({ workflowId, user }: Run): boolean => user === AUTOMATIC_USER && AUTOMATIC_ID.test(workflowId);
 
-export const isOvertaken = (run: Run, last: RolloutRecord | undefined): boolean =>
+export const isStaleAutomaticRollout = (run: Run, last: RolloutRecord | undefined): boolean =>
   isAutomatic(run) && !run.workflowId.endsWith(`-${suffixOf(last)}`);

@@ -1,6 +1,6 @@
 import { codeBlock } from '../../base/code-block.ts';
 import { alignColumns } from '../../base/columns.ts';
-import { wrap } from '../../base/wrap.ts';
+import { wrapText } from '../../base/wrap.ts';
 import type { RolloutDocument, RolloutPlan, RolloutProgress } from '../contract.ts';
 
 /**
@@ -22,7 +22,7 @@ function waveLines(progress: RolloutProgress, plan: RolloutPlan): string[] {
   return plan.waves.map(({ kind, rack, steps, because }, i) => {
     const done = steps.every(({ node }) => progress.nodes[node]?.state === 'healthy');
     const mark = i + 1 === progress.wave && progress.finishedAtMs === undefined ? '▶' : done ? '✓' : ' ';
-    const why = wrap(because).replaceAll(/^/gm, '     ');
+    const why = wrapText(because).replaceAll(/^/gm, '     ');
     return `${mark} ${i + 1}. ${kind}, ${rack}: ${steps.map(({ node }) => node).join(', ')}\n${why}`;
   });
 }
@@ -32,7 +32,7 @@ const MESSAGE_MAX = 160;
 export function nodeTable({ nodes }: RolloutProgress): string[] {
   const rows = [['node', 'wave', 'from → to', 'state']];
   for (const [node, { wave, from, to, state }] of Object.entries(nodes)) rows.push([node, String(wave), describeChange(from, to), state]);
-  const messages = Object.entries(nodes).flatMap(([node, { message }]) => (message ? ['', wrap(`${node}: ${oneLine(message)}`)] : []));
+  const messages = Object.entries(nodes).flatMap(([node, { message }]) => (message ? ['', wrapText(`${node}: ${oneLine(message)}`)] : []));
   return [...alignColumns(rows, { left: 4 }), ...messages];
 }
 

@@ -60,17 +60,17 @@ export function assertScalable(descriptor: Descriptor, scale: Instances): void {
 }
 
 /** How many of a placement's instances exist. `instances`: the application's instances on that node. Unhealthy ones count, exited ones don't. */
-export function foundOf(
+export function runningShareOf(
   { version, instances: counts }: Placement,
   descriptor: Descriptor,
   instances: readonly Instance[],
 ): Placement['found'] {
   const present = instances.filter(({ state }) => state !== 'failed' && state !== 'stopping');
   if (present.length === 0) return 'none';
-  const isWhole = Object.keys(descriptor.roles).every(
+  const isComplete = Object.keys(descriptor.roles).every(
     (role) => present.filter((each) => each.role === role && each.version === version).length >= (counts ? (counts[role] ?? 0) : 1),
   );
-  return isWhole ? 'all' : 'some';
+  return isComplete ? 'all' : 'some';
 }
 
 /** The deployment that makes a node stop all instances but keep the release and configuration. */

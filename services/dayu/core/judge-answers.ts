@@ -11,13 +11,13 @@ const SLOWER = { times: 3, plusMs: 250 };
 
 type Counts = Pick<InstanceAnswers, 'requests' | 'errors' | 'medianMs'>;
 
-export function judgeAnswers(ofNew: readonly Counts[], ofOld: readonly Counts[]): { isWorse: boolean; text: string } {
+export function compareResponses(ofNew: readonly Counts[], ofOld: readonly Counts[]): { isWorse: boolean; text: string } {
   const [now, before] = [combine(ofNew), combine(ofOld)];
   if (now.requests < REQUESTS_MIN) return { isWorse: false, text: `answers not judged: ${now.requests} of ${REQUESTS_MIN} requests came` };
   const isCompared = before.requests >= REQUESTS_MIN;
   const isSlower = isCompared && now.medianMs > SLOWER.times * before.medianMs + SLOWER.plusMs;
-  const beside = isCompared ? `before: ${describe(before)}` : 'too few requests came before to compare';
-  return { isWorse: isSlower || failsMore(now, isCompared ? before : undefined), text: `${describe(now)}; ${beside}` };
+  const baselineText = isCompared ? `before: ${describe(before)}` : 'too few requests came before to compare';
+  return { isWorse: isSlower || failsMore(now, isCompared ? before : undefined), text: `${describe(now)}; ${baselineText}` };
 }
 
 function failsMore(now: Counts, before: Counts | undefined): boolean {

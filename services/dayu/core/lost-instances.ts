@@ -45,7 +45,7 @@ function chooseRelease({ placements, rollout }: Application, desired: Desired, l
 }
 
 /** An attempt is repeated after a backoff, or at once when nodes join or leave. */
-export function isDue({ rollout }: Application, last: Attempt | undefined, now: Omit<Attempt, 'count'>): boolean {
+export function isAttemptDue({ rollout }: Application, last: Attempt | undefined, now: Omit<Attempt, 'count'>): boolean {
   if (!last || last.nodes !== now.nodes) return true;
   const pauseMs = Math.min(RETRY.firstMs * 2 ** (last.count - 1), RETRY.maxMs);
   return now.atMs - Math.max(last.atMs, rollout?.endedAtMs ?? 0) >= pauseMs;
@@ -55,7 +55,7 @@ export function isDue({ rollout }: Application, last: Attempt | undefined, now: 
  * The rollout that starts missing instances, as far as capacity allows. Nothing is stopped, so all nodes can change at once. `startMs`: the longest
  * time that a rollout of this version gave its instances to become healthy.
  */
-export function replacement({ application, releases }: Application, release: Desired, startMs: number): RolloutDocument {
+export function replacementRollout({ application, releases }: Application, release: Desired, startMs: number): RolloutDocument {
   const roles = Object.values(releases.find(({ version }) => version === release.version)?.descriptor.roles ?? {});
   // Restoring a volume's last copy may take minutes.
   const healthyWithinMs = Math.max(startMs, roles.some(({ volumes }) => volumes) ? 10 * 60_000 : 30_000);

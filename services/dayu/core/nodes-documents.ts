@@ -14,7 +14,7 @@ export function parseExpand(document: unknown): Parsed<Expand> {
   if (!parsed.success) return { ok: false, problems: schemaProblems(parsed.error) };
   return orProblems(
     parsed.data,
-    twice(
+    duplicateProblems(
       parsed.data.nodes.map(({ id }) => id),
       (i) => `nodes[${i}].id`,
     ),
@@ -26,7 +26,7 @@ export function parseShrink(document: unknown): Parsed<Shrink> {
   if (!parsed.success) return { ok: false, problems: schemaProblems(parsed.error) };
   return orProblems(
     parsed.data,
-    twice(parsed.data.nodes, (i) => `nodes[${i}]`),
+    duplicateProblems(parsed.data.nodes, (i) => `nodes[${i}]`),
   );
 }
 
@@ -34,6 +34,6 @@ function orProblems<T>(document: T, problems: Problem[]): Parsed<T> {
   return problems.length > 0 ? { ok: false, problems } : { ok: true, document };
 }
 
-function twice(ids: readonly string[], pathOf: (index: number) => string): Problem[] {
+function duplicateProblems(ids: readonly string[], pathOf: (index: number) => string): Problem[] {
   return ids.flatMap((id, i) => (ids.indexOf(id) < i ? [{ path: pathOf(i), message: `${id} is listed twice` }] : []));
 }

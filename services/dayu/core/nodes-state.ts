@@ -1,13 +1,13 @@
 /** The state of a workflow that adds nodes (expand) or removes them (shrink): answers its queries, and says which requests are allowed. */
-import { LongState } from '../../base/long-state.ts';
+import { LongWorkState } from '../../base/long-state.ts';
 import { DayuError } from '../contract.ts';
 import type { MoveStep, NodeProgress, NodesPhase, NodesPlan, NodesProgress, NodesResult } from '../nodes-contract.ts';
 
-const OVER: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
+const FINAL_PHASES: readonly NodesPhase[] = ['done', 'aborted', 'failed', 'cancelled'];
 /** Phases in which an abort is no longer possible. */
-const TOO_LATE: readonly NodesPhase[] = ['leaving', 'removing', ...OVER];
+const TOO_LATE: readonly NodesPhase[] = ['leaving', 'removing', ...FINAL_PHASES];
 
-export class NodesState extends LongState<NodesPhase> {
+export class NodesState extends LongWorkState<NodesPhase> {
   readonly kind: NodesProgress['kind'];
   plan: NodesPlan | undefined;
   /** An abort was requested. The current step is finished first. */

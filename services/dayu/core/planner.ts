@@ -25,11 +25,11 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
   const { assignment } = facts;
   const targets = assignment ? assignedNodes(rollout, facts) : targetsOf(rollout, facts);
   const runsAlready = ({ id }: Node): boolean =>
-    !rollout.restart && isSame(placements.get(id), facts) && isDeepEqual(placements.get(id)?.instances, assignment?.[id]);
+    !rollout.restart && runsDeployment(placements.get(id), facts) && isDeepEqual(placements.get(id)?.instances, assignment?.[id]);
   const hasVolumes = Object.values(facts.deployment.release.descriptor.roles).some(({ volumes }) => volumes !== undefined);
-  const givesVolumes = ({ id }: Node): boolean => hasVolumes && hasMore(placements.get(id)?.instances, assignment?.[id]);
+  const releasesVolumes = ({ id }: Node): boolean => hasVolumes && hasMoreOfAnyRole(placements.get(id)?.instances, assignment?.[id]);
   const all = targets.filter((node) => !runsAlready(node));
-  const changing = [...all.filter(givesVolumes), ...all.filter((node) => !givesVolumes(node))];
+  const changing = [...all.filter(releasesVolumes), ...all.filter((node) => !releasesVolumes(node))];
 
   const canaries = changing.slice(0, rollout.canary);
   const others = changing.slice(rollout.canary);
@@ -44,10 +44,10 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
     );
   const of = targets.length;
   const share = typeof rollout.waveSize === 'string' ? `${rollout.waveSize} of ${of}` : `${rollout.waveSize}`;
-  const left = assignment ? facts.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
+  const vacated = assignment ? facts.nodes.filter(({ id }) => placements.has(id) && !assignment[id]) : [];
   // A node that came back after the nodes were listed has its assignment, and keeps what it runs.
   const lost = assignment ? facts.placements.filter(({ node }) => !assignment[node] && !facts.nodes.some(({ id }) => id === node)) : [];
-  const removals = byRack(left).map(([rack, nodes]): Wave => {
+  const removals = byRack(vacated).map(([rack, nodes]): Wave => {
     const steps = nodes.map(({ id }) => ({ node: id, from: placements.get(id)!.version, to: NO_VERSION }));
     return { kind: 'wave', rack, steps, because: 'no instance is needed there any more' };
   });
@@ -70,8 +70,8 @@ export function plan(rollout: Rollout, facts: PlanFacts): RolloutPlan {
         Math.max(1, canaries.length),
         (wave) => `${wave.length} of ${of} targets first, to test ${rollout.version} before the other targets get it`,
       ),
-      ...laterWaves(others.filter(givesVolumes)),
-      ...laterWaves(others.filter((node) => !givesVolumes(node))),
+      ...laterWaves(others.filter(releasesVolumes)),
+      ...laterWaves(others.filter((node) => !releasesVolumes(node))),
       ...(hasVolumes ? [] : removals),
     ],
     unchanged: targets.filter(runsAlready).map(({ id }) => id),
@@ -109,15 +109,15 @@ function assignedNodes({ application, targets, partly }: Rollout, { nodes, place
       `${application} says how many instances it needs, and Fuxi chooses their nodes; leave out "targets"`,
     );
   const without = Object.entries(missing).filter(([, count]) => count > 0);
-  const isWhole = placements.every(({ node }) => nodes.some(({ id }) => id === node));
-  if (without.length > 0 && ((isWhole && !partly) || Object.keys(assignment).length === 0)) {
+  const areAllUp = placements.every(({ node }) => nodes.some(({ id }) => id === node));
+  if (without.length > 0 && ((areAllUp && !partly) || Object.keys(assignment).length === 0)) {
     const counts = without.map(([role, count]) => `${count} of ${role}`).join(' and ');
     throw new DayuError('NoRoom', `no node has capacity for ${counts}; see "resources" in the package, and: feitian fuxi nodes`);
   }
   return sorted(nodes.filter(({ id }) => assignment[id]));
 }
 
-const hasMore = (a: Instances = {}, b: Instances = {}): boolean => Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
+const hasMoreOfAnyRole = (a: Instances = {}, b: Instances = {}): boolean => Object.entries(a).some(([role, count]) => count > (b[role] ?? 0));
 
 function isDeepEqual(a: Instances | undefined, b: Instances | undefined): boolean {
   const text = (counts: Instances = {}): string => JSON.stringify(Object.entries(counts).sort());
@@ -158,7 +158,7 @@ const sorted = (nodes: Node[]): Node[] => nodes.sort((a, b) => compareNames(a.ra
 
 const list = (nodes: string[]): string => `${nodes.join(', ')} ${nodes.length > 1 ? 'are' : 'is'}`;
 
-function isSame(placement: Placement | undefined, { deployment, stopped }: PlanFacts): boolean {
+function runsDeployment(placement: Placement | undefined, { deployment, stopped }: PlanFacts): boolean {
   if (!placement || stopped || placement.settled === false || (placement.found ?? 'all') !== 'all') return false;
   return placement.version === deployment.release.version && placement.configuration === deployment.configuration.version;
 }
@@ -175,14 +175,14 @@ function slices<T>(items: T[], size: number): T[][] {
 
 /** Sorts `node-2` before `node-10`. */
 export function compareNames(a: string, b: string): number {
-  const left = a.match(/\d+|\D+/g) ?? [];
+  const vacated = a.match(/\d+|\D+/g) ?? [];
   const right = b.match(/\d+|\D+/g) ?? [];
-  for (const [i, part] of left.entries()) {
+  for (const [i, part] of vacated.entries()) {
     const other = right[i];
     if (other === undefined) return 1;
     const byNumber = Number(part) - Number(other);
     if (byNumber) return byNumber;
     if (part !== other) return part < other ? -1 : 1;
   }
-  return left.length - right.length;
+  return vacated.length - right.length;
 }

@@ -49,7 +49,7 @@ const PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
 };
 
 /** Why the rollout is interrupted: a user's request, a cancellation, or a failed gate (the check of a wave's new instances). */
-export type Stop = { kind: 'abort' | 'rollback' | 'gate'; reason: string };
+export type Interruption = { kind: 'abort' | 'rollback' | 'gate'; reason: string };
 
 interface Step {
   state: StepState;
@@ -64,7 +64,7 @@ interface Step {
 
 export class RolloutState {
   plan: RolloutPlan | undefined;
-  stopped: Stop | undefined;
+  stopped: Interruption | undefined;
   paused = false;
   approved = false;
   #phase: Phase = 'planning';
@@ -150,7 +150,7 @@ export class RolloutState {
     this.#reason = reason;
   }
 
-  stop(stop: Stop): void {
+  stop(stop: Interruption): void {
     this.stopped ??= stop;
     this.paused = false;
     this.#reason = this.stopped.reason;

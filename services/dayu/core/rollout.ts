@@ -63,7 +63,7 @@ export function resolveCount(count: number | string, total: number, round: 'up' 
  * Whether the rollout's gate (its check of new instances) evaluates HTTP responses: only for a new version or configuration. Added or replaced
  * instances must be able to start even while the service returns errors, for example because its database is down.
  */
-export function judgesAnswers(
+export function gateChecksResponses(
   { gate, instances, stop }: Rollout,
   { placements, deployment }: Pick<PlanFacts, 'placements' | 'deployment'>,
 ): boolean {

@@ -18,30 +18,30 @@ const PEAK_MS = 4_000;
 /** A longer time between two samples is a gap, during which the load is unknown. */
 export const GAP_MS = 15_000;
 /** Headroom required for scaling down; without it, the next small rise would scale up again. */
-const SPARE = 0.1;
+const HEADROOM = 0.1;
 
 export function wantedByRule(rule: ScalingRule, current: number, samples: readonly Sample[], nowMs: number): number {
   const { target, min, max, calmMs } = rule;
-  const within = (count: number): number => Math.min(Math.max(count, min), max);
+  const clamp = (count: number): number => Math.min(Math.max(count, min), max);
   const needed = ({ load }: Sample): number => Math.ceil(load / target);
-  const bounded = within(current);
+  const bounded = clamp(current);
   const newest = samples.at(-1);
   if (bounded !== current || !newest || nowMs - newest.atMs > GAP_MS) return bounded;
 
   // Scale up from zero at once, because a request is waiting.
-  if (current === 0) return within(needed(newest));
-  const peak = lastFor(PEAK_MS, samples, nowMs);
+  if (current === 0) return clamp(needed(newest));
+  const peak = samplesOfLast(PEAK_MS, samples, nowMs);
   if (peak) {
-    const more = within(Math.min(...peak.map(needed)));
+    const more = clamp(Math.min(...peak.map(needed)));
     if (more > current) return more;
   }
-  const calm = lastFor(calmMs, samples, nowMs);
+  const calm = samplesOfLast(calmMs, samples, nowMs);
   if (!calm) return current;
-  return Math.min(current, within(Math.max(...calm.map(({ load }) => Math.ceil(load / (target * (1 - SPARE)))))));
+  return Math.min(current, clamp(Math.max(...calm.map(({ load }) => Math.ceil(load / (target * (1 - HEADROOM)))))));
 }
 
 /** The samples of the last `ms`; undefined if they do not cover that time without a gap. */
-function lastFor(ms: number, samples: readonly Sample[], nowMs: number): readonly Sample[] | undefined {
+function samplesOfLast(ms: number, samples: readonly Sample[], nowMs: number): readonly Sample[] | undefined {
   const first = samples.findLastIndex(({ atMs }) => atMs <= nowMs - ms);
   if (first < 0) return undefined;
   const covering = samples.slice(first);

@@ -53,7 +53,7 @@ export function nextCopyName(generation: number, last: string | undefined): stri
 export const NO_COPY: Manifest = { beganAtMs: 0, packs: [], entries: [] };
 
 /** The blocks of the last copy that the next copy can reuse. */
-export interface Reusable {
+export interface ReusableBlocks {
   /** The blocks of a file that has not changed since. */
   blocksOf(found: FoundEntry): readonly Block[] | undefined;
   /** A block with this content. */
@@ -61,7 +61,7 @@ export interface Reusable {
 }
 
 /** Compacts by not reusing packs that are mostly garbage, nor the smaller packs if there are too many. Their blocks are copied again. */
-export function reusable({ beganAtMs, packs, entries }: Manifest): Reusable {
+export function reusableBlocks({ beganAtMs, packs, entries }: Manifest): ReusableBlocks {
   const files = entries.filter((entry) => entry.kind === 'file');
   const byHash = new Map(files.flatMap(({ blocks }) => blocks.map((block) => [block.hash, block])));
   const used = new Map<string, number>();

@@ -56,7 +56,7 @@ export const copiesDirectory = (application: string, id: string): string => `/.d
  */
 const RETURNING_MS = 20_000;
 /** A released set is reserved this long, because an instance that is replaced by a newer version releases its set briefly. */
-const RESTING_MS = 5_000;
+const RESERVED_MS = 5_000;
 
 export interface VolumeFacts {
   role: string;
@@ -88,14 +88,14 @@ export function chooseVolumeSet({ role, node, instance, sets, directories, nodes
   const forgotten = [...directories.keys()].find((number) => !sets.some((each) => each.number === number));
   if (forgotten !== undefined) return take({ number: forgotten });
 
-  const hasRested = ({ unchangedMs }: Known): boolean => unchangedMs >= RESTING_MS;
-  const resting = [...free.filter(isHere), ...free.filter((each) => !isHere(each) && hasCopy(each))];
+  const isUnreserved = ({ unchangedMs }: Known): boolean => unchangedMs >= RESERVED_MS;
+  const released = [...free.filter(isHere), ...free.filter((each) => !isHere(each) && hasCopy(each))];
   const found =
-    resting.find((each) => isHere(each) && hasRested(each)) ??
+    released.find((each) => isHere(each) && isUnreserved(each)) ??
     sets.find((each) => isLost(each) && hasCopy(each)) ??
-    resting.find(hasRested);
+    released.find(isUnreserved);
   if (found) return take(found);
-  if (resting[0]) return { kind: 'wait', why: `volume ${volumeSetId(role, resting[0].number)}, which another instance has just left` };
+  if (released[0]) return { kind: 'wait', why: `volume ${volumeSetId(role, released[0].number)}, which another instance has just left` };
   const returning = sets.find(({ set }) => {
     const holder = nodes.get(set.node ?? '');
     return holder && set.inUse && set.registration !== holder.registration && holder.upMs < RETURNING_MS;

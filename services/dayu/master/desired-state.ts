@@ -7,7 +7,7 @@ import { isRemovalUnfinished } from '../core/instances.ts';
 import { rollouts } from '../tables.ts';
 
 /** SQL condition for rollouts that have deployed their release. */
-export const succeeded = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
+export const hasDeployed = and(inArray(rollouts.state, ['done', 'unchanged']), sql`${rollouts.document}->>'stop' is null`)!;
 const removal = or(eq(rollouts.state, 'removed'), and(eq(rollouts.state, 'failed'), like(rollouts.reason, `${NOT_REMOVED}%`)))!;
 const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflowId} ~ ${AUTOMATIC_ID.source}`)!;
 
@@ -15,7 +15,7 @@ const automatic = and(eq(rollouts.user, AUTOMATIC_USER), sql`${rollouts.workflow
  * The release of the last rollout that succeeded. An automatic rollout counts even if it failed, because it only deploys what ran before. Undefined after a
  * removal, also one that could not reach every node.
  */
-export async function desiredOf(db: Queryable, application: Application): Promise<Desired | undefined> {
+export async function desiredReleaseOf(db: Queryable, application: Application): Promise<Desired | undefined> {
   const { placements, releases, rollout } = application;
   // RDS databases and ECS guests (built-in roles) have their own records, and their workflows remove their placements.
   if (placements.length === 0 && Object.values(releases[0]?.descriptor.roles ?? {}).some(({ builtIn }) => builtIn)) return undefined;
@@ -26,7 +26,7 @@ export async function desiredOf(db: Queryable, application: Application): Promis
       isRemoval: sql<boolean>`${removal}`,
     })
     .from(rollouts)
-    .where(and(eq(rollouts.application, application.application), or(succeeded, removal, automatic)))
+    .where(and(eq(rollouts.application, application.application), or(hasDeployed, removal, automatic)))
     .orderBy(desc(rollouts.startedAt))
     .limit(1);
   if (last && !last.isRemoval) return { version: last.version, configuration: last.configuration };
@@ -36,21 +36,21 @@ export async function desiredOf(db: Queryable, application: Application): Promis
 }
 
 /** Whether the cluster was restored from a backup and the application has not been started since. */
-export async function isHeld(db: Queryable, { application, releases }: Application, restoredAtMs: number | undefined): Promise<boolean> {
+export async function isHeldSinceRestore(db: Queryable, { application, releases }: Application, restoredAtMs: number | undefined): Promise<boolean> {
   if (restoredAtMs === undefined || releases.every(({ createdAtMs }) => createdAtMs >= restoredAtMs)) return false;
   const started = await db
     .select({ runId: rollouts.runId })
     .from(rollouts)
-    .where(and(eq(rollouts.application, application), gte(rollouts.startedAt, new Date(restoredAtMs)), succeeded, not(automatic)))
+    .where(and(eq(rollouts.application, application), gte(rollouts.startedAt, new Date(restoredAtMs)), hasDeployed, not(automatic)))
     .limit(1);
   return started.length === 0;
 }
 
 /** The longest time that a successful rollout of this version gave its instances to become healthy. */
-export async function startTimeOf(db: Queryable, application: string, version: string): Promise<number> {
+export async function startTimeoutOf(db: Queryable, application: string, version: string): Promise<number> {
   const [row] = await db
     .select({ ms: sql<number | null>`max((${rollouts.document}->'gate'->>'healthyWithinMs')::integer)` })
     .from(rollouts)
-    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), succeeded));
+    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), hasDeployed));
   return row?.ms ?? 0;
 }

@@ -17,7 +17,7 @@ type Samples = { labels: Record<string, string>; value: number }[];
 export function reportMetrics(from: { db: Database; clock: Clock; log: Logger; registry?: Registry }): () => void {
   const { db, clock, log, registry = processRegistry } = from;
   const metrics = createMetrics(DAYU_MASTER_METRICS, registry);
-  const reading = (read: () => Promise<Samples>) => (): Promise<Samples> =>
+  const emptyOnError = (read: () => Promise<Samples>) => (): Promise<Samples> =>
     read().catch((error) => {
       log.warn({ error: messageOf(error) }, 'metrics.not_read');
       return [];
@@ -25,14 +25,14 @@ export function reportMetrics(from: { db: Database; clock: Clock; log: Logger; r
   const stops = [
     collectOnScrape(
       metrics.placements,
-      reading(async () => {
+      emptyOnError(async () => {
         const { application, version, node } = placements;
         return (await db.select({ application, version, node }).from(placements)).map((labels) => ({ labels, value: 1 }));
       }),
     ),
     collectOnScrape(
       metrics.rolloutSeconds,
-      reading(async () => {
+      emptyOnError(async () => {
         const running = await db.select().from(rollouts).where(eq(rollouts.state, 'running'));
         return running.map(({ application, version, workflowId, startedAt }) => ({
           labels: { application, version, workflow_id: workflowId },

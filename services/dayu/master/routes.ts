@@ -1,4 +1,4 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { CLOSED_PORTS_PATH, type ClosedPort, closedPortSchema, ROUTES_PATH, type RouterPorts, type Shares } from '../contract.ts';
 
@@ -43,7 +43,7 @@ export class Routes {
 
   /** The TCP ports that some router cannot open. */
   async closedPorts(application: string): Promise<ClosedPort[]> {
-    const found = await this.#nuwa.list(CLOSED_PORTS_PATH).catch(unless('NoNode'));
+    const found = await this.#nuwa.list(CLOSED_PORTS_PATH).catch(ignoreCodes('NoNode'));
     const closed = (found?.children ?? []).map(({ value }) => closedPortSchema.parse(JSON.parse(Buffer.from(value).toString())));
     return closed.filter((each) => each.application === application);
   }
@@ -60,10 +60,10 @@ export class Routes {
 
   async #write(application: string, what: string, data: object | undefined): Promise<void> {
     const path = `${ROUTES_PATH}/${application}/${what}`;
-    if (!data) return void (await this.#nuwa.delete(path).catch(unless('NoNode')));
+    if (!data) return void (await this.#nuwa.delete(path).catch(ignoreCodes('NoNode')));
     const value = Buffer.from(JSON.stringify(data));
-    const exists = await this.#nuwa.set(path, value).then(() => true, unless('NoNode'));
+    const exists = await this.#nuwa.set(path, value).then(() => true, ignoreCodes('NoNode'));
     // If another master creates the node concurrently, its write counts as the later one.
-    if (!exists) await this.#nuwa.create(path, value, { parents: true }).catch(unless('NodeExists'));
+    if (!exists) await this.#nuwa.create(path, value, { parents: true }).catch(ignoreCodes('NodeExists'));
   }
 }

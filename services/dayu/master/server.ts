@@ -1,5 +1,5 @@
 import { systemClock } from '../../base/clock.ts';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { createLogger, type Logger } from '../../base/log.ts';
 import type { Loop } from '../../base/loop.ts';
 import { TUBO_SERVICE } from '../../fuxi/contract.ts';
@@ -41,14 +41,14 @@ export function startDayuMaster(config: RoleConfig, ports: DayuMasterPorts): Pro
   return runRole(config, { service: DAYU_MASTER_SERVICE, log }, async ({ nuwa, kuafu, openDatabase, openPangu, closing }) => {
     const db = await openDatabase({ connectionsMax: CONNECTIONS_MAX });
     const agentOf = (node: string) => kuafu.service(dayuAgentService, `nuwa://${config.cluster}/${DAYU_AGENT_SERVICE}/${node}`);
-    const soon = { timeoutMs: AGENT_MS_MAX };
+    const agentTimeout = { timeoutMs: AGENT_MS_MAX };
     const context: MasterContext = {
       db,
       workflows,
       pangu: await openPangu(),
       nodes: () => listNodes(nuwa),
-      instancesOn: async (node) => (await agentOf(node).instances({}, soon)).instances,
-      hasLogs: async (node, application) => (await agentOf(node).logs({ application }, soon)).instances.length > 0,
+      instancesOn: async (node) => (await agentOf(node).instances({}, agentTimeout)).instances,
+      hasLogs: async (node, application) => (await agentOf(node).logs({ application }, agentTimeout)).instances.length > 0,
       isUpgrading: () => isUpgrading(nuwa),
       restoredAtMs: config.restoredAtMs,
       secretKey: () => ensureSecretKey(nuwa),
@@ -80,7 +80,7 @@ export const start: StartRole = async (config) => startDayuMaster(config, { work
 /** The nodes that are up, which means that their Tubo is registered in Nuwa. It runs in the same process as Dayu's agent. */
 async function listNodes(nuwa: NuwaClient): Promise<PlanFacts['nodes']> {
   const path = `${SERVICES_PATH}/${TUBO_SERVICE}`;
-  const { children } = (await nuwa.list(path).catch(unless('NoNode'))) ?? { children: [] };
+  const { children } = (await nuwa.list(path).catch(ignoreCodes('NoNode'))) ?? { children: [] };
   return children.map((child) => {
     const { rack } = parseServiceInfo(child.value);
     return { id: child.path.slice(path.length + 1), rack: rack ?? '' };

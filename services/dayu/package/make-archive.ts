@@ -21,10 +21,10 @@ const BLOCK = 512;
 const GZIP_OS_BYTE = 9;
 
 /** Contents to archive instead of the files on disk, by path. */
-export type Replaced = Readonly<Record<string, Buffer>>;
+export type ReplacedFiles = Readonly<Record<string, Buffer>>;
 
 /** `entries`: paths below `directory`, each directory before its content. */
-export async function makeArchive(directory: string, entries: readonly FoundEntry[], replaced: Replaced = {}): Promise<Archive> {
+export async function makeArchive(directory: string, entries: readonly FoundEntry[], replaced: ReplacedFiles = {}): Promise<Archive> {
   const gzip = Readable.from(tarBlocks(directory, entries, replaced)).pipe(createGzip({ level: 9 }));
   const pieces: Buffer[] = [];
   for await (const piece of gzip) pieces.push(piece as Buffer);
@@ -33,7 +33,7 @@ export async function makeArchive(directory: string, entries: readonly FoundEntr
   return { archive, digest: createHash('sha256').update(archive).digest('hex') };
 }
 
-async function* tarBlocks(directory: string, entries: readonly FoundEntry[], replaced: Replaced): AsyncGenerator<Buffer> {
+async function* tarBlocks(directory: string, entries: readonly FoundEntry[], replaced: ReplacedFiles): AsyncGenerator<Buffer> {
   for (const { path, kind, target, executable } of entries) {
     const content = kind === 'file' ? (replaced[path] ?? (await readFile(join(directory, path)))) : Buffer.alloc(0);
     const fields = {

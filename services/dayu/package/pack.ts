@@ -6,7 +6,7 @@ import { DESCRIPTOR_FILE, type Descriptor, type Problem } from '../contract.ts';
 import { ArchiveCheck, PACKAGE_BYTES_MAX } from '../core/archive.ts';
 import { makeArchive } from './make-archive.ts';
 import { readDescriptor } from './read-descriptor.ts';
-import { refusal } from './refusal.ts';
+import { packingError } from './packing-error.ts';
 import { type FoundEntry, walk } from './walk.ts';
 
 export interface Packed {
@@ -21,10 +21,10 @@ export async function packDirectory(directory: string): Promise<Packed> {
   const { descriptor, json } = await readDescriptor(directory);
   const entries = await findEntries(directory);
   const problems = await programProblems(directory, descriptor, entries);
-  if (problems.length > 0) throw refusal('InvalidDescriptor', join(directory, DESCRIPTOR_FILE), problems);
+  if (problems.length > 0) throw packingError('InvalidDescriptor', join(directory, DESCRIPTOR_FILE), problems);
   const { archive, digest } = await makeArchive(directory, entries, json ? { [DESCRIPTOR_FILE]: json } : {});
   if (archive.length > PACKAGE_BYTES_MAX)
-    throw refusal('BadPackage', directory, [
+    throw packingError('BadPackage', directory, [
       { path: '', message: `has ${archive.length} bytes, but at most ${PACKAGE_BYTES_MAX} are allowed` },
     ]);
   return { archive, digest, bytes: archive.length, descriptor };
@@ -44,7 +44,7 @@ export async function findEntries(directory: string): Promise<FoundEntry[]> {
   const entries: FoundEntry[] = [];
   for await (const entry of walk(directory)) {
     const problem = check.add(entry);
-    if (problem) throw refusal('BadPackage', directory, [problem]);
+    if (problem) throw packingError('BadPackage', directory, [problem]);
     entries.push(entry);
   }
   return entries;

@@ -6,7 +6,7 @@ import { parseDocument } from '../../base/parse-document.ts';
 import { assertUniqueKeys } from '../../base/unique-keys.ts';
 import { DESCRIPTOR_FILE, type Descriptor } from '../contract.ts';
 import { parseDescriptor } from '../core/descriptor.ts';
-import { refusal } from './refusal.ts';
+import { packingError } from './packing-error.ts';
 
 export interface ReadDescriptor {
   descriptor: Descriptor;
@@ -17,7 +17,7 @@ export interface ReadDescriptor {
 /** Reads and validates the descriptor (`dayu.json`) of a directory that is to be packed. Errors: InvalidDescriptor. */
 export async function readDescriptor(directory: string): Promise<ReadDescriptor> {
   const refuse = (why: string, cause: unknown): never => {
-    throw refusal('InvalidDescriptor', directory, [{ path: '', message: `${DESCRIPTOR_FILE}${why}` }], cause);
+    throw packingError('InvalidDescriptor', directory, [{ path: '', message: `${DESCRIPTOR_FILE}${why}` }], cause);
   };
   const bytes = await readFile(join(directory, DESCRIPTOR_FILE)).catch(async (error) => {
     const other = (error as NodeJS.ErrnoException).code === 'ENOENT' ? await otherName(directory) : undefined;
@@ -33,7 +33,7 @@ export async function readDescriptor(directory: string): Promise<ReadDescriptor>
     return refuse(`: ${messageOf(error)}`, error);
   }
   const parsed = parseDescriptor(document);
-  if (!parsed.ok) throw refusal('InvalidDescriptor', join(directory, DESCRIPTOR_FILE), parsed.problems);
+  if (!parsed.ok) throw packingError('InvalidDescriptor', join(directory, DESCRIPTOR_FILE), parsed.problems);
   return { descriptor: parsed.descriptor, ...(plain ? {} : { json: Buffer.from(`${JSON.stringify(document, null, 2)}\n`) }) };
 }
 

@@ -22,34 +22,34 @@ export const ensureSecretKey = (nuwa: Nuwa): Promise<Buffer> => ensureSharedKey(
  * The secrets of a deployment in plain text, for the environment of its processes. Errors: StartFailed; those of Nuwa and of the disk, if the node has no copy
  * of the key.
  */
-export async function openSecrets(
+export async function decryptSecrets(
   { release: { application }, configuration: { secrets } }: Deployment,
   { nuwa, keyFile }: { nuwa: Nuwa; keyFile: string },
 ): Promise<Record<string, string>> {
   if (!secrets) return {};
-  const opened = new Map<string, string>();
+  const decrypted = new Map<string, string>();
   /** @returns the names of the secrets that this key does not decrypt. */
-  const open = (key: string): string[] =>
+  const decryptWith = (key: string): string[] =>
     Object.entries(secrets).flatMap(([name, sealed]) => {
       const text = unseal(bytesOf(key), { application, name }, sealed);
       if (text === undefined) return [name];
-      opened.set(name, text);
+      decrypted.set(name, text);
       return [];
     });
 
-  const kept = await readFile(keyFile, 'utf8').catch(() => undefined);
-  if (kept !== undefined && open(kept).length === 0) return Object.fromEntries(opened);
+  const localKey = await readFile(keyFile, 'utf8').catch(() => undefined);
+  if (localKey !== undefined && decryptWith(localKey).length === 0) return Object.fromEntries(decrypted);
   // The node has no copy of the key yet, or one from before Nuwa was set up from scratch.
   const key = await readSharedKey(nuwa, SECRET_KEY_PATH);
-  const closed = key === undefined ? Object.keys(secrets) : open(key);
-  if (key === undefined || closed.length > 0)
+  const undecrypted = key === undefined ? Object.keys(secrets) : decryptWith(key);
+  if (key === undefined || undecrypted.length > 0)
     throw new DayuError(
       'StartFailed',
-      `the cluster's key cannot decrypt ${closed.join(', ')}; set the values again: feitian dayu secret set ${application} ${closed[0]}`,
+      `the cluster's key cannot decrypt ${undecrypted.join(', ')}; set the values again: feitian dayu secret set ${application} ${undecrypted[0]}`,
     );
   await mkdir(dirname(keyFile), { recursive: true, mode: 0o700 });
   await replaceFile(keyFile, key);
-  return Object.fromEntries(opened);
+  return Object.fromEntries(decrypted);
 }
 
 const bytesOf = (key: string): Buffer => Buffer.from(key, 'base64url');

@@ -1,7 +1,7 @@
 /** The role `ecs-bridge`: runs this host's bridge to the guest network, and keeps it connected to the other bridges. */
 import { lookup } from 'node:dns/promises';
 import { systemClock } from '../../base/clock.ts';
-import { messageOf, unless } from '../../base/errors.ts';
+import { messageOf, ignoreCodes } from '../../base/errors.ts';
 import { createLogger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import { childrenOf } from '../../dayu/client.ts';
@@ -20,7 +20,7 @@ export const start: StartRole = async (config) => {
   const { address: host } = await lookup(new URL(config.listen).hostname, { family: 4 });
   if (host === '0.0.0.0') throw new Error(`${BRIDGE_SERVICE} needs --listen with the address at which other hosts reach this one`);
   return await runRole(config, { service: BRIDGE_SERVICE, instance: host, log }, async ({ nuwa, closing }) => {
-    const bridge = await Bridge.open(await addressOf(nuwa, host), host);
+    const bridge = await Bridge.open(await reserveBridgeAddress(nuwa, host), host);
     closing(() => bridge.close());
     const stopping = new AbortController();
     closing(() => stopping.abort());
@@ -48,11 +48,11 @@ export const start: StartRole = async (config) => {
 };
 
 /** The host's address in the guest network, reserved in Nuwa for good, so that connections survive a restart of its bridge. */
-async function addressOf(nuwa: NuwaClient, host: string): Promise<string> {
+async function reserveBridgeAddress(nuwa: NuwaClient, host: string): Promise<string> {
   for (;;) {
     const taken = await childrenOf(nuwa, BRIDGES_PATH);
     const hosts = new Map(taken.map(({ path, value }) => [path.slice(BRIDGES_PATH.length + 1), Buffer.from(value).toString()]));
     for (const [address, each] of hosts) if (each === host) return address;
-    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch(unless('NodeExists'));
+    await nuwa.create(`${BRIDGES_PATH}/${freeBridgeAddress(hosts)}`, Buffer.from(host), { parents: true }).catch(ignoreCodes('NodeExists'));
   }
 }

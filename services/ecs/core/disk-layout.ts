@@ -7,7 +7,7 @@
  * Core code does no I/O, so the generators yield the ranges that they need, and `findLayout` (../images.ts) reads them.
  */
 import { EcsError } from '../contract.ts';
-import { ext4Bytes, type Range, SUPERBLOCK, textOf, topNames, viewOf } from './ext4.ts';
+import { ext4Bytes, type Range, SUPERBLOCK, textOf, rootDirectoryNames, viewOf } from './ext4.ts';
 
 export interface DiskLayout {
   isBootable: boolean;
@@ -15,7 +15,7 @@ export interface DiskLayout {
   root?: Range;
 }
 
-type Reading<Result> = Generator<Range, Result, Uint8Array>;
+type DiskReader<Result> = Generator<Range, Result, Uint8Array>;
 
 export const SECTOR_BYTES = 512;
 /** The first sector has boot code up to here, then the id of the disk, the partition table and a signature. */
@@ -39,7 +39,7 @@ export const beginsLikeDisk = (head: Uint8Array): boolean =>
   head.length >= HEAD_BYTES && (mbrEntries(viewOf(head)).length > 0 || ext4Bytes(viewOf(head.subarray(SUPERBLOCK.offset))) !== undefined);
 
 /** `size`: of the disk, in bytes. Errors: BadImage. */
-export function* inspectDisk(size: number): Reading<DiskLayout> {
+export function* inspectDisk(size: number): DiskReader<DiskLayout> {
   if (size < HEAD_BYTES) throw new EcsError('BadImage', `it is no disk: it has only ${size} bytes`);
   const first = yield* read({ offset: 0, bytes: SECTOR_BYTES }, size);
   // The partition table takes precedence: mke2fs erases an old table, but partitioning leaves an old superblock.
@@ -69,23 +69,23 @@ export function* inspectDisk(size: number): Reading<DiskLayout> {
  * Finds the first ext4 file system that has /etc, or that a container has grown. One with other files is /boot, /home or the like. One that is empty
  * or unreadable is chosen only if no other volume could hold the root.
  */
-function* findRoot(partitions: Range[], size: number): Reading<{ root: Range; hasGrown: boolean } | undefined> {
+function* findRoot(partitions: Range[], size: number): DiskReader<{ root: Range; hasGrown: boolean } | undefined> {
   let guess: Range | undefined;
   let hasOtherVolume = false;
   for (const partition of partitions) {
-    const readPart = function* ({ offset, bytes }: Range): Reading<DataView | undefined> {
+    const readInPartition = function* ({ offset, bytes }: Range): DiskReader<DataView | undefined> {
       return offset + bytes <= partition.bytes ? yield* read({ offset: partition.offset + offset, bytes }, size) : undefined;
     };
     const root = yield* ext4At(partition.offset, size);
     if (root) {
       const hasGrown = root.bytes > partition.bytes;
-      const names = (yield* topNames(readPart)) ?? [];
+      const names = (yield* rootDirectoryNames(readInPartition)) ?? [];
       if (hasGrown || names.includes('etc')) return { root, hasGrown };
       if (names.every((name) => ['.', '..', 'lost+found'].includes(name))) guess ??= root;
       continue;
     }
     for (const { offset, magic } of OTHER_VOLUMES) {
-      const bytes = yield* readPart({ offset, bytes: magic.length });
+      const bytes = yield* readInPartition({ offset, bytes: magic.length });
       hasOtherVolume ||= bytes !== undefined && textOf(bytes, 0, magic.length) === magic;
     }
   }
@@ -110,7 +110,7 @@ function mbrEntries(sector: DataView): MbrEntry[] {
 const isExtended = ({ type }: MbrEntry): boolean => EXTENDED_TYPES.includes(type);
 
 /** An extended partition is a chain of tables. Each names one logical partition and the next table. */
-function* mbrPartitions(entries: MbrEntry[], size: number): Reading<Range[]> {
+function* mbrPartitions(entries: MbrEntry[], size: number): DiskReader<Range[]> {
   const partitions: Range[] = entries.filter((entry) => !isExtended(entry));
   const extended = entries.find(isExtended);
   if (!extended) return partitions;
@@ -125,7 +125,7 @@ function* mbrPartitions(entries: MbrEntry[], size: number): Reading<Range[]> {
   return partitions;
 }
 
-function* gptPartitions(size: number): Reading<Range[]> {
+function* gptPartitions(size: number): DiskReader<Range[]> {
   const header = yield* read({ offset: SECTOR_BYTES, bytes: SECTOR_BYTES }, size);
   const [count, entryBytes] = [Math.min(header.getUint32(80, true), PARTITIONS_MAX), header.getUint32(84, true)];
   const isGpt = textOf(header, 0, 8) === 'EFI PART';
@@ -141,13 +141,13 @@ function* gptPartitions(size: number): Reading<Range[]> {
     .filter(({ bytes }) => bytes > 0);
 }
 
-function* ext4At(offset: number, size: number): Reading<Range | undefined> {
+function* ext4At(offset: number, size: number): DiskReader<Range | undefined> {
   if (offset + HEAD_BYTES > size) return undefined;
   const bytes = ext4Bytes(yield* read({ ...SUPERBLOCK, offset: offset + SUPERBLOCK.offset }, size));
   return bytes === undefined ? undefined : { offset, bytes };
 }
 
-function* read(range: Range, size: number): Reading<DataView> {
+function* read(range: Range, size: number): DiskReader<DataView> {
   const bytes = yield assertWithin(range, size, 'its partition table');
   if (bytes.length < range.bytes) throw new EcsError('BadImage', `it is cut off at byte ${range.offset + bytes.length}; copy it again`);
   return viewOf(bytes);

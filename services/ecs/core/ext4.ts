@@ -25,7 +25,7 @@ export function ext4Bytes(superblock: DataView): number | undefined {
 }
 
 /** The names in the root directory; undefined if it exceeds one block or is damaged. `read` takes offsets within the file system. */
-export function* topNames(
+export function* rootDirectoryNames(
   read: (range: Range) => Generator<Range, DataView | undefined, Uint8Array>,
 ): Generator<Range, string[] | undefined, Uint8Array> {
   const superblock = yield* read(SUPERBLOCK);

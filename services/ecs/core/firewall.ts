@@ -20,7 +20,7 @@ const BLOCKED_NETWORKS = [
   '224.0.0.0/3',
 ];
 
-export interface FirewallFacts extends Pick<Guest, 'address' | 'ports' | 'reaches'> {
+export interface FirewallInput extends Pick<Guest, 'address' | 'ports' | 'reaches'> {
   /** IPv4 addresses of the cluster's hosts. */
   hosts: readonly string[];
   /** Ports of other guests that this one may reach, each with the port on 127.0.0.1 at which the keeper proxies the connections. */
@@ -28,7 +28,7 @@ export interface FirewallFacts extends Pick<Guest, 'address' | 'ports' | 'reache
 }
 
 /** An `nft` script that replaces all rules atomically. */
-export function firewallOf({ address, ports, reaches, hosts, links }: FirewallFacts): string {
+export function firewallScriptOf({ address, ports, reaches, hosts, links }: FirewallInput): string {
   const lines = (each: readonly string[]): string => each.join('\n    ');
   const bridged = bridgedPorts({ ports });
   return `flush ruleset

@@ -19,10 +19,10 @@ export interface GuestKeys {
 export const LOGIN_KEY_COMMENT = 'feitian-machine';
 const REMOVE_LOGIN_KEYS = `[ ! -e /root/.ssh/authorized_keys ] || sed -i '/ ${LOGIN_KEY_COMMENT}$/d' /root/.ssh/authorized_keys`;
 
-type Facts = Pick<Guest, 'name' | 'id' | 'address' | 'keys'>;
+type GuestSettings = Pick<Guest, 'name' | 'id' | 'address' | 'keys'>;
 
 /** The files of a seed disk for cloud-init (NoCloud), by name. They are JSON, which is valid YAML. */
-export function seedOf({ name, id, address, keys }: Facts, { host, login }: GuestKeys): Record<string, string> {
+export function cloudInitFilesOf({ name, id, address, keys }: GuestSettings, { host, login }: GuestKeys): Record<string, string> {
   const config = {
     disable_root: false,
     users: [{ name: 'root', ssh_authorized_keys: [login.public, ...keys] }],
@@ -54,7 +54,7 @@ export const SETUP_FAILED_CODE = 99;
  * The init script of a container. It replaces cloud-init, which takes seconds and is missing from most container images. It runs inside the
  * container, so symlinks on the disk cannot lead out of it.
  */
-export function containerScriptOf({ name, id, keys }: Facts, { host, login }: GuestKeys): string {
+export function containerScriptOf({ name, id, keys }: GuestSettings, { host, login }: GuestKeys): string {
   const print = (...lines: string[]): string => shellWords(['printf', '%s\\n', ...lines]);
   return `set -e
 trap 'exit ${SETUP_FAILED_CODE}' EXIT

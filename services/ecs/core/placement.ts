@@ -41,7 +41,7 @@ export function enginesFor(origin: string, disk: { isBootable: boolean; root?: u
 }
 
 /** The engines that an existing guest may restart with. It keeps its kind, and never falls back from KVM to emulation, which is ten times slower. */
-export const enginesAfter = (engine: Engine): Engine[] => (engine === 'emulation' ? ['kvm', engine] : [engine]);
+export const enginesForRestart = (engine: Engine): Engine[] => (engine === 'emulation' ? ['kvm', engine] : [engine]);
 
 const ENGINE_TEXT: Record<Engine, string> = { kvm: 'a vm with KVM', container: 'a container', emulation: 'a vm without KVM' };
 

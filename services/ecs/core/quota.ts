@@ -1,7 +1,7 @@
 import { formatBytes } from '../../base/units.ts';
 import { EcsError, type Guest, MIB, type Quota, type Quotas } from '../contract.ts';
 
-type Counted = Pick<Guest, 'quotaGroup' | 'cpu' | 'memoryMiB' | 'diskBytes' | 'snapshots'>;
+type GuestResources = Pick<Guest, 'quotaGroup' | 'cpu' | 'memoryMiB' | 'diskBytes' | 'snapshots'>;
 export type QuotaUsage = Required<Quota>;
 
 export const RESOURCES = ['machines', 'cpu', 'memoryMiB', 'diskBytes'] as const;
@@ -14,9 +14,9 @@ export const AMOUNT_TEXT: Record<keyof QuotaUsage, (amount: number) => string> =
 };
 
 /** Total resources of the ECS guests in a quota group and its subgroups. `machines` is their number. */
-export function quotaUsageOf(group: string, all: readonly Counted[]): QuotaUsage {
+export function quotaUsageOf(group: string, all: readonly GuestResources[]): QuotaUsage {
   const guests = all.filter(({ quotaGroup }) => quotaGroup === group || quotaGroup.startsWith(`${group}/`));
-  const sum = (amount: (guest: Counted) => number): number => guests.reduce((total, guest) => total + amount(guest), 0);
+  const sum = (amount: (guest: GuestResources) => number): number => guests.reduce((total, guest) => total + amount(guest), 0);
   return {
     machines: guests.length,
     cpu: Math.round(sum(({ cpu }) => cpu) * 1_000) / 1_000,
@@ -26,7 +26,7 @@ export function quotaUsageOf(group: string, all: readonly Counted[]): QuotaUsage
 }
 
 /** Checks a change of the cluster's guests. Only increases are rejected, so a group over its quota can still shrink. Errors: QuotaExceeded. */
-export function assertQuotas(quotas: Quotas, before: readonly Counted[], after: readonly Counted[]): void {
+export function assertQuotas(quotas: Quotas, before: readonly GuestResources[], after: readonly GuestResources[]): void {
   for (const [group, quota] of Object.entries(quotas)) {
     const [had, has] = [quotaUsageOf(group, before), quotaUsageOf(group, after)];
     for (const resource of RESOURCES) {

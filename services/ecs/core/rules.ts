@@ -6,13 +6,13 @@ import { EcsError, type Guest, NODES, OUTSIDE } from '../contract.ts';
 import type { Rule } from '../work-contract.ts';
 import { contains } from './addresses.ts';
 
-type Member = Pick<Guest, 'name' | 'group'>;
+type GuestNames = Pick<Guest, 'name' | 'group'>;
 type Rules = Pick<Guest, 'ports' | 'reaches'>;
 
-export const hasNameOrGroup = (guest: Member, name: string): boolean => guest.name === name || guest.group === name;
+export const hasNameOrGroup = (guest: GuestNames, name: string): boolean => guest.name === name || guest.group === name;
 
-export const mayReach = (from: Member, { ports }: Pick<Guest, 'ports'>, port: number): boolean =>
-  ports.some((open) => open.port === port && open.from.some((name) => hasNameOrGroup(from, name)));
+export const mayReach = (from: GuestNames, { ports }: Pick<Guest, 'ports'>, port: number): boolean =>
+  ports.some((inbound) => inbound.port === port && inbound.from.some((name) => hasNameOrGroup(from, name)));
 
 export const bridgedPorts = ({ ports }: Pick<Guest, 'ports'>): number[] =>
   ports.filter(({ from }) => from.includes(NODES)).map(({ port }) => port);
@@ -24,16 +24,16 @@ export function linksOf(from: Guest, all: readonly Guest[]): { to: Guest; port: 
     .flatMap((to) => to.ports.filter(({ port }) => mayReach(from, to, port)).map(({ port }) => ({ to, port })));
 }
 
-export const linkName = ({ to, port }: { to: Member; port: number }): string => `${to.name}:${port}`;
+export const linkName = ({ to, port }: { to: GuestNames; port: number }): string => `${to.name}:${port}`;
 
 export function hasRule({ ports, reaches }: Rules, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>): boolean {
   if (from === undefined) return reaches.some((each) => each.network === to && each.port === port);
-  const open = ports.find((each) => each.port === port);
-  return from === OUTSIDE ? open?.routerPort !== undefined : (open?.from.includes(from) ?? false);
+  const inbound = ports.find((each) => each.port === port);
+  return from === OUTSIDE ? inbound?.routerPort !== undefined : (inbound?.from.includes(from) ?? false);
 }
 
 /** The other rules that allow some or all of the same traffic, each as `<from> <to:port>`. `all`: the cluster's guests. */
-export function overlappingRules(guest: Guest, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly Member[]): string[] {
+export function overlappingRules(guest: Guest, { port, from, to }: Pick<Rule, 'port' | 'from' | 'to'>, all: readonly GuestNames[]): string[] {
   if (from === undefined)
     return guest.reaches
       .filter((each) => each.port === port && each.network !== to && (contains(each.network, to!) || contains(to!, each.network)))
@@ -60,12 +60,12 @@ export function withRule({ ports, reaches }: Rules, rule: Omit<Rule, 'machine' |
     from === OUTSIDE
       ? { ...before, routerPort: allow ? rule.routerPort : undefined }
       : { ...before, from: [...before.from.filter((name) => name !== from), ...(allow ? [from] : [])] };
-  return { ports: [...ports.filter((each) => each !== before), after].filter(isOpen).sort((a, b) => a.port - b.port), reaches };
+  return { ports: [...ports.filter((each) => each !== before), after].filter(hasSources).sort((a, b) => a.port - b.port), reaches };
 }
 
 /** Removes names from the rules, so that a later guest with the name of a removed one does not inherit its access. */
 export function withoutNames(ports: Guest['ports'], names: readonly string[]): Guest['ports'] {
-  return ports.map((open) => ({ ...open, from: open.from.filter((name) => !names.includes(name)) })).filter(isOpen);
+  return ports.map((inbound) => ({ ...inbound, from: inbound.from.filter((name) => !names.includes(name)) })).filter(hasSources);
 }
 
-const isOpen = ({ from, routerPort }: Guest['ports'][number]): boolean => from.length > 0 || routerPort !== undefined;
+const hasSources = ({ from, routerPort }: Guest['ports'][number]): boolean => from.length > 0 || routerPort !== undefined;

@@ -12,10 +12,10 @@ import { serviceName } from '../../dayu/contract.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { applicationOf, EcsError, type Guest } from '../contract.ts';
-import type { FirewallFacts } from '../core/firewall.ts';
+import type { FirewallInput } from '../core/firewall.ts';
 import { linkName, linksOf, mayReach } from '../core/rules.ts';
 import { routeOf } from '../core/service.ts';
-import { callStream } from '../join-stream.ts';
+import { openTunnel } from '../join-stream.ts';
 import { Keepers } from '../keepers.ts';
 import { Listeners, resetSocket } from './listeners.ts';
 
@@ -31,7 +31,7 @@ export interface ConnectionServices {
 }
 
 export class Connections {
-  links: (FirewallFacts['links'][number] & { name: string })[] = [];
+  links: (FirewallInput['links'][number] & { name: string })[] = [];
   readonly #services: ConnectionServices;
   readonly #inbound: Listeners;
   readonly #outbound = new Listeners('127.0.0.1');
@@ -88,7 +88,7 @@ export class Connections {
     const to = this.#all.find((each) => each.id === id)!;
     const keeper = await new Keepers(this.#services).of(to);
     if (!keeper) throw new EcsError('NotPossible', `${to.name} does not run`);
-    await callStream(socket, keeper.link({ machine: to.name, from: this.#record!.id, port }));
+    await openTunnel(socket, keeper.link({ machine: to.name, from: this.#record!.id, port }));
   }
 
   /** Registers the routed ports in Nuwa, without waiting for the result. */

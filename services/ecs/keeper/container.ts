@@ -34,7 +34,7 @@ const SLACK_BYTES = 8 * MIB;
  * - An empty /run hides the node's systemd. The sandbox's directory may be below /run, so it is mounted again.
  * - Only systemd-nspawn joins the cgroups. It moves on to a child group, and cgroup v2 delegates controllers only if no process stays behind.
  */
-const RUN = `root=$1 file=$2 offset=$3 grow=$4; shift 4
+const RUN_SCRIPT = `root=$1 file=$2 offset=$3 grow=$4; shift 4
 device=$(losetup --find --show --direct-io=on --offset "$offset" "$file"); exec 9<"$device"; losetup --detach "$device"
 if [ -n "$grow" ]; then e2fsck -p "$device" >&2 || [ $? -lt 4 ]; resize2fs -f "$device" "$grow" >&2; fi
 mount -t ext4 -o nodev,noinit_itable,discard "$device" "$root"; exec 9<&-
@@ -77,7 +77,7 @@ export async function startContainer({
       '--mount',
       'sh',
       '-ec',
-      RUN,
+      RUN_SCRIPT,
       'sh',
       root,
       file,

@@ -11,7 +11,7 @@
  */
 
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode, messageOf, unless } from '../../base/errors.ts';
+import { hasCode, messageOf, ignoreCodes } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
@@ -95,7 +95,7 @@ export class Disk {
     const end = position + length;
     return this.#withRetries(async (file) => {
       // Older Pangu masters cannot discard.
-      const isDiscarded = await file.discard(position, length).then(() => true, unless('Unimplemented'));
+      const isDiscarded = await file.discard(position, length).then(() => true, ignoreCodes('Unimplemented'));
       const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
       const to = isDiscarded ? Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES) : from;
       await writeZeros(file, position, from);
@@ -115,7 +115,7 @@ export class Disk {
   /** The clone contains all acknowledged writes. Does nothing if `to` exists. Errors: those of Pangu. */
   async cloneTo(to: string): Promise<void> {
     const { pangu, file } = await this.#withRetries(async (file, pangu) => ({ pangu, file }));
-    await pangu.clone(file, to, { parents: true }).catch(unless('EEXIST'));
+    await pangu.clone(file, to, { parents: true }).catch(ignoreCodes('EEXIST'));
   }
 
   async #withRetries<T>(work: (file: PanguFile, pangu: PanguClient) => Promise<T>): Promise<T> {

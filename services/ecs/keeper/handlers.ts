@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { reasonOf } from '../../base/errors.ts';
 import { implement } from '../../kuafu/server.ts';
 import { EcsError } from '../contract.ts';
-import { answerStream } from '../join-stream.ts';
+import { serveTunnel } from '../join-stream.ts';
 import { keeperService } from '../keeper-contract.ts';
 import type { GuestConsole } from './console.ts';
 import type { Keeper } from './keeper.ts';
@@ -11,7 +11,7 @@ const done = (): Record<string, never> => ({});
 const problemOf = (work: Promise<void>): Promise<{ problem?: string }> => work.then(done, (error) => ({ problem: reasonOf(error) }));
 
 /** The RPC handlers of a guest's keeper. `machine` is the guest's name. A run is one boot of it; `running()` throws unless it is running. */
-export function keeperCalls(keeper: Keeper, console: GuestConsole) {
+export function createKeeperHandlers(keeper: Keeper, console: GuestConsole) {
   /** A caller is authorized for the guest named in the request, so that must be this keeper's guest. */
   const keeperFor = (machine: string): Keeper => {
     if (machine !== keeper.record.name) throw new EcsError('UnknownMachine', `this is not the keeper of ${machine}`);
@@ -42,16 +42,16 @@ export function keeperCalls(keeper: Keeper, console: GuestConsole) {
     async attach({ machine, to }, stream) {
       keeperFor(machine);
       if (to === 'console')
-        return await answerStream(
+        return await serveTunnel(
           console.attach(() => keeper.run?.parts?.guest.keyboard),
           stream,
         ).then(done);
       const { vm } = keeper.running().running();
       if (!vm) throw new EcsError('NotPossible', 'a container has no screen');
-      return await answerStream(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(done);
+      return await serveTunnel(connect({ path: vm.screen, allowHalfOpen: true }), stream).then(done);
     },
     link: async ({ machine, from, port }, stream) =>
-      answerStream(await keeperFor(machine).connections.accept(from, port), stream).then(done),
+      serveTunnel(await keeperFor(machine).connections.accept(from, port), stream).then(done),
     receive: async ({ machine, boot }, stream) => ({ owner: await keeperFor(machine).receive(boot, stream) }),
   });
 }

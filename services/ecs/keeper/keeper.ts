@@ -77,8 +77,8 @@ export class Keeper {
 
   follow({ all = this.#all, hosts = this.#hosts, bridge = this.#bridge }: ClusterUpdate): void {
     [this.#all, this.#hosts, this.#bridge] = [all, hosts, bridge];
-    const own = all.find(({ id }) => id === this.record.id);
-    this.#applyRecord(own ?? this.#removed());
+    const ownRecord = all.find(({ id }) => id === this.record.id);
+    this.#applyRecord(ownRecord ?? this.#removed());
   }
 
   /** Rereads the record, because a caller may know a newer revision than `follow` has delivered. */

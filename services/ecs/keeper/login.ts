@@ -7,7 +7,7 @@ import { type Program, startProgram, whileAlive } from './sandbox.ts';
 const RUN_MS_MAX = 120_000;
 /** A guest without KVM needs seconds to answer. */
 const ANSWER_MS_MAX = 20_000;
-const OWN_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', `ConnectTimeout=${ANSWER_MS_MAX / 1_000}`];
+const SSH_OPTIONS = ['-F', 'none', '-T', '-o', 'BatchMode=yes', '-o', `ConnectTimeout=${ANSWER_MS_MAX / 1_000}`];
 
 /** Whether sshd answered, but rejected our key or has an unexpected host key. */
 export const isRefusal = ({ message }: Error): boolean => /Permission denied|Host key verification failed/.test(message);
@@ -46,7 +46,7 @@ export class Login {
 
   async #session(command: string, input: (ssh: Program) => Promise<string>): Promise<void> {
     const port = await this.#network.forward(SSH_PORT);
-    const ssh = startProgram(['ssh', ...OWN_OPTIONS, ...this.#options, '-p', String(port), '127.0.0.1', command]);
+    const ssh = startProgram(['ssh', ...SSH_OPTIONS, ...this.#options, '-p', String(port), '127.0.0.1', command]);
     const timer = setTimeout(() => ssh.process.kill('SIGKILL'), RUN_MS_MAX);
     try {
       ssh.process.stdin.end(await input(ssh));

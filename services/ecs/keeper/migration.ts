@@ -11,7 +11,7 @@ import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { StreamContext } from '../../kuafu/contract.ts';
 import { EcsError, GIB, MIB } from '../contract.ts';
-import { answerStream, callStream } from '../join-stream.ts';
+import { serveTunnel, openTunnel } from '../join-stream.ts';
 import type { TunnelMessage } from '../keeper-contract.ts';
 import type { KeeperClient } from '../keepers.ts';
 import type { Qmp } from './qmp.ts';
@@ -50,11 +50,11 @@ export async function sendGuest(run: Run, migration: OutgoingMigration): Promise
 async function sendMemory(run: Run, { machine, target, signal, onProgress }: OutgoingMigration): Promise<string> {
   const { sandbox, vm } = run.running();
   const { qmp } = vm!;
-  const over = new AbortController();
-  const stopping = AbortSignal.any([signal, over.signal, run.disk.ended]);
+  const finished = new AbortController();
+  const stopping = AbortSignal.any([signal, finished.signal, run.disk.ended]);
   const server = await sandbox.listen('departure');
   const received = once(server, 'connection', { signal: stopping }).then(([socket]) =>
-    callStream(socket as Socket, target.receive({ machine, boot: run.boot }, { signal: stopping })),
+    openTunnel(socket as Socket, target.receive({ machine, boot: run.boot }, { signal: stopping })),
   );
   const watch = async (): Promise<never> => {
     for (let [sent, sentAtMs] = [0, performance.now()]; ; await pause(POLL_MS, stopping)) {
@@ -69,15 +69,15 @@ async function sendMemory(run: Run, { machine, target, signal, onProgress }: Out
   let ended: Promise<string> | undefined;
   try {
     received.catch(() => {}); // awaited below
-    await prepare(qmp);
-    const end = untilEnd(qmp, run.disk.ended);
+    await configureMigration(qmp);
+    const end = untilMigrationEnds(qmp, run.disk.ended);
     await qmp.call('migrate', { uri: `unix:${sandbox.at('departure')}` });
     ended = end;
     const { owner } = await Promise.race([received, watch()]);
     if ((await ended) !== 'completed') throw new Error('QEMU did not complete it');
     return owner;
   } finally {
-    over.abort();
+    finished.abort();
     server.close();
     await qmp.call('migrate_cancel');
     await ended;
@@ -89,10 +89,10 @@ export async function receiveGuest(run: Run, stream: StreamContext<TunnelMessage
   try {
     const { sandbox, vm } = await run.started;
     const path = sandbox.at(`${QEMU_DIRECTORY}/arrival`);
-    await prepare(vm!.qmp);
-    const ended = untilEnd(vm!.qmp, run.disk.ended);
+    await configureMigration(vm!.qmp);
+    const ended = untilMigrationEnds(vm!.qmp, run.disk.ended);
     await vm!.qmp.call('migrate-incoming', { uri: `unix:${path}` });
-    const [status] = await Promise.all([ended, answerStream(connect({ path, allowHalfOpen: true }), stream)]);
+    const [status] = await Promise.all([ended, serveTunnel(connect({ path, allowHalfOpen: true }), stream)]);
     if (status !== 'completed') throw new Error('QEMU could not load it');
   } catch (error) {
     // Wait for QEMU to exit, because it then reports the cause.
@@ -102,7 +102,7 @@ export async function receiveGuest(run: Run, stream: StreamContext<TunnelMessage
   }
 }
 
-async function prepare(qmp: Qmp): Promise<void> {
+async function configureMigration(qmp: Qmp): Promise<void> {
   await qmp.call('migrate-set-capabilities', {
     capabilities: ['events', 'auto-converge'].map((capability) => ({ capability, state: true })),
   });
@@ -110,7 +110,7 @@ async function prepare(qmp: Qmp): Promise<void> {
 }
 
 /** @returns the final status of the next migration */
-function untilEnd({ events }: Qmp, guestEnded: AbortSignal): Promise<string> {
+function untilMigrationEnds({ events }: Qmp, guestEnded: AbortSignal): Promise<string> {
   return new Promise((resolve) => {
     events.removeAllListeners('MIGRATION');
     events.on('MIGRATION', ({ status }) => ['completed', 'failed', 'cancelled'].includes(status) && resolve(status));

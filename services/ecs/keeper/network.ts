@@ -10,7 +10,7 @@ import { listenAt } from '../../base/listen-at.ts';
 import { ip, SWITCH } from '../bridge/bridge.ts';
 import { EcsError } from '../contract.ts';
 import { BRIDGE_MTU, BRIDGE_NETWORK, GATEWAY_MAC, gatewayOf, macOf, PREFIX_LENGTH, SLIRP } from '../core/addresses.ts';
-import { type FirewallFacts, firewallOf } from '../core/firewall.ts';
+import { type FirewallInput, firewallScriptOf } from '../core/firewall.ts';
 import { type Program, type Sandbox, startProgram, whileAlive } from './sandbox.ts';
 
 export const BRIDGE = 'guest';
@@ -29,23 +29,23 @@ export class Network {
     this.lost = slirp.ended.then(() => slirp.failure('its network has ended'));
   }
 
-  static async open(sandbox: Sandbox, facts: FirewallFacts): Promise<Network> {
+  static async open(sandbox: Sandbox, firewall: FirewallInput): Promise<Network> {
     const options = ['--configure', '--enable-seccomp', '--ready-fd=1', '--exit-fd=0', `--api-socket=${sandbox.at('slirp')}`];
     const slirp = startProgram(['slirp4netns', ...options, String(sandbox.pid), 'world']);
     sandbox.closing(() => slirp.process.stdin.destroy());
     const network = new Network(sandbox, slirp);
-    const bridge = `link add ${BRIDGE} address ${GATEWAY_MAC} up type bridge\naddress add ${gatewayOf(facts.address)}/${PREFIX_LENGTH} dev ${BRIDGE}\n`;
+    const bridge = `link add ${BRIDGE} address ${GATEWAY_MAC} up type bridge\naddress add ${gatewayOf(firewall.address)}/${PREFIX_LENGTH} dev ${BRIDGE}\n`;
     await Promise.all([
       whileAlive(slirp, 'slirp4netns has failed', once(slirp.process.stdout, 'data')),
       sandbox.run(['sh', '-ec', 'echo 1 >/proc/sys/net/ipv4/ip_forward; exec ip -batch -'], bridge),
-      network.applyFirewall(facts),
+      network.applyFirewall(firewall),
     ]);
     return network;
   }
 
   /** Applies the firewall rules. Calls must not overlap. */
-  async applyFirewall(facts: FirewallFacts): Promise<void> {
-    const rules = firewallOf(facts);
+  async applyFirewall(firewall: FirewallInput): Promise<void> {
+    const rules = firewallScriptOf(firewall);
     if (rules !== this.#rules) await this.#sandbox.run(['nft', '-f', '/dev/stdin'], rules);
     this.#rules = rules;
   }

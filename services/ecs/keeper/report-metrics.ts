@@ -5,9 +5,9 @@ import type { Keeper, KeeperServices } from './keeper.ts';
 /** Registers the Prometheus metrics of the guest `machine`. @returns the callbacks through which its keeper counts boots and disk requests */
 export function reportMetrics(machine: string, keeper: () => Keeper): Pick<KeeperServices, 'onBoot' | 'onRequest'> {
   const metrics = createMetrics(GUEST_METRICS);
-  const one = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
+  const sampleOf = (value: number | undefined): Sample<'machine'>[] => (value === undefined ? [] : [{ labels: { machine }, value }]);
   // Both readings fail for a guest that has just ended.
-  const use = async () =>
+  const readUsage = async () =>
     await keeper()
       .run?.parts?.guest.use()
       .catch(() => undefined);
@@ -16,10 +16,10 @@ export function reportMetrics(machine: string, keeper: () => Keeper): Pick<Keepe
       .run?.parts?.network.traffic()
       .catch(() => undefined);
 
-  collectOnScrape(metrics.running, () => one(Number(keeper().run?.wasUp ?? false)));
-  collectOnScrape(metrics.diskWaitSeconds, () => one((Date.now() - (keeper().run?.disk.wait?.sinceMs ?? Date.now())) / 1_000));
-  collectOnScrape(metrics.cpuSeconds, async () => one((await use())?.cpuSeconds));
-  collectOnScrape(metrics.memoryBytes, async () => one((await use())?.memoryBytes));
+  collectOnScrape(metrics.running, () => sampleOf(Number(keeper().run?.wasUp ?? false)));
+  collectOnScrape(metrics.diskWaitSeconds, () => sampleOf((Date.now() - (keeper().run?.disk.wait?.sinceMs ?? Date.now())) / 1_000));
+  collectOnScrape(metrics.cpuSeconds, async () => sampleOf((await readUsage())?.cpuSeconds));
+  collectOnScrape(metrics.memoryBytes, async () => sampleOf((await readUsage())?.memoryBytes));
   collectOnScrape(metrics.networkBytes, async () =>
     Object.entries((await traffic()) ?? {}).map(([direction, value]) => ({ labels: { machine, direction }, value })),
   );

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { diskPath, EcsError, type Guest } from '../contract.ts';
-import type { FirewallFacts } from '../core/firewall.ts';
+import type { FirewallInput } from '../core/firewall.ts';
 import { SHUTDOWN_MS_MAX } from '../core/service.ts';
 import type { Boot, KeeperStatus } from '../keeper-contract.ts';
 import { modelOf } from '../probe-node.ts';
@@ -25,13 +25,13 @@ import { startVm, type Vm } from './vm.ts';
 export interface RunServices extends Pick<DiskOptions, 'connect' | 'onRequest'> {
   nuwa: NuwaClient;
   console: GuestConsole;
-  firewall(): FirewallFacts;
+  firewall(): FirewallInput;
   /** Sandbox pid of the host's bridge. It is connected even without a rule, so that the firewall can reject traffic. Errors: NotPossible. */
   bridge(): number | undefined;
   log: Logger;
 }
 
-export interface Started {
+export interface RunParts {
   sandbox: Sandbox;
   network: Network;
   login: Login;
@@ -40,7 +40,7 @@ export interface Started {
   vm: Vm | undefined;
 }
 
-const PRESS_AGAIN_MS = 2_000;
+const POWER_BUTTON_EVERY_MS = 2_000;
 /** A Tubo that stops gives its instances only 4 s. */
 const SYNC_MS_MAX = 2_500;
 /** A boot that takes longer is reported as a problem. */
@@ -59,9 +59,9 @@ export class Run {
   readonly owner: string;
   readonly boot: Boot;
   readonly disk: Disk;
-  readonly started: Promise<Started>;
+  readonly started: Promise<RunParts>;
   /** Set when `started` has resolved. */
-  parts: Started | undefined;
+  parts: RunParts | undefined;
   /** Resolves when the guest's processes have exited and its disk is closed. */
   readonly ended: Promise<GuestEnd>;
   readonly #services: RunServices;
@@ -101,9 +101,9 @@ export class Run {
     this.state = 'stopping';
     if (!parts || state === 'arriving') return this.kill('it was stopped before it ran');
     if (isHurried) await Promise.race([this.sync().catch(() => {}), pause(SYNC_MS_MAX, this.disk.ended)]);
-    for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && !this.disk.ended.aborted; waitedMs += PRESS_AGAIN_MS) {
+    for (let waitedMs = 0; waitedMs < SHUTDOWN_MS_MAX && !this.disk.ended.aborted; waitedMs += POWER_BUTTON_EVERY_MS) {
       await parts.guest.pressPowerButton().catch(() => {}); // the guest has just ended
-      await pause(PRESS_AGAIN_MS, this.disk.ended);
+      await pause(POWER_BUTTON_EVERY_MS, this.disk.ended);
     }
     this.kill(`it did not shut down within ${SHUTDOWN_MS_MAX / 1_000} s`);
   }
@@ -137,7 +137,7 @@ export class Run {
     await network.plug(address, this.#services.bridge());
   }
 
-  async #start(record: Guest, sandbox: Sandbox, isArriving: boolean): Promise<Started> {
+  async #start(record: Guest, sandbox: Sandbox, isArriving: boolean): Promise<RunParts> {
     const { nuwa, console, firewall, log } = this.#services;
     const { boot, disk } = this;
     const [keys, network] = await Promise.all([
@@ -188,7 +188,7 @@ export class Run {
   }
 
   /** The started sandbox, network and guest. Errors: NotPossible, if the guest is not running. */
-  running(): Started {
+  running(): RunParts {
     if (!this.parts || this.disk.ended.aborted || this.state === 'arriving') throw new EcsError('NotPossible', 'its guest does not run');
     return this.parts;
   }

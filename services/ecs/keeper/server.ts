@@ -5,7 +5,7 @@ import { startLoop } from '../../base/loop.ts';
 import { serveHealthCheck } from '../../keepers/client.ts';
 import { type KeeperStart, keeperName } from '../../keepers/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
-import type { Followed } from '../../nuwa/contract.ts';
+import type { FollowUpdate } from '../../nuwa/contract.ts';
 import { createPangu } from '../../pangu/client.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
@@ -15,7 +15,7 @@ import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Guests, parseGuest } from '../records.ts';
 import { clusterHosts } from './cluster-hosts.ts';
 import { GuestConsole } from './console.ts';
-import { keeperCalls } from './handlers.ts';
+import { createKeeperHandlers } from './handlers.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
 
@@ -35,7 +35,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
     const { signal } = stopping;
     closing(() => stopping.abort());
     const records = new Map<string, Guest>();
-    const take = (update: Followed): void => {
+    const take = (update: FollowUpdate): void => {
       if (update.kind === 'snapshot') records.clear();
       for (const { path, value } of update.kind === 'snapshot' ? update.nodes : [update.event]) {
         if (value) records.set(path, parseGuest(value));
@@ -53,7 +53,7 @@ export async function startKeeper(config: RoleConfig, { name, id, env, write, lo
     startLoop({ name: 'hosts', intervalMs: HOSTS_EVERY_MS, signal, clock: systemClock, log, round });
 
     return {
-      implementations: [keeperCalls(keeper, console)],
+      implementations: [createKeeperHandlers(keeper, console)],
       async begin() {
         const keeperLoop = keeper.keep();
         // Runs first on shutdown, so that the guest is not considered lost while it shuts down.

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { memoryOfProcess, statFields } from '../../base/process.ts';
-import { seedOf } from '../core/first-boot.ts';
+import { cloudInitFilesOf } from '../core/first-boot.ts';
 import { diskNodeOf, nbdNodeOf, QEMU, qemuArguments } from '../core/qemu-arguments.ts';
 import type { GuestEnd, GuestStartOptions, RunningGuest } from './guest.ts';
 import { BRIDGE } from './network.ts';
@@ -21,14 +21,14 @@ export const QEMU_DIRECTORY = 'qemu';
 const TICKS_PER_SECOND = 100;
 
 /** Shell script that gives a user the two devices that QEMU needs, only inside the sandbox. */
-const OWN_DEVICES = `mkdir "$1"; mount -t tmpfs tmpfs "$1"
+const GRANT_DEVICES_SCRIPT = `mkdir "$1"; mount -t tmpfs tmpfs "$1"
 for device in /dev/net/tun /dev/kvm; do
   [ -e $device ] || continue
   own=$1/\${device##*/}; cp -R $device "$own"; chown "$2" "$own"; mount --bind "$own" $device
 done`;
 
 /** Runs in the guest. growpart exits with 1 if there is nothing to do. */
-const GROW = `set -e
+const GROW_ROOT_SCRIPT = `set -e
 device=$(findmnt -nvo SOURCE /)
 number=/sys/class/block/\${device##*/}/partition
 [ ! -e $number ] || growpart /dev/vda $(cat $number) || [ $? = 1 ]
@@ -50,7 +50,7 @@ export async function startVm(
     await mkdir(directory);
     await sandbox.share(directory, directory === paths.seed ? 0o750 : 0o770);
   }
-  for (const [name, text] of Object.entries(seedOf(record, keys))) {
+  for (const [name, text] of Object.entries(cloudInitFilesOf(record, keys))) {
     await writeFile(`${paths.seed}/${name}`, text);
     await sandbox.share(`${paths.seed}/${name}`, 0o640);
   }
@@ -83,7 +83,7 @@ export async function startVm(
         await qmp.call('block_resize', { 'node-name': 'disk', size: bytes });
         await qmp.call('blockdev-del', { 'node-name': nbdNodeOf(paths.disk, before)['node-name'] });
       }
-      await login.run(GROW);
+      await login.run(GROW_ROOT_SCRIPT);
     },
     async use() {
       const [userTicks, systemTicks] = statFields(await readFile(`/proc/${pid}/stat`, 'utf8')).slice(11, 13);
@@ -97,6 +97,6 @@ async function dropPrivileges(sandbox: Sandbox): Promise<string[]> {
   const { user } = sandbox;
   const drop = ['setpriv', '--no-new-privs', '--inh-caps=-all', '--bounding-set=-all'];
   if (user === undefined) return drop;
-  await sandbox.run(['sh', '-ec', OWN_DEVICES, 'sh', sandbox.at('devices'), String(user)]);
+  await sandbox.run(['sh', '-ec', GRANT_DEVICES_SCRIPT, 'sh', sandbox.at('devices'), String(user)]);
   return [...drop, `--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
 }

@@ -8,14 +8,14 @@ export function inputFilesOf(splits: SplitsFile, instance: number): string[] {
 }
 
 /** Returns at most `max` paths that cover all the given ones, by replacing the deepest paths with their parent directories as often as needed. */
-export function narrowest(paths: readonly string[], max: number): string[] {
-  let narrow = new Set(paths);
-  while (narrow.size > max) {
-    const depth = Math.max(...[...narrow].map(depthOf));
-    narrow = new Set([...narrow].map((path) => (depthOf(path) === depth ? parentOf(path) : path)));
+export function coveringPaths(paths: readonly string[], max: number): string[] {
+  let covering = new Set(paths);
+  while (covering.size > max) {
+    const depth = Math.max(...[...covering].map(depthOf));
+    covering = new Set([...covering].map((path) => (depthOf(path) === depth ? parentOf(path) : path)));
   }
   // A path below another one of the list is already covered.
-  return [...narrow].filter((path) => !ancestorsOf(path).some((ancestor) => narrow.has(ancestor)));
+  return [...covering].filter((path) => !ancestorsOf(path).some((ancestor) => covering.has(ancestor)));
 }
 
 const depthOf = (path: string): number => (path === '/' ? 0 : path.split('/').length - 1);

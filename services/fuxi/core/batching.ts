@@ -4,7 +4,7 @@
  * at most half of an even share of the waiting instances, unless it would last less than BATCH_MS_MIN (guided self-scheduling, Polychronopoulos and
  * Kuck 1987).
  */
-import { estimateOf, type Timings } from './timings.ts';
+import { durationEstimator, type Timings } from './timings.ts';
 
 const BATCH_TARGET_MS = 2_000;
 /** The longest planned duration of a batch. Enough for two instances of one second each. */
@@ -22,18 +22,18 @@ export const BATCH_INSTANCES_MAX = 500;
  * The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. `usesNewRules` is
  * false when replaying an older version's task, whose batches are larger at first and smaller at the end. It is called only if it matters.
  */
-export function batchSize(waiting: readonly number[], containers: number, timings: Timings, isCurrent: () => boolean = () => true): number {
+export function batchSize(waiting: readonly number[], containers: number, timings: Timings, usesNewRules: () => boolean = () => true): number {
   const share = Math.min(SHARE_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
-  const most = Math.min(BATCH_INSTANCES_MAX, waiting.length);
+  const sizeMax = Math.min(BATCH_INSTANCES_MAX, waiting.length);
   const isFirst = timings.finished.length === 0;
-  const expectedMs = estimateOf(timings);
+  const expectedMs = durationEstimator(timings);
   let ms = 0;
-  for (let size = 0; size < most; size++) {
+  for (let size = 0; size < sizeMax; size++) {
     // No durations are known yet, so run one instance: a second long one would queue here although another container could run it.
-    if (size === 1 && isFirst && (share === 1 || isCurrent())) return 1;
-    if (size >= share && (ms >= BATCH_MS_MIN || !isCurrent())) return size;
+    if (size === 1 && isFirst && (share === 1 || usesNewRules())) return 1;
+    if (size >= share && (ms >= BATCH_MS_MIN || !usesNewRules())) return size;
     ms += expectedMs(waiting[size]!);
-    if (size > 0 && ms > BATCH_TARGET_MS && (ms > BATCH_MS_MAX || !isCurrent())) return size;
+    if (size > 0 && ms > BATCH_TARGET_MS && (ms > BATCH_MS_MAX || !usesNewRules())) return size;
   }
-  return most;
+  return sizeMax;
 }

@@ -1,6 +1,6 @@
 /** Builds a `Job` from a job document that fits the schema: creates its tasks, connects them by its pipes, and orders them. */
 
-import type { Problem, Refuse } from '../../base/problems.ts';
+import type { Problem, ReportProblem } from '../../base/problems.ts';
 import { parseMs } from '../../base/units.ts';
 import { type Program, SANDBOX_NODE_LABEL } from '../contract.ts';
 import { connectPipes, refuseClashingOutputs } from './connect-pipes.ts';
@@ -38,7 +38,7 @@ export function buildJob(document: UsableDocument): ParsedJob {
 }
 
 /** The document's tasks, still without inputs and outputs. */
-function tasksOf(document: UsableDocument, refuse: Refuse): Record<string, Task> {
+function tasksOf(document: UsableDocument, refuse: ReportProblem): Record<string, Task> {
   const tasks: Record<string, Task> = {};
   const names = Object.keys(document.tasks);
   if (names.length === 0) refuse('tasks', 'must hold at least one task');
@@ -68,7 +68,7 @@ function tasksOf(document: UsableDocument, refuse: Refuse): Record<string, Task>
 }
 
 /** Completes the tasks that depend on their pipes. A sort, or a task with partitioned output, becomes several tasks. */
-function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refuse: Refuse): void {
+function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   for (const task of Object.values(tasks)) {
     const { program } = task;
     const isOperator = 'operator' in program;
@@ -86,12 +86,12 @@ function labelsOf({ labels, image, network }: TaskSpec): { labels?: Record<strin
 }
 
 /** Only a command can be isolated. Other programs run in Feitian's own process, which needs its files and access to Pangu. */
-function refuseIsolation({ image, network }: TaskSpec, at: string, refuse: Refuse): void {
+function refuseIsolation({ image, network }: TaskSpec, at: string, refuse: ReportProblem): void {
   if (image !== undefined) refuse(`${at}.image`, 'only a "command" can run in an image');
   if (!network) refuse(`${at}.network`, 'only a "command" can run without the network');
 }
 
-function programOf({ command, module, sql, operator, options }: TaskSpec['run'], at: string, refuse: Refuse): Program {
+function programOf({ command, module, sql, operator, options }: TaskSpec['run'], at: string, refuse: ReportProblem): Program {
   if (module !== undefined) return { module };
   if (sql !== undefined) return { sql };
   if (operator === undefined) return { command: command ?? [] };

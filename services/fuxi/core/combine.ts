@@ -3,22 +3,22 @@
  * the merge of spills. The user's function is called once per key, and may later be called again with its own results.
  */
 import { BaseCursor, type Cursor } from '../../datasets/core/cursor.ts';
-import { Groups } from './groups.ts';
+import { KeyGroups } from './key-groups.ts';
 
 /** Reads the values of a group and returns the combined value. */
-export type Combine = (group: Groups) => Uint8Array;
+export type Combine = (group: KeyGroups) => Uint8Array;
 
 export function combineCursor(cursor: Cursor, combine: Combine): Cursor {
   return new CombineCursor(cursor, combine);
 }
 
 class CombineCursor extends BaseCursor {
-  readonly #groups: Groups;
+  readonly #groups: KeyGroups;
   readonly #combine: Combine;
 
   constructor(cursor: Cursor, combine: Combine) {
     super();
-    this.#groups = new Groups(cursor);
+    this.#groups = new KeyGroups(cursor);
     this.#combine = combine;
   }
 

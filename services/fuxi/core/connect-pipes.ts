@@ -3,19 +3,19 @@
  * or an access point: `<task>:input`, `<task>:output`, or `<task>:<name>` for a side input, which each instance reads in full.
  */
 
-import type { Refuse } from '../../base/problems.ts';
+import type { ReportProblem } from '../../base/problems.ts';
 import { type InputFormat, TABLE_FORMATS, type TableFormat } from '../../datasets/contract.ts';
 import { isObject } from '../../datasets/core/object-path.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
 import { outputsOf, type Program, type Shuffle } from '../contract.ts';
-import { INPUT, type Pipe, TABLE_NAMES, type UsableDocument } from './document-schema.ts';
+import { INPUT_ACCESS_POINT, type Pipe, TABLE_NAMES, type UsableDocument } from './document-schema.ts';
 import { type FileSource, type FilesInput, type OneDestination, outputTo, publishedOutput, shuffleBetween, type Task } from './job.ts';
 import { tableProblem } from './table-problem.ts';
 
-export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: Refuse): void {
+export function connectPipes(document: UsableDocument, tasks: Record<string, Task>, refuse: ReportProblem): void {
   const names = Object.keys(document.tasks);
-  const known = (accessPoint: string, side: 'input' | 'output', path: string): Task | undefined => {
-    const [, name, port] = INPUT.exec(accessPoint)!;
+  const taskAt = (accessPoint: string, side: 'input' | 'output', path: string): Task | undefined => {
+    const [, name, port] = INPUT_ACCESS_POINT.exec(accessPoint)!;
     const fits = (port === 'output') === (side === 'output');
     if (!fits) refuse(path, `must be "<task>:${side}", not "${accessPoint}"`);
     // If `tasks` itself is invalid, that is already reported.
@@ -32,12 +32,12 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
       refuse(at, 'connects files to files; put a task between them, such as one with "operator": "copy"');
       continue;
     }
-    const between = 'accessPoint' in source && 'accessPoint' in destination;
-    if (between && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
-    if (!between && pipe.shuffle) refuse(`${at}.shuffle`, 'only a pipe between two tasks can shuffle');
+    const isBetweenTasks = 'accessPoint' in source && 'accessPoint' in destination;
+    if (isBetweenTasks && !pipe.shuffle) refuse(`${at}.shuffle`, 'a pipe between tasks needs "shuffle", such as "hash"');
+    if (!isBetweenTasks && pipe.shuffle) refuse(`${at}.shuffle`, 'only a pipe between two tasks can shuffle');
 
-    const from = 'accessPoint' in source ? known(source.accessPoint, 'output', `${at}.source.accessPoint`) : undefined;
-    const to = 'accessPoint' in destination ? known(destination.accessPoint, 'input', `${at}.destination.accessPoint`) : undefined;
+    const from = 'accessPoint' in source ? taskAt(source.accessPoint, 'output', `${at}.source.accessPoint`) : undefined;
+    const to = 'accessPoint' in destination ? taskAt(destination.accessPoint, 'input', `${at}.destination.accessPoint`) : undefined;
     if (to && 'accessPoint' in destination && !destination.accessPoint.endsWith(':input')) {
       if ('filePattern' in source) addSideInput(to, destination.accessPoint, source, at, refuse);
       else refuse(`${at}.destination.accessPoint`, `must be "${to.name}:input"; only files can go to a side input`);
@@ -64,14 +64,14 @@ export function connectPipes(document: UsableDocument, tasks: Record<string, Tas
   }
 
   for (const [i, pipe] of document.pipes.entries()) {
-    const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT.exec(pipe.destination.accessPoint)) || [];
+    const [, name, port] = (pipe && 'accessPoint' in pipe.destination && INPUT_ACCESS_POINT.exec(pipe.destination.accessPoint)) || [];
     const task = name !== undefined && Object.hasOwn(tasks, name) ? tasks[name]! : undefined;
     if (task?.sideInputs && Object.hasOwn(task.sideInputs, port!) && task.input.kind === 'none')
       refuse(`pipes[${i}].destination.accessPoint`, `makes "${port}" a side input of ${name}, which also needs a pipe to "${name}:input"`);
   }
 }
 
-function addOutput(task: Task, added: OneDestination, at: string, refuse: Refuse): void {
+function addOutput(task: Task, added: OneDestination, at: string, refuse: ReportProblem): void {
   const outputs = outputsOf<OneDestination>(task.output);
   if (added.kind === 'shuffle' && outputTo(task, added.to)) return refuse(at, `${task.name} already has a pipe to ${added.to}`);
   if (added.kind === 'files' && publishedOutput(task))
@@ -90,25 +90,25 @@ function whyNotTogether(shuffles: Shuffle[]): string | undefined {
 type PipeSource = Extract<Pipe['source'], { filePattern: string }>;
 type PipeDestination = Extract<Pipe['destination'], { filePattern: string }>;
 
-function addFiles(task: Task, source: PipeSource, at: string, refuse: Refuse): void {
+function addFiles(task: Task, source: PipeSource, at: string, refuse: ReportProblem): void {
   if (task.input.kind === 'shuffle') return refuse(at, `${task.name}:input already reads a shuffle; it can't read files too`);
   task.input = withFiles(task, 'input', task.input.kind === 'files' ? task.input : undefined, source, at, refuse);
 }
 
-function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: Refuse): void {
+function addSideInput(task: Task, accessPoint: string, source: PipeSource, at: string, refuse: ReportProblem): void {
   const name = accessPoint.slice(task.name.length + 1);
   if ('operator' in task.program)
     return refuse(`${at}.destination.accessPoint`, `must be "${task.name}:input"; "${task.program.operator}" has no side inputs`);
   task.sideInputs = { ...task.sideInputs, [name]: withFiles(task, name, task.sideInputs?.[name], source, at, refuse) };
 }
 
-function withFiles(task: Task, name: string, input: FilesInput | undefined, source: PipeSource, at: string, refuse: Refuse): FilesInput {
+function withFiles(task: Task, name: string, input: FilesInput | undefined, source: PipeSource, at: string, refuse: ReportProblem): FilesInput {
   const format: InputFormat =
     typeof source.format === 'string' ? { kind: source.format } : { kind: 'fixed', bytes: source.format.fixedBytes };
   if (isObject(source.filePattern) && isCopy(task.program))
     refuse(`${at}.source.filePattern`, '"copy" does not read objects; any S3 client does');
-  const unread = whyUnreadable(task.program, format);
-  if (unread) refuse(`${at}.source.format`, unread);
+  const formatProblem = whyUnreadable(task.program, format);
+  if (formatProblem) refuse(`${at}.source.format`, formatProblem);
   const { table } = source;
   const mismatch = tableProblem(format, table, input ? input.table : 'none');
   if (mismatch) refuse(`${at}.source.table`, mismatch);
@@ -133,7 +133,7 @@ function fileOutput(
   { program }: Task,
   { filePattern, overwrite, format, partitions }: PipeDestination,
   at: string,
-  refuse: Refuse,
+  refuse: ReportProblem,
 ): OneDestination {
   const path = `${at}.filePattern`;
   if (format && !('sql' in program) && !isStage(program))
@@ -156,7 +156,7 @@ function fileOutput(
   return { kind: 'files', directory, overwrite, ...(format ? { format } : {}), ...(partitions ? { partitions } : {}) };
 }
 
-export function refuseClashingOutputs(document: UsableDocument, refuse: Refuse): void {
+export function refuseClashingOutputs(document: UsableDocument, refuse: ReportProblem): void {
   const seen: { directory: string; at: string }[] = [];
   for (const [i, pipe] of document.pipes.entries()) {
     if (!pipe || !('filePattern' in pipe.destination)) continue;

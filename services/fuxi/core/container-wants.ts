@@ -14,7 +14,7 @@ const RELEASE_INTERVAL_MS = 1_000;
 const RESEND_MS = 10_000;
 const RESEND_MS_MAX = 60_000;
 
-export interface WantsView {
+export interface DemandInput {
   nowMs: number;
   busy: number;
   idle: Container[];
@@ -26,7 +26,7 @@ export interface WantsView {
   avoid: string[];
 }
 
-export interface Wants {
+export interface DemandDecision {
   tell?: { want: number; release: Container[] };
   wakeAtMs?: number;
 }
@@ -44,32 +44,32 @@ export class ContainerWants {
     if (this.#sent) this.#sent.acknowledge = true;
   }
 
-  decide({ nowMs, busy, idle, leaving = [], startable, avoid }: WantsView): Wants {
+  decide({ nowMs, busy, idle, leaving = [], startable, avoid }: DemandInput): DemandDecision {
     const held = busy + idle.length;
     const useless = idle.filter((container) => avoid.includes(container.node) || leaving.includes(container));
     const want = Math.min(CONTAINERS_MAX, busy + startable);
     const excess = Math.max(0, held - useless.length - want);
     const release = [...useless, ...idle.filter((container) => !useless.includes(container)).slice(0, excess)];
-    const starving = want > held - release.length;
+    const needsMore = want > held - release.length;
 
     const sent = this.#sent;
-    const key = avoid.join();
-    if (!sent || leaving.length > 0) return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
-    if (want > sent.want || (starving && key !== sent.avoid))
-      return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
+    const avoidKey = avoid.join();
+    if (!sent || leaving.length > 0) return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
+    if (want > sent.want || (needsMore && avoidKey !== sent.avoid))
+      return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
 
     const releaseAtMs = sent.atMs + RELEASE_INTERVAL_MS;
-    if (release.length > 0 && nowMs >= releaseAtMs) return this.#send({ want, avoid: key, atMs: nowMs, repeated: 0 }, release, starving);
+    if (release.length > 0 && nowMs >= releaseAtMs) return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);
     const againAtMs = sent.atMs + Math.min(RESEND_MS_MAX, RESEND_MS * 2 ** sent.repeated);
-    const waits = starving && !sent.acknowledge;
-    if (waits && nowMs >= againAtMs) return this.#send({ want, avoid: key, atMs: nowMs, repeated: sent.repeated + 1 }, release, starving);
+    const awaitsAnswer = needsMore && !sent.acknowledge;
+    if (awaitsAnswer && nowMs >= againAtMs) return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: sent.repeated + 1 }, release, needsMore);
     if (release.length > 0) return { wakeAtMs: releaseAtMs };
-    return waits ? { wakeAtMs: againAtMs } : {};
+    return awaitsAnswer ? { wakeAtMs: againAtMs } : {};
   }
 
-  #send(sent: { want: number; avoid: string; atMs: number; repeated: number }, release: Container[], starving: boolean): Wants {
+  #send(sent: { want: number; avoid: string; atMs: number; repeated: number }, release: Container[], needsMore: boolean): DemandDecision {
     this.#sent = sent;
     const wakeAtMs = sent.atMs + Math.min(RESEND_MS_MAX, RESEND_MS * 2 ** sent.repeated);
-    return { tell: { want: sent.want, release }, ...(starving ? { wakeAtMs } : {}) };
+    return { tell: { want: sent.want, release }, ...(needsMore ? { wakeAtMs } : {}) };
   }
 }

@@ -1,16 +1,16 @@
 /** Parses tasks with the built-in operator `copy`, which copies whole files to a directory, keeping their paths relative to the source. */
-import type { Refuse } from '../../base/problems.ts';
+import type { ReportProblem } from '../../base/problems.ts';
 import { isShared } from '../../datasets/core/shared-path.ts';
 import type { CopyProgram } from '../contract.ts';
 import type { Job, Task } from './job.ts';
 
-export function parseCopy(options: object | undefined, at: string, refuse: Refuse): CopyProgram {
+export function parseCopy(options: object | undefined, at: string, refuse: ReportProblem): CopyProgram {
   if (options) refuse(at, '"copy" has no options; leave them out');
   return { operator: 'copy', to: '', overwrite: false };
 }
 
 /** Completes a copy task once its pipes are connected. Its files appear one by one, so the job has no output to publish for it. */
-export function completeCopy(task: Task, program: CopyProgram, refuse: Refuse): Task {
+export function completeCopy(task: Task, program: CopyProgram, refuse: ReportProblem): Task {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {
     refuse(
@@ -29,7 +29,7 @@ export function completeCopy(task: Task, program: CopyProgram, refuse: Refuse): 
 }
 
 /** The job's copy destinations outside Pangu (`file://`). The job keeps private staging files there too. */
-export function sharedCopies({ tasks }: Job): string[] {
+export function sharedCopyDestinations({ tasks }: Job): string[] {
   return Object.values(tasks).flatMap(({ program }) =>
     'operator' in program && program.operator === 'copy' && isShared(program.to) ? [program.to] : [],
   );
@@ -37,12 +37,12 @@ export function sharedCopies({ tasks }: Job): string[] {
 
 /** The name of a file in the copy: its path relative to the directory that the pattern names, or to the last one before a wildcard. */
 export function nameInCopy(pattern: string, path: string): string {
-  const wanted = namesOf(pattern);
+  const patternNames = namesOf(pattern);
   const names = namesOf(path);
-  const isBelow = names.length > wanted.length && wanted.every((name, i) => name === names[i]);
-  const wild = wanted.findIndex((name) => /[*?[{]/.test(name.replace(/\\./g, '')));
-  const above = isBelow ? wanted.length : wild < 0 ? names.length : wild;
-  return names.slice(Math.min(above, names.length - 1)).join('/');
+  const isBelow = names.length > patternNames.length && patternNames.every((name, i) => name === names[i]);
+  const firstWildcard = patternNames.findIndex((name) => /[*?[{]/.test(name.replace(/\\./g, '')));
+  const prefixLength = isBelow ? patternNames.length : firstWildcard < 0 ? names.length : firstWildcard;
+  return names.slice(Math.min(prefixLength, names.length - 1)).join('/');
 }
 
 const namesOf = (path: string): string[] =>

@@ -1,13 +1,13 @@
 /** Helps to report all problems of an invalid job document at once, each with its path in the document. */
 import type { z } from 'zod';
 import { issueProblems, type Problem } from '../../base/problems.ts';
-import { FILES_PATH, INPUT, type Pipe, pipeSchema, type TaskSpec, taskSchema, type UsableDocument } from './document-schema.ts';
+import { FILES_PATH, INPUT_ACCESS_POINT, type Pipe, pipeSchema, type TaskSpec, taskSchema, type UsableDocument } from './document-schema.ts';
 
 /** Limits on the problems reported for an invalid job document: users read only the first ones, and a Temporal failure has a maximum size. */
 const REPORTED_PROBLEMS_MAX = 50;
 const PROBLEM_TEXT_MAX = 300;
 
-export function bounded(problems: Problem[]): Problem[] {
+export function limitProblems(problems: Problem[]): Problem[] {
   const short = (text: string): string => (text.length > PROBLEM_TEXT_MAX ? `${text.slice(0, PROBLEM_TEXT_MAX)}…` : text);
   const reported = problems.slice(0, REPORTED_PROBLEMS_MAX).map(({ path, message }) => ({ path: short(path), message: short(message) }));
   const more = problems.length - reported.length;
@@ -17,7 +17,7 @@ export function bounded(problems: Problem[]): Problem[] {
 /** Takes the usable parts of a document that has problems, so that the checks on tasks and pipes can report their problems at the same time. */
 export function usableParts(document: unknown): UsableDocument {
   const { tasks, pipes } = (document ?? {}) as { tasks?: unknown; pipes?: unknown };
-  const anything: TaskSpec = taskSchema.parse({ run: { command: ['unreadable'] } });
+  const placeholderTask: TaskSpec = taskSchema.parse({ run: { command: ['unreadable'] } });
   const named = typeof tasks === 'object' && tasks !== null && !Array.isArray(tasks) ? Object.entries(tasks) : [['', undefined] as const];
   return {
     name: '',
@@ -25,7 +25,7 @@ export function usableParts(document: unknown): UsableDocument {
     quotaGroup: '',
     priority: 0,
     tasks: Object.fromEntries(
-      named.map(([name, task]) => [name, taskSchema.safeParse(task).data ?? { ...anything, run: usableRun(task) }]),
+      named.map(([name, task]) => [name, taskSchema.safeParse(task).data ?? { ...placeholderTask, run: usableRun(task) }]),
     ),
     pipes: Array.isArray(pipes) ? pipes.map((pipe) => pipeSchema.safeParse(pipe).data ?? usablePipe(pipe)) : [],
   };
@@ -41,7 +41,7 @@ function usablePipe(pipe: unknown): Pipe | undefined {
   const end = (side: unknown) => {
     const [filePattern, accessPoint] = [fieldOf(side, 'filePattern'), fieldOf(side, 'accessPoint')];
     if (typeof filePattern === 'string' && FILES_PATH.test(filePattern)) return { filePattern, overwrite: false };
-    return typeof accessPoint === 'string' && INPUT.test(accessPoint) ? { accessPoint } : undefined;
+    return typeof accessPoint === 'string' && INPUT_ACCESS_POINT.test(accessPoint) ? { accessPoint } : undefined;
   };
   const [source, destination] = [end(fieldOf(pipe, 'source')), end(fieldOf(pipe, 'destination'))];
   if (!source || !destination) return undefined;
@@ -55,7 +55,7 @@ function fieldOf(value: unknown, name: string): unknown {
 }
 
 /** Zod skips the key `__proto__` in every record, so check for it here. */
-export function hiddenTasks(document: unknown): Problem[] {
+export function protoKeyProblems(document: unknown): Problem[] {
   const tasks = fieldOf(document, 'tasks');
   const hidden = typeof tasks === 'object' && tasks !== null && Object.hasOwn(tasks, '__proto__');
   return hidden ? [{ path: 'tasks.__proto__', message: 'is not a valid task name' }] : [];

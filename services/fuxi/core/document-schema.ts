@@ -13,7 +13,7 @@ const NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$/;
 const TASK_NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$/;
 const ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):(input|output)$/;
 /** Matches the access point (an end of a pipe) of a task's input, such as `count:input`. Every name except `output` is an input. */
-export const INPUT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
+export const INPUT_ACCESS_POINT = /^([A-Za-z0-9][A-Za-z0-9_-]{0,63}):([A-Za-z_][A-Za-z0-9_]{0,63})$/;
 const INPUT_HINT = 'must be "<task>:input", or "<task>:<name>" for a side input, whose name has letters, digits and "_"';
 const PANGU_PATH = /^pangu:\/\/[^/]+\/.*/;
 
@@ -104,7 +104,7 @@ export const pipeSchema = z.strictObject({
         format: resultSchema.optional(),
         partitions: z.int().min(1).max(INSTANCES_MAX).optional(),
       }),
-      z.strictObject({ accessPoint: z.string().regex(INPUT, INPUT_HINT) }),
+      z.strictObject({ accessPoint: z.string().regex(INPUT_ACCESS_POINT, INPUT_HINT) }),
     ],
     { error: 'must be { "filePattern", "overwrite"?, "format"? } or { "accessPoint": "<task>:input" }' },
   ),

@@ -9,7 +9,7 @@ import type { Problem } from '../../base/problems.ts';
 import { timetableOf } from '../../base/timetable.ts';
 import { parseMs } from '../../base/units.ts';
 import { buildJob } from './build-job.ts';
-import { bounded, hiddenTasks, problemsOf, usableParts } from './document-problems.ts';
+import { limitProblems, protoKeyProblems, problemsOf, usableParts } from './document-problems.ts';
 import { jobSchema } from './document-schema.ts';
 import type { Job, ParsedJob } from './job.ts';
 import { dateOf, isDated, localMsOf } from './job-dates.ts';
@@ -18,7 +18,7 @@ import { groupAndName, isSeveralTimesADay, RUN_FIELDS, runFieldsSchema } from '.
 
 export function parseJob(document: unknown): ParsedJob {
   const parsed = isDated(document) ? readDatedJob(document) : readJob(document);
-  return parsed.ok ? parsed : { ok: false, problems: bounded(parsed.problems) };
+  return parsed.ok ? parsed : { ok: false, problems: limitProblems(parsed.problems) };
 }
 
 /** Placeholder date for validation only. The workflow sets the real date before it parses a document. */
@@ -57,7 +57,7 @@ function readDatedJob(document: Readonly<Record<string, unknown>>): ParsedJob {
 
 function readJob(document: unknown): ParsedJob {
   const parsed = jobSchema.safeParse(document);
-  const problems = [...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)), ...hiddenTasks(document)];
+  const problems = [...(parsed.error?.issues ?? []).flatMap((issue) => problemsOf(issue, document)), ...protoKeyProblems(document)];
   if (parsed.success && problems.length === 0) return buildJob(parsed.data);
   const more = buildJob(usableParts(document));
   const reported = (path: string): boolean => problems.some((problem) => problem.path === path || problem.path.startsWith(`${path}.`));

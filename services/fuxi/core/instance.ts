@@ -50,6 +50,6 @@ export function mayRunOn(instance: Instance, node: string, nowMs: number): boole
 }
 
 /** Times at which a waiting instance can start without any event: the end of a retry delay or of avoiding a node. */
-export function wakesOf(instance: Instance, nowMs: number): number[] {
+export function wakeTimesOf(instance: Instance, nowMs: number): number[] {
   return [instance.notBeforeMs, ...instance.avoidUntilMs.values()].filter((atMs) => atMs > nowMs);
 }

@@ -2,19 +2,19 @@
  * The date of a job is the local time that it runs for, such as `2026-03-29T02:15`. It comes from the schedule, not from the clock, and is written
  * into the document when the job starts, so that a retry has the same date.
  */
-import { offsetOf } from '../../base/clock-changes.ts';
+import { utcOffsetOf } from '../../base/clock-changes.ts';
 import { dateOf, localMsOf, timetableOf } from '../../base/timetable.ts';
 import { DAY_MS, MINUTE_MS, parseMs } from '../../base/units.ts';
 
 export { dateOf, localMsOf };
 
 /** Only a document with one of these fields has a date and placeholders. In any other, `{date}` is plain text. */
-const FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
+const DATE_FIELDS = ['after', 'date', 'due', 'parameters', 'schedule', 'timezone'];
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 export const isDated = (document: unknown): document is Fields =>
-  typeof document === 'object' && document !== null && FIELDS.some((field) => Object.hasOwn(document, field));
+  typeof document === 'object' && document !== null && DATE_FIELDS.some((field) => Object.hasOwn(document, field));
 
 /** The local time at `atMs`. `timezone` is the document's unvalidated field; an invalid one counts as UTC. */
 export const localTime = (timezone: unknown, atMs: number): string => timetableOf({ timezone }).dateAt(atMs);
@@ -29,7 +29,7 @@ export function withDate(document: unknown, atMs: number): unknown {
 export function dueMsOf(due: string, timezone: string, fromMs: number): number {
   const waitMs = parseMs(due);
   if (waitMs !== undefined) return fromMs + waitMs;
-  const offsetAt = offsetOf(timezone);
+  const offsetAt = utcOffsetOf(timezone);
   const fromLocalMs = fromMs + offsetAt(fromMs);
   const todayMs = localMsOf(`${dateOf(fromLocalMs).slice(0, 10)}T${due}`);
   const localMs = todayMs > fromLocalMs ? todayMs : todayMs + DAY_MS;

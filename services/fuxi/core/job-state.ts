@@ -18,7 +18,7 @@ import { holdsInput } from './holds-input.ts';
 import { type Job, publishedOutput, type Task } from './job.ts';
 import type { FinishedTasks, PlannedJob, TaskPublication } from './planned-job.ts';
 import { noProgress, sumProgress } from './progress.ts';
-import { describeEarlier } from './run-fields.ts';
+import { describeAwaitedJob } from './run-fields.ts';
 import { withStages } from './task-stages.ts';
 
 const DECISIONS_MAX = 500;
@@ -229,7 +229,7 @@ export class JobState {
     };
     const { date, after } = this.#job;
     if (date !== undefined) progress.date = date;
-    if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeEarlier), ...after.files];
+    if (after && this.phase === 'waiting') progress.waitsFor = [...after.jobs.map(describeAwaitedJob), ...after.files];
     if (this.cameAfter.length > 0) progress.after = this.cameAfter;
     const notes = [...this.startNotes, ...this.#notes];
     if (notes.length > 0) progress.notes = notes;

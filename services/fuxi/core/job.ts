@@ -2,7 +2,7 @@
 import type { Problem } from '../../base/problems.ts';
 import type { InputFormat, TableFormat } from '../../datasets/contract.ts';
 import { outputsOf, type Program, type Resources, type Shuffle, type TableOptions } from '../contract.ts';
-import type { After } from './run-fields.ts';
+import type { JobPrerequisites } from './run-fields.ts';
 import type { SubmitterStatement } from './submission.ts';
 
 export interface FileSource {
@@ -64,7 +64,7 @@ export interface Job {
   /** The local time that the job runs for (job-dates.ts). */
   date?: string;
   parameters?: Record<string, string>;
-  after?: After;
+  after?: JobPrerequisites;
   /** The job's deadline, and its time zone. */
   due?: { at: string; timezone: string };
   /** Run id of a failed run of the same job. The outputs of its finished tasks are reused. */

@@ -11,28 +11,28 @@ export interface KeyRange {
 
 /** `runs`: sampled keys of the sorted outputs of the upstream instances. @returns `ranges - 1` bounds, in order */
 export function chooseBounds(runs: readonly SampledRun[], ranges: number): Uint8Array[] {
-  const parts = byKey(runs);
-  const total = parts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const weightedKeys = bytesByKey(runs);
+  const total = weightedKeys.reduce((sum, { bytes }) => sum + bytes, 0);
   const bounds: Uint8Array[] = [];
   let before = 0;
-  for (const { key, bytes } of parts) {
+  for (const { key, bytes } of weightedKeys) {
     // A key is assigned to the range that contains the midpoint of its bytes.
     while (bounds.length < ranges - 1 && before + bytes / 2 >= ((bounds.length + 1) * total) / ranges) bounds.push(key);
     before += bytes;
   }
-  const last = parts.at(-1)?.key ?? new Uint8Array(0);
+  const last = weightedKeys.at(-1)?.key ?? new Uint8Array(0);
   while (bounds.length < ranges - 1) bounds.push(last);
   return bounds;
 }
 
 /** The sampled keys in order, each with the bytes up to the next sample. */
-function byKey(runs: readonly SampledRun[]): { key: Uint8Array; bytes: number }[] {
-  const parts = runs.flatMap(({ samples, length }) =>
+function bytesByKey(runs: readonly SampledRun[]): { key: Uint8Array; bytes: number }[] {
+  const weightedKeys = runs.flatMap(({ samples, length }) =>
     samples.map(({ key, offset }, i) => ({ key, bytes: (samples[i + 1]?.offset ?? length) - offset })),
   );
-  parts.sort((a, b) => compareKeys(a.key, b.key));
-  const keys: typeof parts = [];
-  for (const part of parts) {
+  weightedKeys.sort((a, b) => compareKeys(a.key, b.key));
+  const keys: typeof weightedKeys = [];
+  for (const part of weightedKeys) {
     const last = keys.at(-1);
     if (last && compareKeys(last.key, part.key) === 0) last.bytes += part.bytes;
     else keys.push(part);

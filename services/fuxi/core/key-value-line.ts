@@ -6,7 +6,7 @@
  */
 import { copyBytes, countNewlines } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
-import type { Groups } from './groups.ts';
+import type { KeyGroups } from './key-groups.ts';
 
 const TAB = 0x09;
 const NEWLINE = 0x0a;
@@ -34,7 +34,7 @@ export function fitsLine(
 const BLOCK_BYTES = 256 * 1024;
 
 /** Encodes records as lines. Each block is new memory, so the receiver may keep it. `refuse` must throw: it is called if a record fits no line. */
-export function* encodeLines(groups: Groups, refuse: () => never, isVerbatim = false): Generator<Uint8Array> {
+export function* encodeLines(groups: KeyGroups, refuse: () => never, isVerbatim = false): Generator<Uint8Array> {
   let block = allocate(BLOCK_BYTES);
   let used = 0;
   while (groups.next()) {

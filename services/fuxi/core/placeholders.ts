@@ -8,7 +8,7 @@ import { dateOf, localMsOf, type Timetable } from '../../base/timetable.ts';
 const PLACEHOLDER = /\{(\{[A-Za-z_][^{}\s]*\})\}|(?<!\$)\{([A-Za-z_]\w*)([+-]\d+[A-Za-z]*)?(?::([^{}\s][^{}]*))?\}/g;
 const FORMATS: Readonly<Record<string, string>> = { date: 'yyyy-MM-dd', hour: 'HH' };
 /** Position of each format token in a date such as `2026-01-31T02:15`. */
-const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
+const TOKEN_POSITIONS: Readonly<Record<string, [from: number, to: number]>> = {
   yyyy: [0, 4],
   yy: [2, 4],
   MM: [5, 7],
@@ -16,12 +16,12 @@ const PARTS: Readonly<Record<string, [from: number, to: number]>> = {
   HH: [11, 13],
   mm: [14, 16],
 };
-const PART = /yyyy|yy|MM|dd|HH|mm/g;
+const FORMAT_TOKEN = /yyyy|yy|MM|dd|HH|mm/g;
 const UNIT_MS: Readonly<Record<string, number>> = { d: 86_400_000, w: 604_800_000 };
 /** Values that are safe in a shell, in an SQL string and in a glob. `..` could escape a directory, and `--` starts an SQL comment. */
 const PLAIN = /^(?!.*(\.\.|--))[\p{L}\p{N}_.,:/=@+-]+$/u;
 
-export interface Values {
+export interface PlaceholderValues {
   date: string;
   timetable: Timetable;
   parameters: Readonly<Record<string, string | null>>;
@@ -30,7 +30,7 @@ export interface Values {
 class PlaceholderError extends Error {}
 
 /** Returns a copy of the document with its placeholders filled in. The document need not be otherwise valid. */
-export function fillDocument(document: object, values: Values): { filled: object; problems: Problem[] } {
+export function fillDocument(document: object, values: PlaceholderValues): { filled: object; problems: Problem[] } {
   const problems: Problem[] = Object.entries(values.parameters).flatMap(([name, value]) =>
     value === null ? [{ path: `parameters.${name}`, message: `has no value; give it one, such as with --set ${name}=…` }] : [],
   );
@@ -38,7 +38,7 @@ export function fillDocument(document: object, values: Values): { filled: object
     if (Array.isArray(value)) return value.map((item, i) => fill(item, `${path}[${i}]`));
     if (typeof value === 'object' && value !== null)
       return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, fill(field, path === '' ? key : `${path}.${key}`)]));
-    if (typeof value !== 'string' || !FILLED.test(path)) return value;
+    if (typeof value !== 'string' || !FIELDS_WITH_PLACEHOLDERS.test(path)) return value;
     try {
       if (path.endsWith('.sql')) assertQuoted(value);
       return fillText(value, values, /\.command\[\d+\]$/.test(path));
@@ -51,7 +51,7 @@ export function fillDocument(document: object, values: Values): { filled: object
   return { filled: fill(document, '') as object, problems };
 }
 
-const FILLED = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
+const FIELDS_WITH_PLACEHOLDERS = /^(tasks\.[^.]+\.run\.(command\[\d+\]|sql|options\.to)|pipes\[\d+\]\.\w+\.filePattern|after\.(jobs|files)\[\d+\])$/;
 
 /** Rejects an unquoted date placeholder, because SQL evaluates 2026-03-01 to the number 2022. */
 function assertQuoted(sql: string): void {
@@ -61,7 +61,7 @@ function assertQuoted(sql: string): void {
 }
 
 /** `isArgument`: the text is a command argument. An argument that consists only of a placeholder can take any value. */
-function fillText(text: string, values: Values, isArgument: boolean): string {
+function fillText(text: string, values: PlaceholderValues, isArgument: boolean): string {
   const { parameters } = values;
   const [spaced] = /(?<![${])\{(?:date|hour)(?: +[-+:]|[-+] )[^{}]*\}/.exec(text) ?? [];
   if (spaced) throw new PlaceholderError(`has ${spaced}; write it without spaces, as in {date-1d}`);
@@ -70,7 +70,7 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
     if (Object.hasOwn(FORMATS, name)) return formatted(shifted(values, shift), format ?? FORMATS[name]!);
     const isKnown = Object.hasOwn(parameters, name);
     // Not a placeholder, but for example the SQL struct {a:1}.
-    if (!isKnown && format?.search(PART) === -1) return found;
+    if (!isKnown && format?.search(FORMAT_TOKEN) === -1) return found;
     if (!isKnown) {
       const known = [...Object.keys(FORMATS), ...Object.keys(parameters)].join(', ');
       throw new PlaceholderError(`has ${found}, but there is no parameter ${name}, only ${known}; for the text itself, write {${found}}`);
@@ -87,7 +87,7 @@ function fillText(text: string, values: Values, isArgument: boolean): string {
 }
 
 /** Shifts the date. Days are calendar days, even across clock changes. One month before 31 March is the last day of February. */
-function shifted({ date, timetable }: Values, shift = '+0d'): string {
+function shifted({ date, timetable }: PlaceholderValues, shift = '+0d'): string {
   const [, count, unit = ''] = /^([+-]\d{1,4})([hdwM])$/.exec(shift) ?? [];
   if (count === undefined)
     throw new PlaceholderError(`moves a date by ${shift}; write hours, days, weeks or months, such as -1h, -1d, +2w or -1M`);
@@ -101,17 +101,17 @@ function shifted({ date, timetable }: Values, shift = '+0d'): string {
 }
 
 function formatted(date: string, format: string): string {
-  if (/[^-_/.: T]/.test(format.replace(PART, '')))
+  if (/[^-_/.: T]/.test(format.replace(FORMAT_TOKEN, '')))
     throw new PlaceholderError(`has the format ${format}; write it with yyyy, yy, MM, dd, HH and mm, and - _ / . : or T between them`);
   if (/HH\W?MM/.test(format) || (format.includes('mm') && !format.includes('HH') && format !== 'mm'))
     throw new PlaceholderError(`has the format ${format}, but MM is the month, and mm the minute`);
-  return format.replace(PART, (part) => date.slice(...PARTS[part]!));
+  return format.replace(FORMAT_TOKEN, (part) => date.slice(...TOKEN_POSITIONS[part]!));
 }
 
 const variableOf = (parameter: string): string => `FEITIAN_PARAMETER_${parameter.toUpperCase()}`;
 
 /** The environment variables that pass the date and the parameters to programs. */
-export const variablesOf = (values: Values): Record<string, string> => ({
+export const variablesOf = (values: PlaceholderValues): Record<string, string> => ({
   FEITIAN_DATE: fillText('{date}', values, false),
   FEITIAN_HOUR: fillText('{hour}', values, false),
   ...Object.fromEntries(Object.entries(values.parameters).map(([name, value]) => [variableOf(name), String(value)])),

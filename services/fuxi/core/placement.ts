@@ -12,15 +12,15 @@ export function chooseInstances(
   nowMs: number,
   containers: number,
   timings: Timings,
-  isCurrent?: () => boolean,
+  usesNewRules?: () => boolean,
 ): Instance[] {
   const usable = waiting.filter((instance) => mayRunOn(instance, node, nowMs));
-  const near = usable.filter((instance) => instance.preferred.includes(node));
-  const far = usable.filter((instance) => !instance.preferred.includes(node));
-  const ordered = [...near, ...far];
+  const local = usable.filter((instance) => instance.preferred.includes(node));
+  const remote = usable.filter((instance) => !instance.preferred.includes(node));
+  const ordered = [...local, ...remote];
   const first = ordered[0];
   if (!first || first.counted > 0) return ordered.slice(0, 1);
-  const fresh = ordered.filter((instance) => instance.counted === 0);
-  const bytes = fresh.map((instance) => instance.bytes);
-  return fresh.slice(0, batchSize(bytes, containers, timings, isCurrent));
+  const neverFailed = ordered.filter((instance) => instance.counted === 0);
+  const bytes = neverFailed.map((instance) => instance.bytes);
+  return neverFailed.slice(0, batchSize(bytes, containers, timings, usesNewRules));
 }

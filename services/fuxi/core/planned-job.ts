@@ -4,7 +4,7 @@ import type { SideInputs, TaskProgress, Winners } from '../contract.ts';
 import type { Task } from './job.ts';
 
 /** The input size and the data locality of each instance of a task, as planned. All lists are empty if the task reads no files. */
-export interface InstanceFacts {
+export interface InstanceInputs {
   bytes: number[];
   /** The nodes that store most of the input of each instance, as indexes into `nodes`. */
   preferred: number[][];
@@ -14,7 +14,7 @@ export interface InstanceFacts {
 /** For each file pattern or program file of a task: a hash of the names and versions of its files. */
 export type Fingerprints = Record<string, string>;
 
-export interface PlannedTask extends InstanceFacts {
+export interface PlannedTask extends InstanceInputs {
   instances: number;
   /** The Pangu path of a JSON file with the `InstanceInputs` of a large task, which are then empty here. */
   facts?: string;

@@ -14,7 +14,7 @@ export interface QueryDestination {
 }
 
 /** The upstream stages that a stage of a distributed SQL query reads, each with its kind of shuffle. */
-export function stagesRead({ reads }: QueryStage): { name: string; by: 'broadcast' | 'hash' }[] {
+export function upstreamStages({ reads }: QueryStage): { name: string; by: 'broadcast' | 'hash' }[] {
   const read = Object.values(reads).flatMap((each) => ('stage' in each ? [each] : []));
   const isBroadcast = (name: string): boolean => read.some(({ stage, rows }) => stage === name && rows === 'all');
   return [...new Set(read.map(({ stage }) => stage))].map((name) => ({ name, by: isBroadcast(name) ? 'broadcast' : 'hash' }));
@@ -32,7 +32,7 @@ export function queryTasks(
     return [name, { run, instances: instances === 'all' ? partitions : 1, resources }];
   });
   const pipes = stages.flatMap((stage) =>
-    stagesRead(stage).map(
+    upstreamStages(stage).map(
       ({ name, by }): Pipe => ({
         source: { accessPoint: `${name}:output` },
         destination: { accessPoint: `${stage.name}:input` },

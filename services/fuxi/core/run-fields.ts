@@ -80,7 +80,7 @@ export const RUN_FIELDS = {
 export const runFieldsSchema = z.object(RUN_FIELDS);
 
 /** The jobs and files that a job waits for before it starts. */
-export interface After {
+export interface JobPrerequisites {
   /** Each job must have succeeded for the dates that begin with `date`, without conflicting values for these parameters. */
   jobs: { group?: string; name: string; date: string; parameters: Record<string, string> }[];
   files: string[];
@@ -92,13 +92,13 @@ export function groupAndName(path: string): { group?: string; name: string } {
   return at < 0 ? { name: path } : { group: path.slice(0, at), name: path.slice(at + 1) };
 }
 
-export const describeValues = (parameters: object = {}): string =>
+export const describeParameters = (parameters: object = {}): string =>
   Object.entries(parameters)
     .map((pair) => pair.join('='))
     .join(' ');
 
-export function describeEarlier({ group, name, date, parameters }: After['jobs'][number]): string {
-  const values = describeValues(parameters);
+export function describeAwaitedJob({ group, name, date, parameters }: JobPrerequisites['jobs'][number]): string {
+  const values = describeParameters(parameters);
   return `the job ${group === undefined ? '' : `${group}/`}${name} of ${date}${values === '' ? '' : ` (${values})`}`;
 }
 

@@ -50,7 +50,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
     name: textOr(fields.name, 'unnamed'),
     user: textOr(fields.user, 'default'),
     quotaGroup: textOr(fields.quotaGroup, 'default'),
-    ...datedBy(timetable, hasDate ? (fields.date as string) : timetable.dateAt(plannedMs)),
+    ...dateAndPeriodOf(timetable, hasDate ? (fields.date as string) : timetable.dateAt(plannedMs)),
     ...(timetable.cron ? { schedule: `TZ=${timetable.timezone} ${(fields.schedule as { cron: string }).cron}` } : {}),
     parameters: Object.fromEntries(parameters.filter(([, value]) => typeof value === 'string')),
     isDated: isDated(document),
@@ -59,7 +59,7 @@ export function identityOf(document: unknown, { plannedMs, hasParent, memo }: Ru
   };
 }
 
-export const datedBy = (timetable: Timetable, date: string): Pick<RunIdentity, 'date' | 'period'> => ({
+export const dateAndPeriodOf = (timetable: Timetable, date: string): Pick<RunIdentity, 'date' | 'period'> => ({
   date: dateOf(localMsOf(date)),
   period: timetable.periodOf(date),
 });

@@ -7,8 +7,8 @@
  *     footer  = see shuffle-footer.ts; the entries are the samples
  */
 import { compareBytes, viewOf } from '../../datasets/core/bytes.ts';
-import { RunCursor } from './run.ts';
-import { corrupt, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
+import { RunCursor } from './sorted-run.ts';
+import { corruptShuffleFile, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
 
 const VERSION = 2;
 /** Sampled keys are truncated to this length, so keys that share a prefix this long always fall in the same range. */
@@ -69,7 +69,7 @@ export function decodeSamples(tail: Uint8Array, fileBytes: number): SampledRun |
   let at = start;
   for (let i = 0; i < entries; i++) {
     const end = at + 9 + (tail[at + 8] ?? 0);
-    if (end > tail.length - FOOTER_BYTES) throw corrupt('its samples are damaged');
+    if (end > tail.length - FOOTER_BYTES) throw corruptShuffleFile('its samples are damaged');
     samples.push({ offset: readU64(view, at), key: tail.subarray(at + 9, end) });
     at = end;
   }
@@ -77,7 +77,7 @@ export function decodeSamples(tail: Uint8Array, fileBytes: number): SampledRun |
 }
 
 /** The byte range between two samples in which to search for the first key >= `bound`. That key is in the range or right after it. */
-export function partAround({ length, samples }: SampledRun, bound: Uint8Array): { offset: number; length: number } {
+export function byteRangeAround({ length, samples }: SampledRun, bound: Uint8Array): { offset: number; length: number } {
   // A sample may be a truncated key. A bound is itself a sample and no longer, so it compares the same with both.
   const after = samples.findIndex(({ key }) => compareKeys(key, bound) >= 0);
   const next = after < 0 ? samples.length : after;
@@ -97,7 +97,7 @@ export function positionOf(part: Uint8Array, bound: Uint8Array): number {
 }
 
 /** Returns the run with only every n-th sample, so that at most `max` are left. */
-export function thinned({ length, samples }: SampledRun, max: number): SampledRun {
+export function downsample({ length, samples }: SampledRun, max: number): SampledRun {
   const step = Math.ceil(samples.length / max);
   return { length, samples: samples.filter((_, i) => i % step === 0) };
 }

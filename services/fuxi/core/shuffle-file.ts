@@ -12,16 +12,16 @@
 import { viewOf } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
-import { RECORD_HEADER_BYTES_MAX, writeRecord } from './run.ts';
+import { RECORD_HEADER_BYTES_MAX, writeRecord } from './sorted-run.ts';
 import type { Sampler } from './sampled-file.ts';
-import { corrupt, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
+import { corruptShuffleFile, FOOTER_BYTES, readFooter, readU64, writeFooter, writeU64 } from './shuffle-footer.ts';
 
 const VERSION = 1;
 const ENTRY_BYTES = 24;
 /** Large enough that the cost per write does not matter. */
 const BLOCK_BYTES = 1 << 20;
 
-export interface Run {
+export interface RunExtent {
   offset: number;
   length: number;
   records: number;
@@ -36,9 +36,9 @@ export function* encodeShuffle(
   partitions: number,
   partition: (number: number) => Cursor,
   sampler?: Sampler,
-): Generator<Uint8Array, { runs: Run[]; bytes: number }> {
+): Generator<Uint8Array, { runs: RunExtent[]; bytes: number }> {
   const block = borrow(BLOCK_BYTES);
-  const runs: Run[] = [];
+  const runs: RunExtent[] = [];
   let written = 0;
   let used = 0;
   let sampleFrom = sampler ? 0 : Number.POSITIVE_INFINITY;
@@ -56,9 +56,9 @@ export function* encodeShuffle(
         used = 0;
       }
       if (bytesNeeded > BLOCK_BYTES) {
-        const own = allocate(bytesNeeded);
-        const length = writeRecord(key, keyStart, keyEnd, value, valueStart, valueEnd, own, 0);
-        yield own.subarray(0, length);
+        const largeBlock = allocate(bytesNeeded);
+        const length = writeRecord(key, keyStart, keyEnd, value, valueStart, valueEnd, largeBlock, 0);
+        yield largeBlock.subarray(0, length);
         written += length;
       } else {
         used = writeRecord(key, keyStart, keyEnd, value, valueStart, valueEnd, block, used);
@@ -76,7 +76,7 @@ export function* encodeShuffle(
 }
 
 /** The index and the footer, which follow the runs. */
-export function encodeTail(runs: readonly Run[], indexOffset: number): Uint8Array {
+export function encodeTail(runs: readonly RunExtent[], indexOffset: number): Uint8Array {
   const tail = new Uint8Array(runs.length * ENTRY_BYTES + FOOTER_BYTES);
   const view = viewOf(tail);
   runs.forEach(({ offset, length, records }, i) => {
@@ -97,13 +97,13 @@ export function entryPosition(fileBytes: number, partitions: number, partition: 
  * Reads a partition's index entry from `tail`, the last bytes of a file (any number of them).
  * @returns `'short'` if the entry lies before the tail; `partitions` then gives its position.
  */
-export function decodeTail(tail: Uint8Array, fileBytes: number, partition: number): { run: Run } | { run: 'short'; partitions: number } {
+export function decodeTail(tail: Uint8Array, fileBytes: number, partition: number): { run: RunExtent } | { run: 'short'; partitions: number } {
   const { entries: partitions } = readFooter(tail, VERSION);
-  if (partition >= partitions) throw corrupt(`it has ${partitions} partitions, but partition ${partition} was requested`);
+  if (partition >= partitions) throw corruptShuffleFile(`it has ${partitions} partitions, but partition ${partition} was requested`);
   const at = tail.length - FOOTER_BYTES - (partitions - partition) * ENTRY_BYTES;
   if (at < 0) return { run: 'short', partitions };
   const view = viewOf(tail);
   const run = { offset: readU64(view, at), length: readU64(view, at + 8), records: readU64(view, at + 16) };
-  if (run.offset + run.length > fileBytes - FOOTER_BYTES) throw corrupt('a run extends beyond its end');
+  if (run.offset + run.length > fileBytes - FOOTER_BYTES) throw corruptShuffleFile('a run extends beyond its end');
   return { run };
 }

@@ -25,15 +25,15 @@ export function writeFooter(view: DataView, at: number, { indexOffset, entries }
 /** Reads the footer from the last bytes of a file. */
 export function readFooter(tail: Uint8Array, version: number): Footer {
   const at = tail.length - FOOTER_BYTES;
-  if (at < 0) throw corrupt('it is too short');
-  if (MAGIC.some((byte, i) => tail[at + 16 + i] !== byte)) throw corrupt('it does not end with the footer of a shuffle file');
+  if (at < 0) throw corruptShuffleFile('it is too short');
+  if (MAGIC.some((byte, i) => tail[at + 16 + i] !== byte)) throw corruptShuffleFile('it does not end with the footer of a shuffle file');
   const view = viewOf(tail);
   const found = view.getUint32(at + 12, true);
-  if (found !== version) throw corrupt(`its version is ${found}, not ${version}`);
+  if (found !== version) throw corruptShuffleFile(`its version is ${found}, not ${version}`);
   return { indexOffset: readU64(view, at), entries: view.getUint32(at + 8, true) };
 }
 
-export function corrupt(why: string): FuxiError {
+export function corruptShuffleFile(why: string): FuxiError {
   return new FuxiError('InputCorrupt', `this is not a complete shuffle file: ${why}`);
 }
 

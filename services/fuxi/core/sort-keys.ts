@@ -62,11 +62,11 @@ interface Scratch {
   entries: Uint32Array;
 }
 
-function sortGroup(keys: Keys, order: Uint32Array, first: number, past: number, scratch: Scratch): void {
+function sortGroup(keys: Keys, order: Uint32Array, first: number, end: number, scratch: Scratch): void {
   const { bytes, offsets, lengths } = keys;
   const { codes, halves, entries } = scratch;
   // An explicit stack, because long equal keys would exceed the limit of recursive calls.
-  const pending = [first, past, 0];
+  const pending = [first, end, 0];
   while (pending.length > 0) {
     const depth = pending.pop()!;
     const to = pending.pop()!;

@@ -2,20 +2,20 @@
  * Expands a job's task with the built-in operator `sort` into two. `<task>.parts` sorts each part of the input, and the task itself merges one key
  * range per instance, so its concatenated outputs are sorted. The name can't collide: task names in a document have no dot.
  */
-import { issueProblems, type Refuse } from '../../base/problems.ts';
+import { issueProblems, type ReportProblem } from '../../base/problems.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { SortProgram } from '../contract.ts';
 import type { Task } from './job.ts';
 import { sortOptionsSchema, sortOrder } from './sort-options.ts';
 
-export function parseSort(options: unknown, at: string, refuse: Refuse): SortProgram {
+export function parseSort(options: unknown, at: string, refuse: ReportProblem): SortProgram {
   const parsed = sortOptionsSchema.safeParse(options ?? {});
   for (const { path, message } of parsed.success ? [] : parsed.error.issues.flatMap(issueProblems)) refuse(`${at}.${path}`, message);
   return { operator: 'sort', order: sortOrder(parsed.data ?? sortOptionsSchema.parse({})), format: { kind: 'lines' } };
 }
 
 /** Splits a sort task into its two tasks. Call once its pipes are connected. */
-export function splitSort(task: Task, program: SortProgram, refuse: Refuse): Task[] {
+export function splitSort(task: Task, program: SortProgram, refuse: ReportProblem): Task[] {
   const { name, input, output } = task;
   if (input.kind !== 'files' || output.kind !== 'files') {
     refuse(

@@ -5,7 +5,7 @@
  * Splits ignore record boundaries; the reader handles records that span two ranges (see services/datasets/core/records.ts).
  */
 import type { SplitsFile } from '../../datasets/contract.ts';
-import type { InstanceFacts } from './planned-job.ts';
+import type { InstanceInputs } from './planned-job.ts';
 
 export interface InputFile {
   path: string;
@@ -20,7 +20,7 @@ export interface InputFile {
   chunks: { offset: number; length: number; nodes: string[] }[];
 }
 
-export interface PlannedSplits extends InstanceFacts {
+export interface PlannedSplits extends InstanceInputs {
   splits: SplitsFile;
 }
 
@@ -35,7 +35,7 @@ const RECORDS_MAX = 50;
 export const RANGES_MAX = 1_000_000;
 
 /** Bounds the numbers of instances and ranges without creating them, which protects the planner from documents that ask for splits of one byte. */
-export function sizeOfSplits(files: readonly InputFile[], instances: number | 'auto'): { instancesMin: number; rangesMax: number } {
+export function estimateSplitCounts(files: readonly InputFile[], instances: number | 'auto'): { instancesMin: number; rangesMax: number } {
   const rangesOf = ({ size, splitBytes, whole }: InputFile, round: (ratio: number) => number): number => {
     const splits = round(size / splitBytes);
     return whole ? Math.min(1, splits) : splits;
@@ -52,11 +52,11 @@ export type Range = [file: number, offset: number, length: number];
 
 export function planSplits(files: readonly InputFile[], instances: number | 'auto'): PlannedSplits {
   const packed = instances === 'auto' ? pack(files.flatMap(cut), files) : divide(files, instances);
-  return { splits: { files: files.map((file) => file.path), instances: packed }, ...factsOf(files, packed) };
+  return { splits: { files: files.map((file) => file.path), instances: packed }, ...instanceInputsOf(files, packed) };
 }
 
 /** Computes the input size and the preferred nodes of each instance. `instances` has the ranges that each one reads. */
-export function factsOf(files: readonly Pick<InputFile, 'chunks'>[], instances: readonly Range[][]): InstanceFacts {
+export function instanceInputsOf(files: readonly Pick<InputFile, 'chunks'>[], instances: readonly Range[][]): InstanceInputs {
   const nodes = [...new Set(files.flatMap((file) => file.chunks.flatMap((chunk) => chunk.nodes)))].sort();
   const nodeIndex = new Map(nodes.map((node, index) => [node, index]));
   return {

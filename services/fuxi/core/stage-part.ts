@@ -5,8 +5,8 @@ import type { Range } from './splits.ts';
 
 /** The part of a table that one instance reads. `table.instances` has the ranges of each part. A stage with a single instance reads them all. */
 export function partOfTable(table: QueryTablePlan, { instances }: QueryStage, instance: number): QueryTablePlan {
-  const isShared = instances === 'all' && table.instances.length > 1;
-  return { ...table, instances: [isShared ? table.instances[instance]! : table.instances.flat()] };
+  const isDivided = instances === 'all' && table.instances.length > 1;
+  return { ...table, instances: [isDivided ? table.instances[instance]! : table.instances.flat()] };
 }
 
 export function tablesOfStage({ tables }: QueryPlan, { reads }: QueryStage): QueryTablePlan[] {

@@ -3,7 +3,7 @@
  * which files and rows a stage reads, so its pipes only define the order of the tasks and the destination of the result.
  */
 import { z } from 'zod';
-import { issueProblems, type Refuse } from '../../base/problems.ts';
+import { issueProblems, type ReportProblem } from '../../base/problems.ts';
 import { outputsOf, type QueryProgram } from '../contract.ts';
 import { QUERIES_DIRECTORY } from '../query-contract.ts';
 import type { OneDestination, Task } from './job.ts';
@@ -15,7 +15,7 @@ const optionsSchema = z.strictObject({
   stage: z.string().min(1),
 });
 
-export function parseStage(options: object | undefined, at: string, refuse: Refuse): QueryProgram {
+export function parseStage(options: object | undefined, at: string, refuse: ReportProblem): QueryProgram {
   const parsed = optionsSchema.safeParse(options ?? {});
   for (const { path, message } of parsed.success ? [] : parsed.error.issues.flatMap(issueProblems)) refuse(`${at}.${path}`, message);
   return { operator: 'query', plan: '', stage: '', ...parsed.data };
@@ -25,7 +25,7 @@ export function parseStage(options: object | undefined, at: string, refuse: Refu
 export function checkStage(
   { name, instances, input, output }: Task,
   tasks: Readonly<Record<string, { run: { operator?: string | undefined } }>>,
-  refuse: Refuse,
+  refuse: ReportProblem,
 ): void {
   const at = `tasks.${name}.run.operator`;
   if (instances === 'auto') refuse(`tasks.${name}.instances`, 'must be a number for the operator "query": that in its plan');

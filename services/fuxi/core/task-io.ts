@@ -10,7 +10,7 @@ interface PlannedRun {
 }
 
 /** Builds a task's input. `winners` returns, for each upstream task, the attempts whose output is to be read. */
-export function inputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
+export function taskInputOf({ runId, job, planned }: PlannedRun, { name, input }: Task, winners: (source: string) => Winners): TaskInput {
   const { splits, instances } = planned.tasks[name]!;
   if (input.kind === 'none') return { kind: 'none' };
   if (input.kind === 'files') return { kind: 'files', splits: splits!, format: input.format };
@@ -26,7 +26,7 @@ export function inputOf({ runId, job, planned }: PlannedRun, { name, input }: Ta
 /** All readers of a stage of a query read the same files. The plan of the query says which rows each of them takes. */
 const hasOneOutput = ({ program }: Task): boolean => 'operator' in program && program.operator === 'query';
 
-export function outputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
+export function taskOutputOf({ runId, job, planned }: PlannedRun, task: Task): TaskOutput {
   const outputs = outputsOf<OneDestination>(task.output).map((output, position): OneOutput => {
     const directory = outputDirectory(runId, task.name, position);
     if (output.kind === 'files') return { kind: 'files', directory, ...(output.format ? { format: output.format } : {}) };

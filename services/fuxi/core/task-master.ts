@@ -25,8 +25,8 @@ import {
   retryDelayMs,
   UNCOUNTED_MAX,
 } from './failure-policy.ts';
-import { type Instance, mayRunOn, newInstance, wakesOf } from './instance.ts';
-import { NodeRecords } from './node-records.ts';
+import { type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
+import { NodeOutcomes } from './node-outcomes.ts';
 import { chooseInstances } from './placement.ts';
 import { noProgress } from './progress.ts';
 import { expectedMs, noTimings, recordTiming } from './timings.ts';
@@ -72,7 +72,7 @@ export class TaskMaster {
   readonly #containers = new Map<string, HeldContainer>();
   readonly #batches = new Map<number, RunningBatch>();
   readonly #timings = noTimings();
-  readonly #nodes = new NodeRecords();
+  readonly #nodes = new NodeOutcomes();
   #nextBatch = 1;
   #generation = 0;
   readonly #wants = new ContainerWants();
@@ -252,7 +252,7 @@ export class TaskMaster {
     let waiting: Instance[] = [];
     for (const instance of this.#instances.values()) {
       if (instance.state !== 'waiting') continue;
-      wakes.push(...wakesOf(instance, nowMs));
+      wakes.push(...wakeTimesOf(instance, nowMs));
       if (instance.notBeforeMs <= nowMs) waiting.push(instance);
     }
     const badNodes = this.#nodes.bad();
@@ -397,7 +397,7 @@ export class TaskMaster {
 
   #failed(instance: Instance, node: string, result: AttemptResult & { ok: false }, kind: FailureKind, nowMs: number): void {
     this.progress.failedAttempts++;
-    const again = instance.live.size > 0;
+    const hasOtherAttempt = instance.live.size > 0;
     if (kind === 'fatal') return this.giveUp(result.code, `instance ${instance.index} on ${node}: ${result.message}`);
     if (kind === 'counted') {
       instance.counted++;
@@ -432,7 +432,7 @@ export class TaskMaster {
       for (const index of result.lost.instances) lost.add(index);
       this.#lost.set(result.lost.task, lost);
     }
-    if (again) return; // another attempt is still running
+    if (hasOtherAttempt) return; // another attempt is still running
     instance.state = kind === 'awaits-repair' ? 'awaiting-repair' : 'waiting';
     const delayMs = kind === 'counted' ? retryDelayMs(instance.counted) : 0;
     instance.notBeforeMs = nowMs + delayMs;

@@ -4,10 +4,10 @@
  */
 import type { QueryPlan } from '../query-contract.ts';
 import type { Job, OneDestination, Task } from './job.ts';
-import { stagesRead } from './query-tasks.ts';
+import { upstreamStages } from './query-tasks.ts';
 
 /** Returns a copy of the query plan in which each stage is renamed to its task name: `<task>.<stage>`, or `<task>` for the last. */
-export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
+export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
   const nameOf = (stage: string): string => (stage === plan.stages.at(-1)!.name ? task : `${task}.${stage}`);
   const stages = plan.stages.map((stage) => {
     const reads = Object.entries(stage.reads).map(([table, read]) => [
@@ -23,9 +23,9 @@ export function namedAfter(task: string, plan: QueryPlan): QueryPlan {
 export function tasksOfStages({ stages, partitions }: QueryPlan, path: string, task: Task): Task[] {
   const { labels, resources, maxAttempts, backup } = task;
   return stages.map((stage): Task => {
-    const from = stagesRead(stage).map(({ name }) => name);
+    const from = upstreamStages(stage).map(({ name }) => name);
     const outputs = stages.flatMap((reader) =>
-      stagesRead(reader).flatMap(({ name, by }): OneDestination[] =>
+      upstreamStages(reader).flatMap(({ name, by }): OneDestination[] =>
         name === stage.name ? [{ kind: 'shuffle', to: reader.name, by }] : [],
       ),
     );

@@ -22,10 +22,10 @@ export function recordTiming(timings: Timings, bytes: number, ms: number): void 
 }
 
 /** Expected duration in milliseconds of an attempt over `bytes`. */
-export const expectedMs = (timings: Timings, bytes: number): number => estimateOf(timings)(bytes);
+export const expectedMs = (timings: Timings, bytes: number): number => durationEstimator(timings)(bytes);
 
 /** Returns a function that gives the expected duration by input bytes, so that the medians are computed only once. */
-export function estimateOf({ finished }: Timings): (bytes: number) => number {
+export function durationEstimator({ finished }: Timings): (bytes: number) => number {
   if (finished.length === 0) return (bytes) => PRIOR_MS + bytes * PRIOR_MS_PER_BYTE;
   const medianMs = median(finished.map((sample) => sample.ms));
   const medianBytes = median(finished.map((sample) => sample.bytes));

@@ -3,13 +3,13 @@ import type { DuckDBConnection, DuckDBDataChunk, DuckDBType, DuckDBValue, DuckDB
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
-import type { RunnerServices } from '../runner/parts.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
 import { declareFunctions } from './declare-functions.ts';
 import { FunctionProgram, wrongResult } from './function-program.ts';
 import { startProgram } from './start-program.ts';
 import { loadValueCodecs, type ValueCodec } from './value-codecs.ts';
 
-export interface CalledFunctions {
+export interface ServedFunctions {
   /** Throws the function's own error if that made DuckDB fail. Otherwise rethrows `error`. */
   explain(this: void, error: unknown): Promise<never>;
   /** Stops the subprocesses. */
@@ -17,13 +17,13 @@ export interface CalledFunctions {
 }
 
 /** Each function's subprocess starts on its first call. @param directory where the FIFOs are created */
-export async function callFunctions(
+export async function serveFunctionCalls(
   connection: DuckDBConnection,
   functions: readonly SqlFunction[],
   services: RunnerServices,
   log: AttemptLog,
   directory: string,
-): Promise<CalledFunctions> {
+): Promise<ServedFunctions> {
   const codecOf = await loadValueCodecs();
   const programs = new Map<string, FunctionProgram>();
   let failed: { error: unknown; program: FunctionProgram } | undefined;

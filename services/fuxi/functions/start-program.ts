@@ -3,9 +3,9 @@ import { closeSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import type { SqlFunction } from '../query-contract.ts';
-import { endLeftovers } from '../runner/end-leftovers.ts';
+import { killLeftoverProcesses } from '../runner/end-leftovers.ts';
 import { passedEnvironment } from '../runner/environment.ts';
-import type { RunnerServices } from '../runner/parts.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
 import { sandboxed } from '../runner/sandbox.ts';
 import { openPipe } from './message-pipes.ts';
 
@@ -56,7 +56,7 @@ export function startProgram(
     async close() {
       for (const end of [requests.write, answers.read]) closeSync(end);
       await exited;
-      if (child.pid !== undefined) endLeftovers(child.pid, performance.now() - startedAtMs);
+      if (child.pid !== undefined) killLeftoverProcesses(child.pid, performance.now() - startedAtMs);
     },
   };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { SIGNALS } from '../contract.ts';
-import { apply, type PoolEffect, type PoolEvent } from '../core/pool/events.ts';
+import { applyPoolEvent, type PoolEffect, type PoolEvent } from '../core/pool/events.ts';
 import { schedule } from '../core/pool/schedule.ts';
 import { createPool, epochName, type Pool, requesterKey, type TaskMasterRun } from '../core/pool/state.ts';
 import type { GrantSignal } from '../master-contract.ts';
@@ -38,7 +38,7 @@ export class FuxiMaster {
   /** @returns the grant for the TaskMaster with the key `replyTo`, if there is one. All other effects are sent as signals. */
   handle(event: PoolEvent, replyTo?: string): GrantSignal | undefined {
     const wasRecovering = this.pool.recovering !== undefined;
-    const effects = apply(this.pool, event);
+    const effects = applyPoolEvent(this.pool, event);
     const reply = this.#schedule(effects, replyTo);
     if (wasRecovering && !this.pool.recovering) this.#log.info({ containers: this.pool.containers.size }, 'fuxi-master.recovered');
     return reply;

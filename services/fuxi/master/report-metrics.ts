@@ -1,6 +1,6 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
-import { deficitOf } from '../core/pool/lines.ts';
-import { sumOf } from '../core/pool/resources.ts';
+import { missingContainersOf } from '../core/pool/lines.ts';
+import { sumResources } from '../core/pool/resources.ts';
 import type { GroupState } from '../groups-contract.ts';
 import { FUXI_MASTER_METRICS } from '../metrics.ts';
 import type { FuxiMaster } from './master.ts';
@@ -14,10 +14,10 @@ export function reportFuxiMaster(master: FuxiMaster): { granted(containers: numb
   const metrics = createMetrics(FUXI_MASTER_METRICS);
   const usedAndTotal = (read: (resources: { cpu: number; memoryMiB: number }) => number) =>
     [...pool.nodes.values()].flatMap(({ id, capacity, containers }) => [
-      { labels: { node: id, kind: 'used' }, value: read(sumOf([...containers.values()].map(({ resources }) => resources))) },
+      { labels: { node: id, kind: 'used' }, value: read(sumResources([...containers.values()].map(({ resources }) => resources))) },
       { labels: { node: id, kind: 'total' }, value: read(capacity) },
     ]);
-  const deficits = () => [...pool.requesters.values()].map(deficitOf).filter((deficit) => deficit > 0);
+  const deficits = () => [...pool.requesters.values()].map(missingContainersOf).filter((deficit) => deficit > 0);
   const byGroup = (read: (group: GroupState) => number) => () =>
     groupStates(master).map((group) => ({ labels: { group: group.name }, value: read(group) }));
   const removers = [

@@ -61,13 +61,13 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
       implementations: [implementation],
       registration: 'own', // registered only while it is the leader
       async begin({ address }) {
-        const ending = new AbortController();
-        const { signal } = ending;
-        const campaign = async (settled: () => void): Promise<void> => {
-          const candidate = { nuwa, kuafu, address, clock: systemClock, log, signal, onStandby: settled };
+        const stopping = new AbortController();
+        const { signal } = stopping;
+        const campaign = async (onReady: () => void): Promise<void> => {
+          const candidate = { nuwa, kuafu, address, clock: systemClock, log, signal, onStandby: onReady };
           for (let epoch = await becomeLeader(candidate); epoch !== undefined; epoch = await becomeLeader(candidate)) {
             term = await beginTerm(epoch, address, nuwa, { ...ports, log });
-            settled();
+            onReady();
             await untilDeposed(nuwa, epoch, signal);
             const ended = term;
             term = undefined;
@@ -75,12 +75,12 @@ export function startFuxiMaster(config: RoleConfig, ports: FuxiMasterPorts): Pro
           }
         };
         let campaigning = Promise.resolve();
-        await new Promise<void>((settled, failed) => {
-          campaigning = campaign(settled);
+        await new Promise<void>((onReady, failed) => {
+          campaigning = campaign(onReady);
           campaigning.catch(failed);
         });
         closing(async () => {
-          ending.abort();
+          stopping.abort();
           await campaigning;
         });
         return { over: campaigning.then(() => new Promise<never>(() => {}), messageOf) };
@@ -99,8 +99,8 @@ interface Term {
 
 async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports: Ports): Promise<Term> {
   const { workflows, log, sweepIntervalMs = SWEEP_INTERVAL_MS } = ports;
-  const ending = new AbortController();
-  const { signal } = ending;
+  const stopping = new AbortController();
+  const { signal } = stopping;
   const timing = { clock: systemClock, random: systemRandom };
   const outbox = new Outbox({ workflows, ...timing, log, onGone: (taskMaster) => master.handle({ kind: 'gone', taskMaster }) });
   const master = new FuxiMaster({ epoch, outbox, clock: systemClock, log });
@@ -123,7 +123,7 @@ async function beginTerm(epoch: number, address: string, nuwa: NuwaClient, ports
     master,
     async end() {
       await registration.unregister();
-      ending.abort();
+      stopping.abort();
       master.close();
       outbox.close();
       reporter.stop();

@@ -32,9 +32,9 @@ export class AttemptLog {
   #polledAtMs = 0;
 
   /** `takeChildOutput` returns what child processes have printed for this log since the last call. That goes before the next write. */
-  constructor(path: string, takeOthers: () => Iterable<Uint8Array> = () => []) {
+  constructor(path: string, takeChildOutput: () => Iterable<Uint8Array> = () => []) {
     this.#path = path;
-    this.#takeOthers = takeOthers;
+    this.#takeOthers = takeChildOutput;
   }
 
   write(bytes: Uint8Array): void {

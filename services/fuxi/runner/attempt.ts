@@ -6,15 +6,15 @@
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { type AttemptCounts, type OneOutput, outputsOf, type Program, type QueryProgram } from '../contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
-import { fetchPart } from './input-shuffle.ts';
-import type { AttemptOrder } from './messages.ts';
+import { fetchShuffleInput } from './input-shuffle.ts';
+import type { AttemptAssignment } from './messages.ts';
 import { type AttemptOutput, openAttemptFile } from './output.ts';
 import { FilesOutput } from './output-files.ts';
 import { NoOutput } from './output-none.ts';
 import { OrderedOutput } from './output-ordered.ts';
-import { together } from './output-several.ts';
+import { combineOutputs } from './output-several.ts';
 import { ShuffleOutput } from './output-shuffle.ts';
-import type { PreparedProgram, RunnerServices } from './parts.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { prepareCommand } from './prepare-command.ts';
 import { prepareModule } from './prepare-module.ts';
 import { prepareCopy } from './run-copy.ts';
@@ -31,18 +31,18 @@ const SORT_SHARE = 0.25;
 const OPERATOR_SHARE = 0.5;
 
 export async function runAttempt(
-  order: AttemptOrder,
+  assignment: AttemptAssignment,
   services: RunnerServices,
   counts: InputCounts,
   log: AttemptLog,
 ): Promise<Omit<AttemptCounts, 'ms'>> {
-  const { program } = order;
+  const { program } = assignment;
   // A query stage does its own I/O, because it exchanges table rows instead of records.
   if ('operator' in program && program.operator === 'query')
-    return (await import('../sql/run-stage.ts')).runStage(program, order, services, counts, log);
-  const prepared = await prepare(program, order, services, log);
-  return withInput(order, services, async (input) => {
-    const output = await openOutput(order, services, prepared.combine);
+    return (await import('../sql/run-stage.ts')).runStage(program, assignment, services, counts, log);
+  const prepared = await prepare(program, assignment, services, log);
+  return withInput(assignment, services, async (input) => {
+    const output = await openOutput(assignment, services, prepared.combine);
     try {
       await prepared.run(input, output, counts);
       return { ...counts, ...(await output.close()) };
@@ -55,33 +55,33 @@ export async function runAttempt(
 
 type OtherProgram = Exclude<Program, QueryProgram>;
 
-async function prepare(program: OtherProgram, order: AttemptOrder, services: RunnerServices, log: AttemptLog): Promise<PreparedProgram> {
-  if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, order, services);
+async function prepare(program: OtherProgram, assignment: AttemptAssignment, services: RunnerServices, log: AttemptLog): Promise<PreparedProgram> {
+  if ('sql' in program) return (await import('../sql/prepare-sql.ts')).prepareSql(program.sql, assignment, services);
   // Side inputs (extra files that each instance reads in full) come first, because a module may read them while it is being imported.
-  if (order.sideInputs) await storeSideInputs(order.sideInputs, services);
-  if ('module' in program) return prepareModule(program.module, order, services);
-  if ('operator' in program) return prepareOperator(program, order, services);
-  return prepareCommand(program.command, order, services, log);
+  if (assignment.sideInputs) await storeSideInputs(assignment.sideInputs, services);
+  if ('module' in program) return prepareModule(program.module, assignment, services);
+  if ('operator' in program) return prepareOperator(program, assignment, services);
+  return prepareCommand(program.command, assignment, services, log);
 }
 
 function prepareOperator(
   program: Extract<OtherProgram, { operator: string }>,
-  order: AttemptOrder,
+  assignment: AttemptAssignment,
   services: RunnerServices,
 ): PreparedProgram {
-  if (program.operator === 'copy') return prepareCopy(program, order, services);
+  if (program.operator === 'copy') return prepareCopy(program, assignment, services);
   return program.operator === 'partition' ? preparePartition() : prepareSort(program);
 }
 
-async function withInput<T>(order: AttemptOrder, services: RunnerServices, use: (input: OpenInput) => Promise<T>): Promise<T> {
-  const { input, instance } = order;
+async function withInput<T>(assignment: AttemptAssignment, services: RunnerServices, use: (input: OpenInput) => Promise<T>): Promise<T> {
+  const { input, instance } = assignment;
   if (input.kind === 'none') return use({ kind: 'none' });
   if (input.kind === 'files') {
     const files = await services.fileInput(input.format);
     return use({ kind: 'files', format: input.format, pieces: files.pieces(input.splits, instance) });
   }
-  const options = { memoryBytes: sortBytes(order), scratch: services.scratchDirectory, reuseMemory: !('module' in order.program) };
-  const part = await fetchPart(await services.pangu(), input, instance, options);
+  const options = { memoryBytes: sortBytes(assignment), scratch: services.scratchDirectory, reuseMemory: !('module' in assignment.program) };
+  const part = await fetchShuffleInput(await services.pangu(), input, instance, options);
   try {
     return await use({ kind: 'shuffle', cursor: part.cursor });
   } finally {
@@ -89,41 +89,41 @@ async function withInput<T>(order: AttemptOrder, services: RunnerServices, use: 
   }
 }
 
-async function openOutput(order: AttemptOrder, services: RunnerServices, combine: PreparedProgram['combine']): Promise<AttemptOutput> {
-  const outputs = outputsOf<OneOutput>(order.output);
+async function openOutput(assignment: AttemptAssignment, services: RunnerServices, combine: PreparedProgram['combine']): Promise<AttemptOutput> {
+  const outputs = outputsOf<OneOutput>(assignment.output);
   if (outputs.length === 0) return new NoOutput();
-  const sorted = outputs.filter((output) => output.kind === 'shuffle' && output.by !== 'one-to-one').length;
+  const sortedOutputs = outputs.filter((output) => output.kind === 'shuffle' && output.by !== 'one-to-one').length;
   const opened: AttemptOutput[] = [];
   try {
-    for (const output of outputs) opened.push(await openOne(output, order, services, combine, sortBytes(order) / Math.max(1, sorted)));
+    for (const output of outputs) opened.push(await openOne(output, assignment, services, combine, sortBytes(assignment) / Math.max(1, sortedOutputs)));
   } catch (error) {
     for (const output of opened) await output.abort().catch(() => {}); // report the first error
     throw error;
   }
-  return together(opened);
+  return combineOutputs(opened);
 }
 
 async function openOne(
   output: OneOutput,
-  order: AttemptOrder,
+  assignment: AttemptAssignment,
   services: RunnerServices,
   combine: PreparedProgram['combine'],
   memoryBytes: number,
 ): Promise<AttemptOutput> {
-  const file = await openAttemptFile(await services.pangu(), output, order, services.node);
+  const file = await openAttemptFile(await services.pangu(), output, assignment, services.node);
   if (output.kind === 'files') return new FilesOutput(file);
   if (output.by === 'one-to-one') return new OrderedOutput(file, output.verbatim === true);
   return new ShuffleOutput({
     file,
     partitions: output.partitions,
     memoryBytes,
-    reuseMemory: !('module' in order.program),
+    reuseMemory: !('module' in assignment.program),
     scratch: services.scratchDirectory,
     sampled: output.by === 'range',
     ...(combine && !output.asIs ? { combine } : {}),
   });
 }
 
-function sortBytes({ resources, program }: AttemptOrder): number {
+function sortBytes({ resources, program }: AttemptAssignment): number {
   return resources.memoryMiB * 2 ** 20 * ('operator' in program ? OPERATOR_SHARE : SORT_SHARE);
 }

@@ -5,7 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { open, rename, rm, utimes } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { syncDirectory } from '../../base/replace-file.ts';
 import { bytesOfName } from '../../datasets/core/file-names.ts';
 import { type SharedFiles, stagingDirectoryOf } from '../../datasets/files/shared-files.ts';
@@ -29,12 +29,12 @@ export interface CopyTarget {
 }
 
 /** A target in Pangu. The directory of `stagingPath` must exist. The job removes it at its end, so a late attempt can't write. */
-export function panguTarget(pangu: PanguClient, part: string, node: string): CopyTarget {
+export function panguTarget(pangu: PanguClient, stagingPath: string, node: string): CopyTarget {
   return {
-    stat: (path) => pangu.stat(path).catch(unless('ENOENT')),
+    stat: (path) => pangu.stat(path).catch(ignoreCodes('ENOENT')),
     read: ({ path }) => pangu.createReadStream(path),
     async write(bytes) {
-      const file = await pangu.open(part, 'w', { parents: false, preferNode: node });
+      const file = await pangu.open(stagingPath, 'w', { parents: false, preferNode: node });
       try {
         for await (const block of bytes) await file.write(block);
         await file.close();
@@ -43,35 +43,35 @@ export function panguTarget(pangu: PanguClient, part: string, node: string): Cop
         throw error;
       }
     },
-    readPart: () => pangu.createReadStream(part),
+    readPart: () => pangu.createReadStream(stagingPath),
     async publish(path, modifiedAtMs) {
-      await pangu.utimes(part, { modifiedAtMs });
+      await pangu.utimes(stagingPath, { modifiedAtMs });
       await pangu.mkdir(dirname(path), { recursive: true });
-      await pangu.rename(part, path);
+      await pangu.rename(stagingPath, path);
     },
-    discard: () => pangu.rm(part, { force: true, skipTrash: true }),
+    discard: () => pangu.rm(stagingPath, { force: true, skipTrash: true }),
   };
 }
 
 /** A target in the shared directory `to`. `name` is the staging file's name, unique among the job's attempts. */
 export async function sharedTarget(shared: SharedFiles, to: string, runId: string, name: string): Promise<CopyTarget> {
-  const part = Buffer.concat([await shared.realPath(stagingDirectoryOf(to, runId)), Buffer.from(`/${name}`)]);
+  const stagingPath = Buffer.concat([await shared.realPath(stagingDirectoryOf(to, runId)), Buffer.from(`/${name}`)]);
   return {
-    stat: (path) => shared.stat(path).catch(unless('ENOENT')),
+    stat: (path) => shared.stat(path).catch(ignoreCodes('ENOENT')),
     read: (file) => shared.createReadStream(file.path, versionOf(file)),
     async write(bytes) {
-      await using file = await open(part, 'w');
+      await using file = await open(stagingPath, 'w');
 
       for await (const block of bytes) await file.writeFile(block);
       await file.sync();
     },
-    readPart: () => createReadStream(part),
+    readPart: () => createReadStream(stagingPath),
     async publish(path, modifiedAtMs) {
-      await utimes(part, modifiedAtMs / 1_000, modifiedAtMs / 1_000);
+      await utimes(stagingPath, modifiedAtMs / 1_000, modifiedAtMs / 1_000);
       const into = await shared.makeDirectory(dirname(path));
-      await rename(part, Buffer.concat([into, Buffer.from('/'), bytesOfName(basename(path))]));
+      await rename(stagingPath, Buffer.concat([into, Buffer.from('/'), bytesOfName(basename(path))]));
       await syncDirectory(into);
     },
-    discard: () => rm(part, { force: true }),
+    discard: () => rm(stagingPath, { force: true }),
   };
 }

@@ -19,15 +19,15 @@ let lease: { isValid: boolean } | undefined;
 /** Number of attempts that have been given an `emit`. */
 let attempts = 0;
 /** The first call of a revoked `emit`. The runner is replaced after the failure that this causes. */
-let late: { attempt: number; error: Error } | undefined;
+let lateCall: { attempt: number; error: Error } | undefined;
 
 /** Returns the `emit` of a new attempt. */
 export function emitTo(next: AttemptOutput): Emit {
-  const own = { isValid: true };
+  const ownLease = { isValid: true };
   const attempt = ++attempts;
-  [output, lease] = [next, own];
-  const ownEmit: Emit = (key, value) => (own.isValid ? emit(key, value) : recordLate(attempt, ownEmit));
-  ownEmit.range = (buffer, start, end, value) => (own.isValid ? range(buffer, start, end, value) : recordLate(attempt, ownEmit.range));
+  [output, lease] = [next, ownLease];
+  const ownEmit: Emit = (key, value) => (ownLease.isValid ? emit(key, value) : recordLate(attempt, ownEmit));
+  ownEmit.range = (buffer, start, end, value) => (ownLease.isValid ? range(buffer, start, end, value) : recordLate(attempt, ownEmit.range));
   return ownEmit;
 }
 
@@ -41,16 +41,16 @@ export function revokeEmit(): WeakRef<object> {
 
 /** Does not throw, because the module could catch the error and go on. */
 function recordLate(attempt: number, called: (...args: never[]) => void): void {
-  if (late) return;
-  late = { attempt, error: new Error(`${LATE}; ${AWAIT_IT}`) };
-  Error.captureStackTrace(late.error, called);
+  if (lateCall) return;
+  lateCall = { attempt, error: new Error(`${LATE}; ${AWAIT_IT}`) };
+  Error.captureStackTrace(lateCall.error, called);
 }
 
 /** Throws if a revoked `emit` was called. If its attempt has already succeeded, the error is InvalidJob, which fails the job: no retry restores that record. */
 export function assertNoLateEmit(): void {
-  if (!late) return;
-  if (late.attempt === attempts) throw late.error;
-  throw new FuxiError('InvalidJob', `an earlier instance has lost records: ${late.error.message}`, { cause: late.error });
+  if (!lateCall) return;
+  if (lateCall.attempt === attempts) throw lateCall.error;
+  throw new FuxiError('InvalidJob', `an earlier instance has lost records: ${lateCall.error.message}`, { cause: lateCall.error });
 }
 
 /** Converts a value to text, rejecting what would become `[object Promise]` or `[object Object]`. `source` prefixes the error. */

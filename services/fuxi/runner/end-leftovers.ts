@@ -13,10 +13,10 @@ const QUICK_MS = 200;
  *
  * Reading /proc does not wait for a disk, so this is synchronous, which takes a tenth of the processor time.
  */
-export function endLeftovers(commandPid: number, ranMs: number): void {
+export function killLeftoverProcesses(commandPid: number, ranMs: number): void {
   for (let round = 0; round < ROUNDS_MAX; round++) {
     const left = startedSince(commandPid, ranMs).filter(
-      (pid) => !ownPids.has(pid) && isOurs(read(`/proc/${pid}/stat`)) && !isOwnThread(pid),
+      (pid) => !ownPids.has(pid) && isInOwnGroup(read(`/proc/${pid}/stat`)) && !isOwnThread(pid),
     );
     if (left.length === 0) return;
     for (const pid of left) sendSignal(pid, 'SIGKILL');
@@ -50,7 +50,7 @@ function read(path: string): string {
 /** /proc also has a directory for each thread, although it does not list them. */
 const isOwnThread = (id: number): boolean => existsSync(`/proc/self/task/${id}`);
 
-function isOurs(stat: string): boolean {
+function isInOwnGroup(stat: string): boolean {
   const [state, , group] = statFields(stat);
   return Number(group) === process.pid && state !== 'Z' && state !== 'X';
 }

@@ -3,8 +3,8 @@
  * keys and addresses that programs must not see.
  */
 import { UTF8_LOCALE } from '../../base/locale.ts';
-import type { AttemptOrder } from './messages.ts';
-import type { RunnerServices } from './parts.ts';
+import type { AttemptAssignment } from './messages.ts';
+import type { RunnerServices } from './runner-services.ts';
 
 const PASSED = ['PATH', 'HOME', 'USER', 'LOGNAME', 'SHELL', 'TZ'];
 
@@ -21,21 +21,21 @@ export function passedEnvironment(env: NodeJS.ProcessEnv): Record<string, string
 }
 
 /** Selects the job's date and parameter variables. Others, such as `LD_PRELOAD`, could subvert the programs that set up the sandbox. */
-export const jobVariables = ({ variables = {} }: AttemptOrder): Record<string, string> =>
+export const jobVariables = ({ variables = {} }: AttemptAssignment): Record<string, string> =>
   Object.fromEntries(Object.entries(variables).filter(([name]) => /^FEITIAN_(DATE|HOUR|PARAMETER_\w+)$/.test(name)));
 
 /** The environment of a command. */
-export function programEnvironment(order: AttemptOrder, services: RunnerServices): Record<string, string> {
+export function programEnvironment(assignment: AttemptAssignment, services: RunnerServices): Record<string, string> {
   return {
     ...passedEnvironment(process.env),
-    ...jobVariables(order),
+    ...jobVariables(assignment),
     TMPDIR: services.tmpDirectory,
-    FEITIAN_JOB: order.job.workflowId,
-    FEITIAN_TASK: order.task,
-    FEITIAN_INSTANCE: String(order.instance),
-    FEITIAN_ATTEMPT: String(order.attempt),
+    FEITIAN_JOB: assignment.job.workflowId,
+    FEITIAN_TASK: assignment.task,
+    FEITIAN_INSTANCE: String(assignment.instance),
+    FEITIAN_ATTEMPT: String(assignment.attempt),
     FEITIAN_NODE: services.node,
-    ...(order.trace === undefined ? {} : { TRACEPARENT: order.trace }),
+    ...(assignment.trace === undefined ? {} : { TRACEPARENT: assignment.trace }),
     FEITIAN_PROGRAMS_DIR: services.directories.package ?? services.directories.sent ?? services.directories.programs[0] ?? '',
   };
 }

@@ -4,22 +4,22 @@ import { resolve } from 'node:path';
 import { FuxiError } from '../contract.ts';
 
 export async function whyNotStarted(file: string, directory: string, error: NodeJS.ErrnoException): Promise<FuxiError> {
-  const refuse = (reason: string): FuxiError => new FuxiError('ProgramNotFound', reason, { cause: error });
+  const notFound = (reason: string): FuxiError => new FuxiError('ProgramNotFound', reason, { cause: error });
   const name = shownName(file, directory);
   if (error.code === 'EACCES')
-    return refuse(`"${name}" is not executable; run chmod +x on it, or put its interpreter before it, such as "bash"`);
+    return notFound(`"${name}" is not executable; run chmod +x on it, or put its interpreter before it, such as "bash"`);
   if (error.code !== 'ENOENT') return new FuxiError('ProgramFailed', `"${name}" could not be started: ${error.message}`, { cause: error });
   const first = await firstLine(file, directory);
-  if (first === undefined) return refuse(`there is no command "${name}"`);
+  if (first === undefined) return notFound(`there is no command "${name}"`);
   const lineEnds = windowsLineEnds(name, first);
-  if (lineEnds) return refuse(lineEnds);
+  if (lineEnds) return notFound(lineEnds);
   const interpreter = /^#!\s*(\S+)/.exec(first)?.[1];
-  if (interpreter) return refuse(`"${name}" exists, but the interpreter in its first line does not: ${interpreter}`);
-  return refuse(`"${name}" exists, but it was built for another system: its loader is missing`);
+  if (interpreter) return notFound(`"${name}" exists, but the interpreter in its first line does not: ${interpreter}`);
+  return notFound(`"${name}" exists, but it was built for another system: its loader is missing`);
 }
 
 /** Explains why a command exited with the code by which a shell or `env` reports a missing program. */
-export async function whyNothingFound(file: string, directory: string): Promise<string | undefined> {
+export async function whyCommandNotFound(file: string, directory: string): Promise<string | undefined> {
   const first = await firstLine(file, directory);
   return first === undefined ? undefined : windowsLineEnds(shownName(file, directory), first);
 }

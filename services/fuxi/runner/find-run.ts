@@ -2,8 +2,8 @@
 import type { FileStat, PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import type { KeyRange } from '../core/key-ranges.ts';
-import { decodeSamples, partAround, positionOf, type SampledRun } from '../core/sampled-file.ts';
-import { decodeTail, entryPosition, type Run } from '../core/shuffle-file.ts';
+import { decodeSamples, byteRangeAround, positionOf, type SampledRun } from '../core/sampled-file.ts';
+import { decodeTail, entryPosition, type RunExtent } from '../core/shuffle-file.ts';
 
 /** Size of the first read from the end of a file. Covers the footer, and an index of 2,700 partitions or most lists of key samples. */
 const TAIL_BYTES = 64 << 10;
@@ -19,13 +19,13 @@ export async function findPartition(pangu: PanguClient, file: PanguFile, partiti
 }
 
 /** @param partitions in ascending order */
-export async function findPartitions(pangu: PanguClient, file: PanguFile, partitions: readonly number[]): Promise<Run[]> {
+export async function findPartitions(pangu: PanguClient, file: PanguFile, partitions: readonly number[]): Promise<RunExtent[]> {
   const size = await sizeOf(pangu, file);
   let tail = await readTail(file, size, TAIL_BYTES);
   const first = decodeTail(tail, size, partitions[0]!);
   if (first.run === 'short') {
     const start = entryPosition(size, first.partitions, partitions[0]!);
-    tail = await readWhole(file, start, size - start);
+    tail = await readExactly(file, start, size - start);
   }
   return partitions.map((partition) => {
     const { run } = decodeTail(tail, size, partition);
@@ -37,8 +37,8 @@ export async function findPartitions(pangu: PanguClient, file: PanguFile, partit
 export async function findRange(pangu: PanguClient, file: PanguFile, { from, before }: KeyRange): Promise<ByteRange> {
   const run = await readSamples(pangu, file);
   const positionIn = async (bound: Uint8Array): Promise<number> => {
-    const { offset, length } = partAround(run, bound);
-    return offset + positionOf(await readWhole(file, offset, length), bound);
+    const { offset, length } = byteRangeAround(run, bound);
+    return offset + positionOf(await readExactly(file, offset, length), bound);
   };
   const [start, end] = await Promise.all([from ? positionIn(from) : 0, before ? positionIn(before) : run.length]);
   return { offset: start, length: end - start };
@@ -60,11 +60,11 @@ async function sizeOf(pangu: PanguClient, file: PanguFile & { stat?: FileStat })
 
 async function readTail(file: PanguFile, size: number, bytes: number): Promise<Buffer> {
   const length = Math.min(size, bytes);
-  return readWhole(file, size - length, length);
+  return readExactly(file, size - length, length);
 }
 
 /** A read returns fewer bytes only at the end of the file, which can't be inside a run. */
-export async function readWhole(file: PanguFile, position: number, length: number): Promise<Buffer> {
+export async function readExactly(file: PanguFile, position: number, length: number): Promise<Buffer> {
   const bytes = await file.read(position, length);
   if (bytes.length < length) throw new FuxiError('InputCorrupt', `${file.path} ends at ${position + bytes.length}, in the middle of a run`);
   return bytes;

@@ -1,12 +1,12 @@
 import { FuxiError } from '../contract.ts';
-import type { Groups } from '../core/groups.ts';
+import type { KeyGroups } from '../core/key-groups.ts';
 import type { Values } from '../sdk.d.ts';
 
 /** The `values` argument of a user's `reduce` or `combine` function: an iterator over the values of the current key. */
 export class GroupValues implements Values, Iterator<Buffer> {
-  #open: Groups | undefined;
+  #open: KeyGroups | undefined;
 
-  constructor(groups: Groups) {
+  constructor(groups: KeyGroups) {
     this.#open = groups;
   }
 
@@ -15,7 +15,7 @@ export class GroupValues implements Values, Iterator<Buffer> {
     this.#open = undefined;
   }
 
-  get #groups(): Groups {
+  get #groups(): KeyGroups {
     if (this.#open) return this.#open;
     throw new FuxiError(
       'ProgramFailed',
@@ -30,7 +30,7 @@ export class GroupValues implements Values, Iterator<Buffer> {
   next(): IteratorResult<Buffer> {
     const groups = this.#groups;
     if (!groups.nextValue()) return { done: true, value: undefined };
-    return { done: false, value: view(groups.value, groups.valueStart, groups.valueEnd) };
+    return { done: false, value: bufferView(groups.value, groups.valueStart, groups.valueEnd) };
   }
 
   sum(): number {
@@ -41,6 +41,6 @@ export class GroupValues implements Values, Iterator<Buffer> {
 }
 
 /** A Buffer over the range, without copying. */
-export function view(bytes: Uint8Array, start: number, end: number): Buffer {
+export function bufferView(bytes: Uint8Array, start: number, end: number): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
 }

@@ -1,7 +1,7 @@
 import { Console } from 'node:console';
 import { GroupValues } from './group-values.ts';
 import { CutRecord } from './run-module.ts';
-import { forgetEarlierBytes, watchGlobals } from './shared-globals.ts';
+import { clearEarlierTaskData, watchGlobals } from './shared-globals.ts';
 
 /** Thrown before any of the program has run, if this runner process must not run the attempt. Tubo then gives it to a new runner. */
 export class NeedsNewRunner extends Error {}
@@ -29,6 +29,6 @@ export class RunnerHistory {
     if (kind === 'other' && this.isUsed) throw new NeedsNewRunner();
     if (kind === 'other') this.isSpent = true;
     else this.#areGlobalsUnchanged ??= watchGlobals([CutRecord, GroupValues, Console]);
-    forgetEarlierBytes();
+    clearEarlierTaskData();
   }
 }

@@ -10,12 +10,12 @@ import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { attemptPath, type ShuffleSource, type TaskInput } from '../contract.ts';
 import { chooseBounds, type KeyRange, rangeOf } from '../core/key-ranges.ts';
 import { mergeCursors } from '../core/merge.ts';
-import { RunCursor } from '../core/run.ts';
-import { thinned } from '../core/sampled-file.ts';
+import { RunCursor } from '../core/sorted-run.ts';
+import { downsample } from '../core/sampled-file.ts';
 import { winningAttempt } from '../core/winners.ts';
 import { agreeOnRanges } from './agree-on-ranges.ts';
-import { type ByteRange, findPartition, findRange, readSamples, readWhole } from './find-run.ts';
-import { readBytesOf, ScratchFile } from './local-runs.ts';
+import { type ByteRange, findPartition, findRange, readSamples, readExactly } from './find-run.ts';
+import { readSizePerRun, ScratchFile } from './local-runs.ts';
 import { readSources, type Source } from './read-sources.ts';
 
 /** Timeout for one read. The retry may find another replica. */
@@ -26,7 +26,7 @@ const SAMPLES_MAX = 200_000;
 
 type ShuffleInput = Extract<TaskInput, { kind: 'shuffle' }>;
 
-export interface FetchedPart {
+export interface FetchedInput {
   cursor: Cursor;
   close(): void;
 }
@@ -42,32 +42,32 @@ interface Fetched extends ByteRange {
   in: 'memory' | 'file';
 }
 
-export async function fetchPart(
+export async function fetchShuffleInput(
   pangu: PanguClient,
   input: ShuffleInput,
   instance: number,
   options: RunStorageOptions,
-): Promise<FetchedPart> {
+): Promise<FetchedInput> {
   const range = await findKeyRange(pangu, input, instance);
   const find = (file: PanguFile, by: ShuffleSource['by']): Promise<ByteRange> =>
     by === 'range' ? findRange(pangu, file, range) : findPartition(pangu, file, by === undefined || by === 'hash' ? instance : 0);
   const sources = input.from.flatMap((source) => listSources(source, instance));
-  const space = new RunStorage(options);
+  const storage = new RunStorage(options);
   try {
     const runs = await readSources(sources, ({ path, by }, answered) =>
       withFile(pangu, path, async (file) => {
         const byteRange = await find(file, by);
         answered();
-        return fetchRun(file, byteRange, space);
+        return fetchRun(file, byteRange, storage);
       }),
     );
-    const readBytes = readBytesOf(runs.length, options.memoryBytes);
+    const readBytes = readSizePerRun(runs.length, options.memoryBytes);
     const cursors = runs.map(({ in: where, offset, length }) =>
-      where === 'memory' ? new RunCursor(space.memory, undefined, offset, offset + length) : space.file.cursor(offset, length, readBytes),
+      where === 'memory' ? new RunCursor(storage.memory, undefined, offset, offset + length) : storage.file.cursor(offset, length, readBytes),
     );
-    return { cursor: mergeCursors(cursors), close: () => space.close() };
+    return { cursor: mergeCursors(cursors), close: () => storage.close() };
   } catch (error) {
-    space.close();
+    storage.close();
     throw error;
   }
 }
@@ -91,7 +91,7 @@ async function findKeyRange(pangu: PanguClient, { from, ranges }: ShuffleInput, 
     const runs = await readSources(sources, async ({ path }, answered) => {
       const run = await withFile(pangu, path, (file) => readSamples(pangu, file));
       answered();
-      return thinned(run, samplesEach);
+      return downsample(run, samplesEach);
     });
     return chooseBounds(runs, ranges.count);
   });
@@ -107,17 +107,17 @@ export async function withFile<T>(pangu: PanguClient, path: string, use: (file: 
   }
 }
 
-async function fetchRun(file: PanguFile, { offset, length }: ByteRange, space: RunStorage): Promise<Fetched> {
+async function fetchRun(file: PanguFile, { offset, length }: ByteRange, storage: RunStorage): Promise<Fetched> {
   if (length === 0) return { in: 'memory', offset: 0, length };
-  const inMemory = space.takeMemory(length);
+  const inMemory = storage.takeMemory(length);
   if (inMemory !== undefined) {
-    space.memory.set(await readWhole(file, offset, length), inMemory);
+    storage.memory.set(await readExactly(file, offset, length), inMemory);
     return { in: 'memory', offset: inMemory, length };
   }
-  const inFile = space.takeFile(length);
+  const inFile = storage.takeFile(length);
   for (let done = 0; done < length; done += FETCH_BYTES) {
-    const bytes = await readWhole(file, offset + done, Math.min(FETCH_BYTES, length - done));
-    space.file.write(bytes, inFile + done);
+    const bytes = await readExactly(file, offset + done, Math.min(FETCH_BYTES, length - done));
+    storage.file.write(bytes, inFile + done);
   }
   return { in: 'file', offset: inFile, length };
 }

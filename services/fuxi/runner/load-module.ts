@@ -5,7 +5,7 @@ import { FuxiError, type TaskInput } from '../contract.ts';
 import type { MapProgram, ModuleProgram, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { importModule } from './import-module.cjs';
 import { callModule } from './module-work.ts';
-import type { RunnerServices } from './parts.ts';
+import type { RunnerServices } from './runner-services.ts';
 import { compilePlain } from './plain-module.ts';
 import { findModule } from './program-files.ts';
 import { withoutTypes } from './without-types.ts';
@@ -42,9 +42,9 @@ export async function loadModule(
       'ProgramNotFound',
       `${file} exports no program "${name}"; it exports ${Object.keys(exports).sort().join(', ') || 'nothing'}`,
     );
-  const wanted = REQUIRED_FUNCTION[input];
-  if (typeof (program as Record<string, unknown>)[wanted] !== 'function')
-    throw new FuxiError('ProgramNotFound', `${module} has no function "${wanted}", which a task with ${INPUTS[input]} needs`);
+  const requiredFunction = REQUIRED_FUNCTION[input];
+  if (typeof (program as Record<string, unknown>)[requiredFunction] !== 'function')
+    throw new FuxiError('ProgramNotFound', `${module} has no function "${requiredFunction}", which a task with ${INPUTS[input]} needs`);
   // A plain module (one without imports or I/O) can't start asynchronous work, so it is spared the cost of tracking.
   return plain ? (program as Partial<ModuleProgram>) : tracked(program as LoadedProgram);
 }

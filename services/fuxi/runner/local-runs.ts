@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
 import { FuxiError } from '../contract.ts';
-import { RunCursor } from '../core/run.ts';
+import { RunCursor } from '../core/sorted-run.ts';
 
 /** Limits on the size of one read. Between them, all runs share the available memory. */
 const READ_BYTES_MIN = 16 * 1024;
@@ -22,19 +22,19 @@ export class ScratchFile {
 
   constructor(directory: string) {
     const path = join(directory, `${process.pid}.${files++}`);
-    this.fd = guard(() => openSync(path, 'wx+', 0o600));
+    this.fd = asStorageFailure(() => openSync(path, 'wx+', 0o600));
     unlinkSync(path);
   }
 
   write(bytes: Uint8Array, position: number): void {
-    guard(() => {
+    asStorageFailure(() => {
       for (let done = 0; done < bytes.length; ) done += writeSync(this.fd, bytes, done, bytes.length - done, position + done);
     });
   }
 
   /** Reads into `to`, starting at index `at`, until it is full. */
   read(to: Uint8Array, at: number, position: number): void {
-    guard(() => {
+    asStorageFailure(() => {
       for (let done = at; done < to.length; ) {
         const read = readSync(this.fd, to, done, to.length - done, position + done - at);
         if (read === 0) throw new Error('a scratch file is shorter than expected');
@@ -46,9 +46,9 @@ export class ScratchFile {
   /** A cursor over the run in `[offset, offset + length)`. */
   cursor(offset: number, length: number, readBytes: number): Cursor {
     let position = offset;
-    const past = offset + length;
+    const end = offset + length;
     return new RunCursor(NO_BYTES, (rest, needed) => {
-      const bytes = Math.min(Math.max(readBytes, needed), rest.length + past - position);
+      const bytes = Math.min(Math.max(readBytes, needed), rest.length + end - position);
       if (bytes === rest.length) return undefined;
       // Always allocate, because the program may keep ranges of the previous block.
       const block = Buffer.allocUnsafeSlow(bytes);
@@ -66,11 +66,11 @@ export class ScratchFile {
 }
 
 /** How many bytes to read at a time from each of `runs`, so that all of them together use at most `memoryBytes`. */
-export function readBytesOf(runs: number, memoryBytes: number): number {
+export function readSizePerRun(runs: number, memoryBytes: number): number {
   return Math.max(READ_BYTES_MIN, Math.min(READ_BYTES_MAX, Math.floor(memoryBytes / Math.max(1, runs))));
 }
 
-function guard<T>(use: () => T): T {
+function asStorageFailure<T>(use: () => T): T {
   try {
     return use();
   } catch (error) {

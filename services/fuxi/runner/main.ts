@@ -23,14 +23,14 @@ import type { RunnerIdentity } from './identity.ts';
 import { InitialFiles } from './initial-files.ts';
 import {
   type AttemptIdentity,
-  type AttemptOrder,
+  type AttemptAssignment,
   fromEnvironment,
   type IdentityRenewal,
   type RunnerEnvironment,
   type RunnerMessage,
 } from './messages.ts';
-import type { RunnerServices } from './parts.ts';
-import { takePrinted } from './printed.ts';
+import type { RunnerServices } from './runner-services.ts';
+import { readPrintedOutput } from './printed.ts';
 import { Starter } from './starter.ts';
 
 const PROGRESS_MS = 500;
@@ -40,14 +40,14 @@ process.on('disconnect', killOwnGroup);
 if (!process.connected) killOwnGroup();
 
 const environment = fromEnvironment(process.env);
-let current: { order: AttemptOrder; log: AttemptLog; startedAtMs: number } | undefined;
+let current: { order: AttemptAssignment; log: AttemptLog; startedAtMs: number } | undefined;
 let services: RunnerServices | undefined;
 let given: InitialFiles | undefined;
 /** The task that `services` was created for. Its cached input metadata is valid for that task only. */
 let servedTask: string | undefined;
 let connecting: Promise<Storage> | undefined;
 let identity: RunnerIdentity | undefined;
-let certified = false;
+let isTlsEnabled = false;
 const history = new RunnerHistory();
 const starter = new Starter(killOwnGroup);
 
@@ -61,46 +61,46 @@ const toLog = ((bytes: Uint8Array | string, encoding?: BufferEncoding | (() => v
 process.stdout.write = toLog;
 process.stderr.write = toLog;
 
-process.on('message', (message: AttemptOrder | IdentityRenewal) => {
+process.on('message', (message: AttemptAssignment | IdentityRenewal) => {
   if ('kind' in message) void useIdentity(message.identity);
   else void run(message);
 });
 // An uncaught error may have damaged any state, so the attempt fails and this process ends.
 process.on('uncaughtException', (error) => {
-  if (current) sendToTubo({ kind: 'result', result: failed(error) }, killOwnGroup);
+  if (current) sendToTubo({ kind: 'result', result: failureResult(error) }, killOwnGroup);
   else killOwnGroup();
 });
 process.on('exit', () => current?.log.close());
 sendToTubo({ kind: 'ready' });
 
-async function run(order: AttemptOrder): Promise<void> {
-  const log = new AttemptLog(order.logFile, takePrinted);
+async function run(assignment: AttemptAssignment): Promise<void> {
+  const log = new AttemptLog(assignment.logFile, readPrintedOutput);
   const counts: InputCounts = { bytesIn: 0, recordsIn: 0 };
-  current = { order, log, startedAtMs: performance.now() };
-  setProcessTrace(order.trace);
-  if (order.identity) await useIdentity(order.identity);
+  current = { order: assignment, log, startedAtMs: performance.now() };
+  setProcessTrace(assignment.trace);
+  if (assignment.identity) await useIdentity(assignment.identity);
   const progress = setInterval(() => {
     log.writeOthers();
     sendToTubo({ kind: 'progress', ...counts });
   }, PROGRESS_MS);
   let message: RunnerMessage;
   try {
-    const task = `${order.job.runId}/${order.task}`;
+    const task = `${assignment.job.runId}/${assignment.task}`;
     if (!services || !given || task !== servedTask) {
       history.beginTask();
       services = createServices(environment);
       given = new InitialFiles(services.workDirectory, services.tmpDirectory);
       servedTask = task;
     }
-    services.directories.package = order.unpacked === 'package' ? services.workDirectory : undefined;
-    services.directories.sent = order.unpacked === 'sent' ? services.workDirectory : undefined;
-    const outcome = await runAttempt(order, services, counts, log);
-    const { instance, attempt } = order;
+    services.directories.package = assignment.unpacked === 'package' ? services.workDirectory : undefined;
+    services.directories.sent = assignment.unpacked === 'sent' ? services.workDirectory : undefined;
+    const outcome = await runAttempt(assignment, services, counts, log);
+    const { instance, attempt } = assignment;
     const result = { instance, attempt, ok: true, ms: elapsedMs(), ...outcome } as const;
     message = { kind: 'result', result, isTidy: await given.restore(), isSpent: history.isSpent };
     assertNoLateEmit();
   } catch (error) {
-    message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failed(error) };
+    message = error instanceof NeedsNewRunner ? { kind: 'unfit' } : { kind: 'result', result: failureResult(error) };
   }
   clearInterval(progress);
   log.close();
@@ -115,23 +115,23 @@ async function useIdentity(given: AttemptIdentity): Promise<void> {
 
 /** Enables TLS with the host's certificate. When Tubo renews the certificate and replaces its files, they are reloaded. */
 async function enableTls(files: NonNullable<RunnerEnvironment['tls']>): Promise<void> {
-  if (certified) return;
-  const [{ useHostTls }, { openCertificateKeeper }] = await Promise.all([
+  if (isTlsEnabled) return;
+  const [{ useHostTls }, { openCertificateManager }] = await Promise.all([
     import('../../kuafu/client.ts'),
     import('../../zhongkui/client.ts'),
   ]);
-  useHostTls(await openCertificateKeeper({ files }));
-  certified = true;
+  useHostTls(await openCertificateManager({ files }));
+  isTlsEnabled = true;
 }
 
 function elapsedMs(): number {
   return Math.round(performance.now() - (current?.startedAtMs ?? 0));
 }
 
-function failed(error: unknown): (RunnerMessage & { kind: 'result' })['result'] {
+function failureResult(error: unknown): (RunnerMessage & { kind: 'result' })['result'] {
   const failure = attemptFailure(error);
-  const { order, log } = current!;
-  const { instance, attempt } = order;
+  const { order: assignment, log } = current!;
+  const { instance, attempt } = assignment;
   log.writeOthers();
   // For an error thrown by a module, write its stack to the log, where a command's standard error would be.
   if (failure.code === 'ProgramFailed' && failure.cause instanceof Error) log.write(Buffer.from(`${failure.cause.stack}\n`));

@@ -3,7 +3,7 @@ import type { SecurityConfig } from '../../zhongkui/contract.ts';
 import type { AttemptResult, BatchRequest } from '../contract.ts';
 
 /** Tubo → runner: run this attempt. Only one at a time: the next assignment comes after the result of the previous one. */
-export interface AttemptOrder
+export interface AttemptAssignment
   extends Pick<BatchRequest, 'job' | 'task' | 'resources' | 'program' | 'input' | 'sideInputs' | 'output' | 'variables'> {
   instance: number;
   attempt: number;

@@ -3,7 +3,7 @@
 import { DECIMAL_BYTES_MAX, writeDecimal } from '../../datasets/core/bytes.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
-import { type AttemptOutput, type OutputCounts, writing } from './output.ts';
+import { type AttemptOutput, type OutputCounts, withWriteErrors } from './output.ts';
 
 const BLOCK_BYTES = 1 << 20;
 
@@ -40,7 +40,7 @@ export abstract class BlockOutput implements AttemptOutput {
   async drain(): Promise<void> {
     for (let block = this.#queue.shift(); block; block = this.#queue.shift()) {
       const bytes = block;
-      await writing(this.#file, () => this.#file.write(bytes));
+      await withWriteErrors(this.#file, () => this.#file.write(bytes));
       this.#bytesOut += bytes.length;
     }
   }
@@ -56,7 +56,7 @@ export abstract class BlockOutput implements AttemptOutput {
     const tail = this.tail(this.#bytesOut);
     if (tail) this.#queue.push(tail);
     await this.drain();
-    await writing(this.#file, () => this.#file.close());
+    await withWriteErrors(this.#file, () => this.#file.close());
     return { bytesOut: this.#bytesOut, recordsOut: this.recordsOut };
   }
 

@@ -10,15 +10,15 @@ import { allocate, borrow, giveBack } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
 import { type Combine, combineCursor } from '../core/combine.ts';
-import { bufferedRecords, summedRecords } from '../core/entries.ts';
-import type { Groups } from '../core/groups.ts';
+import { bufferedRecords, summedRecords } from '../core/memory-cursors.ts';
+import type { KeyGroups } from '../core/key-groups.ts';
 import { mergeCursors } from '../core/merge.ts';
 import { Sampler } from '../core/sampled-file.ts';
-import { encodeShuffle, type Run } from '../core/shuffle-file.ts';
+import { encodeShuffle, type RunExtent } from '../core/shuffle-file.ts';
 import { SortBuffer } from '../core/sort-buffer.ts';
 import { SumTable } from '../core/sum-table.ts';
-import { readBytesOf, ScratchFile } from './local-runs.ts';
-import { type AttemptOutput, type OutputCounts, writing } from './output.ts';
+import { readSizePerRun, ScratchFile } from './local-runs.ts';
+import { type AttemptOutput, type OutputCounts, withWriteErrors } from './output.ts';
 
 export interface ShuffleOutputOptions {
   file: PanguFile;
@@ -41,7 +41,7 @@ export class ShuffleOutput implements AttemptOutput {
   readonly #buffer: SortBuffer;
   #arena: Uint8Array | undefined;
   readonly #combine: Combine | undefined;
-  readonly #spills: { file: ScratchFile; runs: Run[] }[] = [];
+  readonly #spills: { file: ScratchFile; runs: RunExtent[] }[] = [];
   readonly #digits = allocate(DECIMAL_BYTES_MAX);
 
   constructor(options: ShuffleOutputOptions) {
@@ -84,12 +84,12 @@ export class ShuffleOutput implements AttemptOutput {
     const encoded = encodeShuffle(partitions, records, sampled ? new Sampler() : undefined);
     for (let step = encoded.next(); ; step = encoded.next()) {
       if (step.done) {
-        await writing(file, () => file.close());
+        await withWriteErrors(file, () => file.close());
         this.#release();
         return { bytesOut: step.value.bytes, recordsOut: step.value.runs.reduce((sum, run) => sum + run.records, 0) };
       }
       const block = step.value;
-      if (block.length > 0) await writing(file, () => file.write(block));
+      if (block.length > 0) await withWriteErrors(file, () => file.write(block));
     }
   }
 
@@ -115,7 +115,7 @@ export class ShuffleOutput implements AttemptOutput {
 
   /** The merged records of all spills, by partition. Spills are in chronological order, so records with the same key keep their order. */
   #merged(): (partition: number) => Cursor {
-    const readBytes = readBytesOf(this.#spills.length, this.#options.memoryBytes);
+    const readBytes = readSizePerRun(this.#spills.length, this.#options.memoryBytes);
     const combine = this.#combine;
     return (partition) => {
       const runs = this.#spills.map(({ file, runs }) => {
@@ -127,7 +127,7 @@ export class ShuffleOutput implements AttemptOutput {
   }
 
   #spill(): void {
-    const spill = { file: new ScratchFile(this.#options.scratch), runs: [] as Run[] };
+    const spill = { file: new ScratchFile(this.#options.scratch), runs: [] as RunExtent[] };
     this.#spills.push(spill); // add it before writing, so that it is closed even if writing fails
     const encoded = encodeShuffle(this.#options.partitions, this.#inMemory());
     let written = 0;
@@ -153,7 +153,7 @@ export class ShuffleOutput implements AttemptOutput {
 const digits = allocate(DECIMAL_BYTES_MAX);
 
 /** `combine: 'sum'` for keys that occur in several spills. */
-function sumOf(group: Groups): Uint8Array {
+function sumOf(group: KeyGroups): Uint8Array {
   const sum = group.sum();
   if (!Number.isSafeInteger(sum)) refuseSum(sum);
   return digits.subarray(0, writeDecimal(sum, digits, 0));

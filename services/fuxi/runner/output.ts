@@ -41,7 +41,7 @@ export async function openAttemptFile(
 }
 
 /** Runs one write step, and adds the file's name to its error. */
-export async function writing<T>(file: PanguFile, step: () => Promise<T>): Promise<T> {
+export async function withWriteErrors<T>(file: PanguFile, step: () => Promise<T>): Promise<T> {
   try {
     return await step();
   } catch (error) {

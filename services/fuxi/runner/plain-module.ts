@@ -20,7 +20,7 @@ export type PlainModule = (env: NodeJS.ProcessEnv) => Exports;
 /** Replaces each forbidden global in the compiled code, so that its use can be detected. */
 const OTHER_GLOBAL = '__feitianOtherGlobal';
 /** Setting `TZ` changes the time zone of the process. A false match, such as in a string, only costs speed. */
-const NEEDS_MORE = new RegExp(`${OTHER_GLOBAL}|\\b(import|require)\\(|\\bTZ\\b`);
+const NOT_PLAIN = new RegExp(`${OTHER_GLOBAL}|\\b(import|require)\\(|\\bTZ\\b`);
 const NOT_GLOBAL = ['require', 'module', 'exports', '__filename', '__dirname', 'import.meta'];
 /** Limits on what is compiled, because compiled code is never freed. */
 const SOURCE_LENGTH_MAX = 256 * 1024;
@@ -53,7 +53,7 @@ async function compile(source: string, file: string, directory: string): Promise
   } catch {
     return undefined;
   }
-  if (NEEDS_MORE.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
+  if (NOT_PLAIN.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
   const compiled = join(directory, 'plain.cjs');
   await mkdir(directory, { recursive: true });
   await writeFile(compiled, code);

@@ -3,38 +3,38 @@ import { basename } from 'node:path';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import type { AttemptLog } from './attempt-log.ts';
-import { bytesOf, CommandRecords, groupsForCommand, piecesForCommand } from './command-lines.ts';
+import { bytesOf, StdoutRecordParser, stdinFromShuffle, stdinFromFiles } from './command-streams.ts';
 import { programEnvironment } from './environment.ts';
-import type { AttemptOrder } from './messages.ts';
+import type { AttemptAssignment } from './messages.ts';
 import { FilesOutput } from './output-files.ts';
 import { OrderedOutput } from './output-ordered.ts';
-import { partsOf, together } from './output-several.ts';
-import type { PreparedProgram, RunnerServices } from './parts.ts';
+import { outputPartsOf, combineOutputs } from './output-several.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { findCommand } from './program-files.ts';
 import { type CommandOptions, runCommand } from './run-command.ts';
 import { wholeFiles } from './whole-files.ts';
 
-export function prepareCommand(command: string[], order: AttemptOrder, services: RunnerServices, log: AttemptLog): PreparedProgram {
+export function prepareCommand(command: string[], assignment: AttemptAssignment, services: RunnerServices, log: AttemptLog): PreparedProgram {
   // An image has no program directories, but their files were copied into the working directory.
-  const directories = order.image ? { ...services.directories, package: services.workDirectory } : services.directories;
+  const directories = assignment.image ? { ...services.directories, package: services.workDirectory } : services.directories;
   const found = findCommand(command, directories);
-  const isOneToOne = order.input.kind === 'shuffle' && order.input.from.some(({ by }) => by === 'one-to-one');
+  const isOneToOne = assignment.input.kind === 'shuffle' && assignment.input.from.some(({ by }) => by === 'one-to-one');
   return {
     async run(input, output, counts) {
-      const files = partsOf(output).filter((part) => part instanceof FilesOutput);
-      const verbatim = partsOf(output).filter((part) => part instanceof OrderedOutput && part.isVerbatim);
-      const keyed = partsOf(output).filter((part) => !(part instanceof FilesOutput || verbatim.includes(part)));
-      const call = async (input: CommandOptions['input'], more: Record<string, string> = {}): Promise<void> => {
-        const cutters = [verbatim, keyed]
+      const files = outputPartsOf(output).filter((part) => part instanceof FilesOutput);
+      const verbatim = outputPartsOf(output).filter((part) => part instanceof OrderedOutput && part.isVerbatim);
+      const keyed = outputPartsOf(output).filter((part) => !(part instanceof FilesOutput || verbatim.includes(part)));
+      const runOnce = async (input: CommandOptions['input'], extraEnv: Record<string, string> = {}): Promise<void> => {
+        const parsers = [verbatim, keyed]
           .filter((parts) => parts.length > 0)
-          .map((parts) => new CommandRecords(together(parts), parts === verbatim));
+          .map((parts) => new StdoutRecordParser(combineOutputs(parts), parts === verbatim));
         const onOutput = (bytes: Buffer): Promise<void> | void => {
           // Published output is exactly what the command wrote.
           for (const file of files) file.raw(bytes);
-          for (const records of cutters) records.feed(bytes);
+          for (const records of parsers) records.feed(bytes);
           if (output.full) return output.drain();
         };
-        const env = { ...programEnvironment(order, services), ...more };
+        const env = { ...programEnvironment(assignment, services), ...extraEnv };
         const { fence, starter, tmpDirectory, workDirectory } = services;
         await runCommand({
           command: found,
@@ -44,21 +44,21 @@ export function prepareCommand(command: string[], order: AttemptOrder, services:
           onOutput,
           log,
           starter,
-          ...(fence ? { fence: { ...fence, tmpDirectory, image: order.image, network: order.network } } : {}),
+          ...(fence ? { fence: { ...fence, tmpDirectory, image: assignment.image, network: assignment.network } } : {}),
         });
-        for (const records of cutters) records.finish();
+        for (const records of parsers) records.finish();
       };
-      if (input.kind !== 'files' || input.format.kind !== 'file') return call(standardInput(input, counts, isOneToOne));
+      if (input.kind !== 'files' || input.format.kind !== 'file') return runOnce(standardInput(input, counts, isOneToOne));
       for await (const { path, pieces } of wholeFiles(input.pieces)) {
         counts.recordsIn++;
-        await call(bytesOf(pieces, counts), { FEITIAN_INPUT_NAME: basename(path), FEITIAN_INPUT_PATH: path });
+        await runOnce(bytesOf(pieces, counts), { FEITIAN_INPUT_NAME: basename(path), FEITIAN_INPUT_PATH: path });
       }
     },
   };
 }
 
 function standardInput(input: OpenInput, counts: InputCounts, isOneToOne: boolean): CommandOptions['input'] {
-  if (input.kind === 'files') return piecesForCommand(input.pieces, input.format as RecordFormat, counts);
-  if (input.kind === 'shuffle') return groupsForCommand(input.cursor, counts, isOneToOne);
+  if (input.kind === 'files') return stdinFromFiles(input.pieces, input.format as RecordFormat, counts);
+  if (input.kind === 'shuffle') return stdinFromShuffle(input.cursor, counts, isOneToOne);
   return undefined;
 }

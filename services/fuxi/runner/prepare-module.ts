@@ -1,34 +1,34 @@
 /** Prepares a user's JavaScript module for one attempt: loads it, and calls its `map`, `reduce` or `run`, depending on the kind of input. */
 import type { RecordFormat } from '../../datasets/contract.ts';
 import { allocate, copied } from '../../datasets/core/memory.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputSlice } from '../../datasets/files/input-files.ts';
 import type { Combine } from '../core/combine.ts';
 import type { MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { awaitLateEmits } from './await-late-emits.ts';
 import { textOfValue } from './emit.ts';
 import { jobVariables } from './environment.ts';
-import { GroupValues, view } from './group-values.ts';
+import { GroupValues, bufferView } from './group-values.ts';
 import { loadModule } from './load-module.ts';
-import type { AttemptOrder } from './messages.ts';
+import type { AttemptAssignment } from './messages.ts';
 import { callRunner } from './module-work.ts';
-import type { PreparedProgram, RunnerServices } from './parts.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 import { runMap, runMapOfFiles, runReduce, runSource } from './run-module.ts';
 import { becomeUser } from './sandbox.ts';
 
 /** The largest file that a module gets, as a share of the container's memory. Concatenating its blocks takes twice its size. */
 const FILE_SHARE = 0.25;
 
-export async function prepareModule(module: string, order: AttemptOrder, services: RunnerServices): Promise<PreparedProgram> {
+export async function prepareModule(module: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
   if (services.fence) {
     // Connect first, because the host's certificate is unreadable once privileges are dropped.
     await services.pangu();
     becomeUser(services.fence);
   }
-  const program = (services.module ??= await loadModule(module, order.input.kind, jobVariables(order), services));
+  const program = (services.module ??= await loadModule(module, assignment.input.kind, jobVariables(assignment), services));
   const call: PreparedProgram['run'] = (input, output, counts) => {
-    const { task, instance, attempt } = order;
+    const { task, instance, attempt } = assignment;
     const context: ProgramContext = {
-      job: order.job.workflowId,
+      job: assignment.job.workflowId,
       task,
       instance,
       attempt,
@@ -37,7 +37,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
     };
     // `loadModule` has checked that the program has the function for this input.
     if (input.kind === 'files' && input.format.kind === 'file')
-      return runMapOfFiles(program as MapProgram, input.pieces, output, context, counts, order.resources.memoryMiB * FILE_SHARE);
+      return runMapOfFiles(program as MapProgram, input.pieces, output, context, counts, assignment.resources.memoryMiB * FILE_SHARE);
     if (input.kind === 'files') {
       const pieces = services.history.isUsed ? inOwnMemory(input.pieces) : input.pieces;
       return runMap(program as MapProgram, pieces, input.format as RecordFormat, output, context, counts);
@@ -55,7 +55,7 @@ export async function prepareModule(module: string, order: AttemptOrder, service
 }
 
 /** Copies blocks of input into fresh memory: a module can see a record's whole buffer, which may hold data of an earlier task. */
-async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece> {
+async function* inOwnMemory(pieces: AsyncIterable<InputSlice>): AsyncGenerator<InputSlice> {
   for await (const piece of pieces) {
     const length = piece.end - piece.start;
     if (length === piece.block.buffer.byteLength) yield piece;
@@ -65,7 +65,7 @@ async function* inOwnMemory(pieces: AsyncIterable<Piece>): AsyncGenerator<Piece>
 
 function combineOf(combine: Exclude<MapProgram['combine'], 'sum' | undefined>): Combine {
   return (group) => {
-    const value = combine(view(group.key, group.keyStart, group.keyEnd), new GroupValues(group));
+    const value = combine(bufferView(group.key, group.keyStart, group.keyEnd), new GroupValues(group));
     return value instanceof Uint8Array ? value : Buffer.from(textOfValue(value, 'combine'));
   };
 }

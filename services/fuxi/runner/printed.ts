@@ -12,7 +12,7 @@ export const PRINTED_FD = 5;
 const piece = Buffer.allocUnsafeSlow(64 * 1024);
 
 /** Yields what was printed since the last call. Each piece is valid only until the next one is read. */
-export function* takePrinted(): Generator<Uint8Array> {
+export function* readPrintedOutput(): Generator<Uint8Array> {
   for (;;) {
     let length: number;
     try {

@@ -9,8 +9,8 @@ import type { Readable, Writable } from 'node:stream';
 import { FuxiError } from '../contract.ts';
 import type { AttemptLog } from './attempt-log.ts';
 import { type Exit, spawnCommand } from './command-process.ts';
-import { endLeftovers } from './end-leftovers.ts';
-import { whyNothingFound, whyNotStarted } from './explain-start.ts';
+import { killLeftoverProcesses } from './end-leftovers.ts';
+import { whyCommandNotFound, whyNotStarted } from './explain-start.ts';
 import { withStandardError } from './failures.ts';
 import type { RunnerSandbox } from './messages.ts';
 import { type SandboxOptions, sandboxed } from './sandbox.ts';
@@ -42,26 +42,26 @@ export async function runCommand({ command, directory, env, input, onOutput, log
   const start = fence ? sandboxed(command, fence, { ...fence, workDirectory: directory }) : { command, options: {}, env: {} };
   const [file] = command;
   const startedAtMs = performance.now();
-  const wanted = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
-  const child = starter && !fence ? await starter.start(wanted) : spawnCommand(wanted, start.options);
+  const commandStart = { command: start.command, directory, env: { ...env, ...start.env }, hasInput: input !== undefined };
+  const child = starter && !fence ? await starter.start(commandStart) : spawnCommand(commandStart, start.options);
   const exited = child.exited.catch(async (error) => Promise.reject(await whyNotStarted(start.command[0]!, directory, error)));
   child.stderr.on('data', (bytes: Buffer) => log.write(bytes));
   const stderrClosed = new Promise((resolve) => child.stderr.once('close', resolve));
 
-  const broken = (error: unknown): never => {
+  const killAndThrow = (error: unknown): never => {
     child.kill();
     throw error;
   };
-  const fed = input && child.stdin ? feed(child.stdin, input).catch(broken) : undefined;
-  const drained = drain(child.stdout, exited, onOutput).catch(broken);
-  const [exit, ...sides] = await Promise.allSettled([exited, fed, drained]);
+  const fed = input && child.stdin ? feed(child.stdin, input).catch(killAndThrow) : undefined;
+  const drained = drain(child.stdout, exited, onOutput).catch(killAndThrow);
+  const [exit, ...streams] = await Promise.allSettled([exited, fed, drained]);
   if (exit.status === 'rejected') throw exit.reason;
-  endLeftovers(child.pid!, performance.now() - startedAtMs);
+  killLeftoverProcesses(child.pid!, performance.now() - startedAtMs);
   const timer = setTimeout(() => child.stderr.destroy(), STDERR_DRAIN_MS);
   await stderrClosed;
   clearTimeout(timer);
 
-  for (const side of sides) if (side.status === 'rejected') throw side.reason;
+  for (const side of streams) if (side.status === 'rejected') throw side.reason;
   const { exitCode, signal } = exit.value;
   if (exitCode === 0) return;
   const notStarted = fence !== undefined && NOT_STARTED.test(log.tail);
@@ -73,7 +73,7 @@ export async function runCommand({ command, directory, env, input, onOutput, log
       directory,
       Object.assign(new Error('no such program'), { code: exitCode === 127 ? 'ENOENT' : 'EACCES' }),
     );
-  const unfound = exitCode === 126 || exitCode === 127 ? await whyNothingFound(file!, directory) : undefined;
+  const unfound = exitCode === 126 || exitCode === 127 ? await whyCommandNotFound(file!, directory) : undefined;
   if (unfound) throw new FuxiError('ProgramNotFound', unfound);
   const how = signal ? `killed by ${signal}` : `exit code ${exitCode}`;
   throw withStandardError('ProgramFailed', how, log.tail, signal ? { signal } : { exitCode });

@@ -11,13 +11,13 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { attemptPath, type CopyProgram, FuxiError, taskDirectory } from '../contract.ts';
 import { type CopyTarget, panguTarget, sharedTarget } from './copy-targets.ts';
 import { storageFailure } from './failures.ts';
-import type { AttemptOrder } from './messages.ts';
-import type { PreparedProgram, RunnerServices } from './parts.ts';
+import type { AttemptAssignment } from './messages.ts';
+import type { PreparedProgram, RunnerServices } from './runner-services.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
-export function prepareCopy({ to, overwrite }: CopyProgram, order: AttemptOrder, services: RunnerServices): PreparedProgram {
-  const { input, instance } = order;
+export function prepareCopy({ to, overwrite }: CopyProgram, assignment: AttemptAssignment, services: RunnerServices): PreparedProgram {
+  const { input, instance } = assignment;
   return {
     async run(_, output, counts) {
       if (input.kind !== 'files') throw new FuxiError('InvalidJob', '"copy" reads files');
@@ -25,7 +25,7 @@ export function prepareCopy({ to, overwrite }: CopyProgram, order: AttemptOrder,
       const shared = new SharedFiles(services.sharedDirectories);
       const { files, versions = [], names = [], instances, leftOut } = await readSplits(pangu, input.splits);
       if (leftOut) throw new FuxiError('InvalidJob', `a copy must be complete, but ${leftOut.join('; ')}`);
-      const target = await openTarget(to, order, services.node, pangu, shared);
+      const target = await openTarget(to, assignment, services.node, pangu, shared);
       for (const [index] of instances[instance] ?? []) {
         const source = await openSource(files[index]!, versions[index], pangu, shared);
         const before = counts.bytesIn;
@@ -42,7 +42,7 @@ export function prepareCopy({ to, overwrite }: CopyProgram, order: AttemptOrder,
 
 async function openTarget(
   to: string,
-  { job, task, instance, attempt }: AttemptOrder,
+  { job, task, instance, attempt }: AttemptAssignment,
   node: string,
   pangu: PanguClient,
   shared: SharedFiles,

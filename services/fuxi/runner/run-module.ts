@@ -3,15 +3,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RecordFormat } from '../../datasets/contract.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputSlice } from '../../datasets/files/input-files.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import { textOfBytes } from '../../datasets/schema/encodings.ts';
 import { FuxiError } from '../contract.ts';
-import { Groups } from '../core/groups.ts';
+import { KeyGroups } from '../core/key-groups.ts';
 import { createCutter } from '../core/record-cutter.ts';
 import type { InputRecord, MapProgram, ProgramContext, ReduceProgram, SourceProgram } from '../sdk.d.ts';
 import { emitTo } from './emit.ts';
-import { GroupValues, view } from './group-values.ts';
+import { GroupValues, bufferView } from './group-values.ts';
 import type { AttemptOutput } from './output.ts';
 import { type WholeFile, wholeFiles } from './whole-files.ts';
 
@@ -21,7 +21,7 @@ const GROUPS_PER_CLOCK_CHECK = 256;
 
 export async function runMap(
   program: MapProgram,
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   format: RecordFormat,
   output: AttemptOutput,
   context: ProgramContext,
@@ -31,7 +31,7 @@ export async function runMap(
   let cutter = createCutter(format);
   await program.setup?.(context);
 
-  const cut = async (): Promise<void> => {
+  const mapRecords = async (): Promise<void> => {
     while (cutter.next()) {
       counts.recordsIn++;
       const pending = program.map(new CutRecord(cutter.buffer, cutter.start, cutter.end), emit, context);
@@ -40,16 +40,16 @@ export async function runMap(
     }
   };
   const endRange = async (): Promise<void> => {
-    const missing = cutter.finish();
-    if (missing > 0) throw new FuxiError('InputCorrupt', `the input ends with an incomplete record of ${missing} bytes`);
-    await cut();
+    const incompleteBytes = cutter.finish();
+    if (incompleteBytes > 0) throw new FuxiError('InputCorrupt', `the input ends with an incomplete record of ${incompleteBytes} bytes`);
+    await mapRecords();
     cutter = createCutter(format);
   };
   for await (const piece of pieces) {
     if (piece.first) await endRange();
     counts.bytesIn += piece.end - piece.start;
     cutter.feed(piece.block, piece.start, piece.end);
-    await cut();
+    await mapRecords();
   }
   await endRange();
   await program.finish?.(emit, context);
@@ -58,7 +58,7 @@ export async function runMap(
 /** Like `runMap`, but each record is a whole file. */
 export async function runMapOfFiles(
   program: MapProgram,
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   output: AttemptOutput,
   context: ProgramContext,
   counts: InputCounts,
@@ -101,12 +101,12 @@ export async function runReduce(
   counts: InputCounts,
 ): Promise<void> {
   const emit = emitTo(output);
-  const groups = new Groups(cursor);
+  const groups = new KeyGroups(cursor);
   let yieldedAtMs = performance.now();
   await program.setup?.(context);
   for (let number = 1; groups.next(); number++) {
     const values = new GroupValues(groups);
-    const pending = program.reduce(view(groups.key, groups.keyStart, groups.keyEnd), values, emit, context);
+    const pending = program.reduce(bufferView(groups.key, groups.keyStart, groups.keyEnd), values, emit, context);
     if (pending !== undefined) await pending;
     values.close();
     if (output.full) await output.drain();
@@ -142,7 +142,7 @@ export class CutRecord implements InputRecord {
   }
 
   bytes(): Buffer {
-    return view(this.buffer, this.start, this.end);
+    return bufferView(this.buffer, this.start, this.end);
   }
 
   toString(): string {

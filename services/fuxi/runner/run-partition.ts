@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FuxiError } from '../contract.ts';
-import type { PreparedProgram } from './parts.ts';
+import type { PreparedProgram } from './runner-services.ts';
 
 const RECORDS_PER_TURN = 1 << 16;
 

@@ -7,15 +7,15 @@ import type { RecordFormat } from '../../datasets/contract.ts';
 import { equalBytes } from '../../datasets/core/bytes.ts';
 import type { Cursor } from '../../datasets/core/cursor.ts';
 import { NO_BYTES } from '../../datasets/core/memory.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputSlice } from '../../datasets/files/input-files.ts';
 import type { InputCounts, OpenInput } from '../../datasets/files/open-input.ts';
 import { FuxiError, type SortProgram } from '../contract.ts';
 import { KeyMaker, prefixLength } from '../core/comparable-key.ts';
-import type { Groups } from '../core/groups.ts';
+import type { KeyGroups } from '../core/key-groups.ts';
 import { createCutter, type RecordCutter } from '../core/record-cutter.ts';
 import type { AttemptOutput } from './output.ts';
 import { FilesOutput } from './output-files.ts';
-import type { PreparedProgram } from './parts.ts';
+import type { PreparedProgram } from './runner-services.ts';
 
 const RECORDS_PER_TURN = 1 << 16;
 
@@ -81,14 +81,14 @@ async function mergeParts(
 }
 
 /** Combines records with the same key: only the first value is kept. */
-function firstValue(group: Groups): Uint8Array {
+function firstValue(group: KeyGroups): Uint8Array {
   group.nextValue();
   return group.value.subarray(group.valueStart, group.valueEnd);
 }
 
 /** Calls `take` with the cutter positioned on each record of an input. For a program that may be asynchronous, see `runMap`. */
 async function cutRecords(
-  pieces: AsyncIterable<Piece>,
+  pieces: AsyncIterable<InputSlice>,
   format: RecordFormat,
   counts: InputCounts,
   take: (record: RecordCutter) => void,
@@ -101,8 +101,8 @@ async function cutRecords(
     }
   };
   const endRange = (): void => {
-    const missing = cutter.finish();
-    if (missing > 0) throw new FuxiError('InputCorrupt', `the input ends with an incomplete record of ${missing} bytes`);
+    const incompleteBytes = cutter.finish();
+    if (incompleteBytes > 0) throw new FuxiError('InputCorrupt', `the input ends with an incomplete record of ${incompleteBytes} bytes`);
     cut();
     cutter = createCutter(format);
   };

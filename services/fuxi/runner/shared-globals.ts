@@ -48,7 +48,7 @@ function partsOf(object: object): unknown[] {
  * Clears data of earlier tasks that a plain module could read: the last RegExp match, and Node's pool for small buffers. A new pool is zeroed,
  * because Tubo starts runners with `--zero-fill-buffers`.
  */
-export function forgetEarlierBytes(): void {
+export function clearEarlierTaskData(): void {
   /^/.exec('');
   const { buffer } = Buffer.allocUnsafe(1);
   while (Buffer.allocUnsafe(1_024).buffer === buffer);

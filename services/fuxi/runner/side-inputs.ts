@@ -3,18 +3,18 @@ import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../base/errors.ts';
 import type { RecordFormat } from '../../datasets/contract.ts';
-import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputSlice } from '../../datasets/files/input-files.ts';
 import { FuxiError, type SideInputs } from '../contract.ts';
-import { bytesOf, piecesForCommand } from './command-lines.ts';
+import { bytesOf, stdinFromFiles } from './command-streams.ts';
 import { storageFailure } from './failures.ts';
-import type { RunnerServices } from './parts.ts';
+import type { RunnerServices } from './runner-services.ts';
 
 export async function storeSideInputs(sideInputs: SideInputs, services: RunnerServices): Promise<void> {
   for (const [name, input] of Object.entries(sideInputs)) {
     const path = join(services.workDirectory, name);
     const pieces = await readSideInput(input, services);
     const counts = { bytesIn: 0, recordsIn: 0 };
-    const bytes = input.format.kind === 'file' ? bytesOf(pieces, counts) : piecesForCommand(pieces, input.format as RecordFormat, counts);
+    const bytes = input.format.kind === 'file' ? bytesOf(pieces, counts) : stdinFromFiles(pieces, input.format as RecordFormat, counts);
     try {
       await using file = await open(path, 'wx');
 
@@ -29,6 +29,6 @@ export async function storeSideInputs(sideInputs: SideInputs, services: RunnerSe
   }
 }
 
-export async function readSideInput({ format, splits }: SideInputs[string], services: RunnerServices): Promise<AsyncGenerator<Piece>> {
+export async function readSideInput({ format, splits }: SideInputs[string], services: RunnerServices): Promise<AsyncGenerator<InputSlice>> {
   return (await services.fileInput(format)).pieces(splits, 0);
 }

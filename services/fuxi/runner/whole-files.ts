@@ -1,14 +1,14 @@
-import type { Piece } from '../../datasets/files/input-files.ts';
+import type { InputSlice } from '../../datasets/files/input-files.ts';
 
 export interface WholeFile {
   /** The path of the file, as the job names it. */
   path: string;
   /** Can be iterated once. Pieces that the reader does not consume are skipped. */
-  pieces: AsyncIterable<Piece>;
+  pieces: AsyncIterable<InputSlice>;
 }
 
 /** Groups the pieces (blocks of bytes) of an attempt's input by file, for programs that process one whole file at a time. */
-export async function* wholeFiles(all: AsyncIterable<Piece>): AsyncGenerator<WholeFile> {
+export async function* wholeFiles(all: AsyncIterable<InputSlice>): AsyncGenerator<WholeFile> {
   const source = all[Symbol.asyncIterator]();
   let next = await source.next();
   while (!next.done) {
@@ -17,8 +17,8 @@ export async function* wholeFiles(all: AsyncIterable<Piece>): AsyncGenerator<Who
       next = await source.next();
       ended = next.done === true || next.value.first;
     };
-    const pieces = async function* (): AsyncGenerator<Piece> {
-      for (; !ended; await advance()) yield next.value as Piece;
+    const pieces = async function* (): AsyncGenerator<InputSlice> {
+      for (; !ended; await advance()) yield next.value as InputSlice;
     };
     yield { path: next.value.path, pieces: pieces() };
     while (!ended) await advance();

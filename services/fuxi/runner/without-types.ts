@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { basename, join } from 'node:path';
 
 /** Matches `import.meta`, `require`, or an import of a module other than Node's own, in esbuild's output. A false match only costs speed. */
-const NEEDS_MORE = /\bimport\s*[.(]|\b(?:import|from)\s*["'](?!node:)|\brequire\b/;
+const NEEDS_LOADER = /\bimport\s*[.(]|\b(?:import|from)\s*["'](?!node:)|\brequire\b/;
 
 interface Compiler {
   transformSync(source: string, options: Record<string, unknown>): { code: string };
@@ -23,7 +23,7 @@ export async function withoutTypes(file: string, directory: string): Promise<str
   } catch {
     return undefined;
   }
-  if (NEEDS_MORE.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
+  if (NEEDS_LOADER.test(code.slice(0, code.lastIndexOf('//# sourceMappingURL=')))) return undefined;
   const plain = join(directory, `${basename(file)}.mjs`);
   await mkdir(directory, { recursive: true });
   await writeFile(`${plain}.new`, code);

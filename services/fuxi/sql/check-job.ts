@@ -1,4 +1,4 @@
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { Problem } from '../../base/problems.ts';
 import { queryProblem, syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
@@ -9,7 +9,7 @@ import type { Job, OneDestination, Task } from '../core/job.ts';
 export async function sqlProblems(job: Job): Promise<Problem[]> {
   const tasks = Object.values(job.tasks).filter(({ program }) => 'sql' in program);
   if (tasks.length === 0) return [];
-  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(unless('ProgramNotFound'));
+  const database = await openDatabase({ threads: 1, memoryMiB: 256, directories: [], spillDirectory: '' }).catch(ignoreCodes('ProgramNotFound'));
   if (!database) return [];
   const problems: Problem[] = [];
   for (const task of tasks) {

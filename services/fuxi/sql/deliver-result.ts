@@ -10,7 +10,7 @@ import { FuxiError, type OneOutput } from '../contract.ts';
 import { readPairs } from '../core/quoted-pairs.ts';
 import type { AttemptOutput } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
-import { partsOf } from '../runner/output-several.ts';
+import { outputPartsOf } from '../runner/output-several.ts';
 
 const LINES = "format csv, header false, delimiter '\t'";
 /** COPY options for plain tab-separated lines, without quoting. */
@@ -37,23 +37,23 @@ export async function deliverResult(
     await runQuery(connection, `create temp table ${RESULT} as ${isPivot ? sql : `from ${result}`}`);
     result = RESULT;
   }
-  for (const [i, part] of partsOf(output).entries()) {
+  for (const [i, part] of outputPartsOf(output).entries()) {
     const to = outputs[i];
-    const written = to?.kind !== 'files' ? LINES : to.format ? FORMATS[to.format] : PLAIN_LINES;
+    const copyOptions = to?.kind !== 'files' ? LINES : to.format ? FORMATS[to.format] : PLAIN_LINES;
     // Without an output, rows are only counted.
     const columns = to ? '*' : 'null';
-    const rowsToWrite = written === FORMATS.parquet ? await exactRows(connection, result) : result;
-    const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${written})`);
+    const rowsToWrite = copyOptions === FORMATS.parquet ? await exactRows(connection, result) : result;
+    const [[rows] = []] = await runQuery(connection, `copy (select ${columns} from ${rowsToWrite}) to ${quoted(path)} (${copyOptions})`);
     if (part instanceof FilesOutput)
-      await deliverBytes(path, Number(rows), part, written === PLAIN_LINES ? await columnsOf(connection, result) : undefined);
+      await deliverBytes(path, Number(rows), part, copyOptions === PLAIN_LINES ? await columnCountOf(connection, result) : undefined);
     else {
       const { asIs = false, verbatim = false } = to?.kind === 'shuffle' ? to : {};
-      await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnsOf(connection, result)) > 1 });
+      await deliverPairs(path, part, { areLines: asIs, keepsTab: verbatim && (await columnCountOf(connection, result)) > 1 });
     }
   }
 }
 
-async function columnsOf(connection: DuckDBConnection, result: string): Promise<number> {
+async function columnCountOf(connection: DuckDBConnection, result: string): Promise<number> {
   return (await connection.runAndReadAll(`describe from ${result}`)).currentRowCount;
 }
 

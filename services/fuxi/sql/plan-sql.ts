@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, tryOr } from '../../base/errors.ts';
 import { type Database, openDatabase } from '../../datasets/duckdb/database.ts';
-import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
+import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
 import { FileInput, type Storage } from '../../datasets/files/input-files.ts';
-import { filesOf } from '../../datasets/files/table-files.ts';
-import { planParquet } from '../../datasets/parquet/plan-parquet.ts';
-import { planTable } from '../../datasets/schema/plan-table.ts';
+import { asTableFiles } from '../../datasets/files/table-files.ts';
+import { inferParquetSchema } from '../../datasets/parquet/infer-parquet-schema.ts';
+import { inferTable } from '../../datasets/schema/infer-table.ts';
 import { FuxiError } from '../contract.ts';
 import type { SqlPlanner } from '../sql-contract.ts';
 import { sqlProblems } from './check-job.ts';
@@ -27,7 +27,7 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
   return {
     async facts(sql) {
       try {
-        return await queryFacts((await database()).connection, sql);
+        return await analyzeQuery((await database()).connection, sql);
       } catch (error) {
         // This host has no DuckDB, but the hosts that run the containers may.
         if (hasCode(error, 'ProgramNotFound')) return { columns: new Set(), isRowByRow: false };
@@ -41,13 +41,13 @@ export function createSqlPlanner(storage: Storage, sharedDirectories: readonly s
           'InvalidJob',
           `there is no encoding "${options.encoding}"; another name of it may be known, such as "windows-1252"`,
         );
-      const files = filesOf(new FileInput(storage, sharedDirectories, { kind: format }), input, onFile);
+      const files = asTableFiles(new FileInput(storage, sharedDirectories, { kind: format }), input, onFile);
       try {
         if (format === 'parquet') {
           await mkdir(scratch, { recursive: true });
-          return await planParquet((await database()).connection, files, scratch);
+          return await inferParquetSchema((await database()).connection, files, scratch);
         }
-        return await planTable(files, format, named, options);
+        return await inferTable(files, format, named, options);
       } catch (error) {
         // The instances will report the error if they lack DuckDB too.
         if (hasCode(error, 'ProgramNotFound')) return { columns: [] };

@@ -7,58 +7,58 @@ import { join } from 'node:path';
 import type { SplitsFile } from '../../datasets/contract.ts';
 import { syntaxProblem } from '../../datasets/duckdb/check-query.ts';
 import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
-import { chooseTypes, type QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
-import { queryFacts } from '../../datasets/duckdb/query-facts.ts';
-import { sortedAsNumbers } from '../../datasets/duckdb/sort-as-numbers.ts';
+import { chooseColumnTypes, type QueryMismatch } from '../../datasets/duckdb/needed-types.ts';
+import { analyzeQuery } from '../../datasets/duckdb/analyze-query.ts';
+import { rewriteNumericSorts } from '../../datasets/duckdb/sort-as-numbers.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
 import type { OpenInput } from '../../datasets/files/open-input.ts';
 import { readSplits } from '../../datasets/files/read-splits.ts';
 import { FuxiError, type OneOutput, outputsOf, type TaskInput } from '../contract.ts';
-import type { AttemptOrder } from '../runner/messages.ts';
-import type { PreparedProgram, RunnerServices } from '../runner/parts.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
+import type { PreparedProgram, RunnerServices } from '../runner/runner-services.ts';
 import { readSideInput } from '../runner/side-inputs.ts';
 import { deliverResult } from './deliver-result.ts';
 
-export async function prepareSql(sql: string, order: AttemptOrder, services: RunnerServices): Promise<PreparedProgram> {
+export async function prepareSql(sql: string, assignment: AttemptAssignment, services: RunnerServices): Promise<PreparedProgram> {
   const directory = await mkdtemp(join(services.scratchDirectory, 'sql-'));
   const database = await openDatabase({
-    threads: Math.max(1, Math.floor(order.resources.cpu)),
-    memoryMiB: Math.floor(order.resources.memoryMiB * MEMORY_SHARE),
+    threads: Math.max(1, Math.floor(assignment.resources.cpu)),
+    memoryMiB: Math.floor(assignment.resources.memoryMiB * MEMORY_SHARE),
     directories: [directory, services.workDirectory],
     spillDirectory: join(directory, 'spills'),
   });
   const { connection } = database;
-  refuse(await syntaxProblem(connection, sql));
-  const facts = await queryFacts(connection, sql);
-  const open = async (
+  assertNoProblem(await syntaxProblem(connection, sql));
+  const analysis = await analyzeQuery(connection, sql);
+  const openInputTable = async (
     name: string,
     input: Exclude<OpenInput, { kind: 'none' }>,
     planned: TaskInput | undefined,
   ): Promise<SourceTable | undefined> => {
-    const plan = await planOf(planned, services);
+    const plan = await loadSplits(planned, services);
     // With more instances than files, some instances have no input.
-    if (plan?.table && plan.instances.length > 1 && plan.instances[order.instance]?.length === 0) return undefined;
-    const own = join(directory, `table-${name}`);
-    await mkdir(own);
-    return openTable(connection, name, input, plan, facts, own);
+    if (plan?.table && plan.instances.length > 1 && plan.instances[assignment.instance]?.length === 0) return undefined;
+    const tableDirectory = join(directory, `table-${name}`);
+    await mkdir(tableDirectory);
+    return openTable(connection, name, input, plan, analysis, tableDirectory);
   };
   return {
     async run(input, output, counts) {
       const tables: SourceTable[] = [];
-      for (const [name, side] of Object.entries(order.sideInputs ?? {})) {
-        const table = await open(name, { kind: 'files', format: side.format, pieces: await readSideInput(side, services) }, side);
+      for (const [name, side] of Object.entries(assignment.sideInputs ?? {})) {
+        const table = await openInputTable(name, { kind: 'files', format: side.format, pieces: await readSideInput(side, services) }, side);
         if (table) tables.push(table);
       }
-      const main = input.kind === 'none' ? undefined : await open('input', input, order.input);
+      const main = input.kind === 'none' ? undefined : await openInputTable('input', input, assignment.input);
       // Skip the query if there is no input file, since the columns are then unknown.
       if (main || input.kind === 'none') {
         const all = main ? [...tables, main] : tables;
-        const outputs = outputsOf<OneOutput>(order.output);
-        const forTask = outputs.some(({ kind }) => kind === 'shuffle');
-        refuseMismatch(await chooseTypes(connection, sql, all, forTask));
-        const query = await sortedAsNumbers(connection, sql, all);
+        const outputs = outputsOf<OneOutput>(assignment.output);
+        const feedsShuffle = outputs.some(({ kind }) => kind === 'shuffle');
+        assertQueryFitsInput(await chooseColumnTypes(connection, sql, all, feedsShuffle));
+        const queryWithNumericSorting = await rewriteNumericSorts(connection, sql, all);
         for (const table of all) await table.fill(table === main ? counts : { bytesIn: 0, recordsIn: 0 });
-        await deliverResult(connection, query, outputs, join(directory, 'result'), output);
+        await deliverResult(connection, queryWithNumericSorting, outputs, join(directory, 'result'), output);
       }
       // After a failure, the whole container is removed.
       database.close();
@@ -68,20 +68,20 @@ export async function prepareSql(sql: string, order: AttemptOrder, services: Run
 }
 
 /** Loads the input's splits: the file ranges of each instance, and possibly the table's planned schema. */
-async function planOf(input: TaskInput | undefined, services: RunnerServices): Promise<SplitsFile | undefined> {
+async function loadSplits(input: TaskInput | undefined, services: RunnerServices): Promise<SplitsFile | undefined> {
   if (input?.kind !== 'files') return undefined;
   return typeof input.splits === 'string' ? readSplits(await services.pangu(), input.splits) : input.splits;
 }
 
-function refuse(problem: string | undefined): void {
+function assertNoProblem(problem: string | undefined): void {
   if (problem !== undefined) throw new FuxiError('InvalidJob', `the SQL has a mistake: ${problem}`);
 }
 
 /** Throws if DuckDB rejects the query for these column types. If `cause` or `reasons` name input values, it blames the input, not the SQL. */
-function refuseMismatch(mismatch: QueryMismatch | undefined): void {
+function assertQueryFitsInput(mismatch: QueryMismatch | undefined): void {
   if (!mismatch) return;
   const { problem, cause, reasons } = mismatch;
-  if (!cause && reasons.length === 0) refuse(problem);
+  if (!cause && reasons.length === 0) assertNoProblem(problem);
   const lines = [...(cause ? [cause] : reasons), problem.split('\n', 1)[0]];
   throw new FuxiError('InvalidJob', `the SQL does not fit the input: ${lines.join('\n')}`);
 }

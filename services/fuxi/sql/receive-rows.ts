@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quotedName } from '../../base/sql-quote.ts';
 import type { StoredFile } from '../../datasets/duckdb/store-input.ts';
-import { emptyColumn, listOf } from '../../datasets/duckdb/stored-files.ts';
+import { nullColumnSql, pathListSql } from '../../datasets/duckdb/stored-files.ts';
 import { recycleBytes } from '../../pangu/client.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
 import { FuxiError, type ShuffleSource } from '../contract.ts';
-import type { Run } from '../core/shuffle-file.ts';
+import type { RunExtent } from '../core/shuffle-file.ts';
 import type { QueryStage, StageRead } from '../query-contract.ts';
-import { findPartitions, readWhole } from '../runner/find-run.ts';
+import { findPartitions, readExactly } from '../runner/find-run.ts';
 import { listSources, withFile } from '../runner/input-shuffle.ts';
 import { readSources } from '../runner/read-sources.ts';
 import type { StageRun } from './run-stage.ts';
@@ -45,9 +45,9 @@ export async function receiveRows(connection: DuckDBConnection, read: ReadStage,
   const { columns } = read;
   const all = files.flat();
   if (all.length > 0 && isHashed) await refuseOtherVersion(connection, read.stage, all);
-  if (all.length === 0) return `select ${columns.map(emptyColumn).join(', ')} where false`;
+  if (all.length === 0) return `select ${columns.map(nullColumnSql).join(', ')} where false`;
   const typed = columns.map(({ name, type }) => `cast(${quotedName(name)} as ${type}) as ${quotedName(name)}`);
-  return `select ${typed.join(', ')} from read_parquet(${listOf(all)}, hive_partitioning = false)`;
+  return `select ${typed.join(', ')} from read_parquet(${pathListSql(all)}, hive_partitioning = false)`;
 }
 
 interface UpstreamRead {
@@ -65,13 +65,13 @@ function upstreamReadOf({ stage: name, rows }: ReadStage, { plan, stage, order: 
   const { sends } = plan.stages.find((each) => each.name === name)!;
   if (rows === 'partition' && stage.instances === 'all')
     return { source, instances: (each) => sends !== 'own' || each === instance, partitions: [instance], isHashed: sends !== 'own' };
-  return { source, instances: () => true, partitions: Array.from({ length: partitionsOf(sends, plan.partitions) }, (_, i) => i) };
+  return { source, instances: () => true, partitions: Array.from({ length: partitionCountOf(sends, plan.partitions) }, (_, i) => i) };
 }
 
 /** During an upgrade, nodes can run different DuckDB versions. Their hashes may differ, which would send equal keys to different partitions. */
 async function refuseOtherVersion(connection: DuckDBConnection, stage: string, files: readonly StoredFile[]): Promise<void> {
   const found = await connection.runAndReadAll(
-    `select split_part(created_by, ' ', 3) as other, version() as own from parquet_file_metadata(${listOf(files)}) where other <> own limit 1`,
+    `select split_part(created_by, ' ', 3) as other, version() as own from parquet_file_metadata(${pathListSql(files)}) where other <> own limit 1`,
   );
   for (const [other, own] of found.getRows())
     throw new FuxiError(
@@ -81,13 +81,13 @@ async function refuseOtherVersion(connection: DuckDBConnection, stage: string, f
 }
 
 /** Output that no stage reads by partition is a single partition. */
-export const partitionsOf = (sends: QueryStage['sends'], partitions: number): number => (sends === undefined ? 1 : partitions);
+export const partitionCountOf = (sends: QueryStage['sends'], partitions: number): number => (sends === undefined ? 1 : partitions);
 
-async function storeRun(file: PanguFile, { offset, length }: Run, path: string): Promise<void> {
+async function storeRun(file: PanguFile, { offset, length }: RunExtent, path: string): Promise<void> {
   const stored = await open(path, 'w');
   try {
     for (let done = 0; done < length; done += FETCH_BYTES) {
-      const bytes = await readWhole(file, offset + done, Math.min(FETCH_BYTES, length - done));
+      const bytes = await readExactly(file, offset + done, Math.min(FETCH_BYTES, length - done));
       await stored.writeFile(bytes);
       recycleBytes(bytes);
     }

@@ -13,14 +13,14 @@ import { MEMORY_SHARE, openDatabase } from '../../datasets/duckdb/database.ts';
 import type { InputCounts } from '../../datasets/files/open-input.ts';
 import type { PanguClient, PanguFile } from '../../pangu/contract.ts';
 import { type AttemptCounts, FuxiError, type OneOutput, outputsOf, type QueryProgram } from '../contract.ts';
-import { callFunctions } from '../functions/call-functions.ts';
+import { serveFunctionCalls } from '../functions/call-functions.ts';
 import type { QueryPlan, QueryStage } from '../query-contract.ts';
 import type { AttemptLog } from '../runner/attempt-log.ts';
 import { storageFailure } from '../runner/failures.ts';
-import type { AttemptOrder } from '../runner/messages.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
 import { type OutputCounts, openAttemptFile } from '../runner/output.ts';
 import { FilesOutput } from '../runner/output-files.ts';
-import type { RunnerServices } from '../runner/parts.ts';
+import type { RunnerServices } from '../runner/runner-services.ts';
 import { deliverResult } from './deliver-result.ts';
 import { sendPartitions, storePartitions, writeSettings } from './send-rows.ts';
 import { makeStageTables } from './stage-tables.ts';
@@ -29,7 +29,7 @@ import { makeStageTables } from './stage-tables.ts';
 export interface StageRun {
   plan: QueryPlan;
   stage: QueryStage;
-  order: AttemptOrder;
+  order: AttemptAssignment;
   services: RunnerServices;
   counts: InputCounts;
   directory: string;
@@ -37,7 +37,7 @@ export interface StageRun {
 
 export async function runStage(
   { plan: path, stage: name }: QueryProgram,
-  order: AttemptOrder,
+  assignment: AttemptAssignment,
   services: RunnerServices,
   counts: InputCounts,
   log: AttemptLog,
@@ -45,25 +45,25 @@ export async function runStage(
   const pangu = await services.pangu();
   const plan = await readPlan(pangu, path);
   const stage = plan.stages.find((each) => each.name === name);
-  const [output] = outputsOf<OneOutput>(order.output);
+  const [output] = outputsOf<OneOutput>(assignment.output);
   if (!stage || !output) throw new FuxiError('InvalidJob', `${path} has no stage ${name}, or nobody takes its rows`);
   const isLast = output.kind === 'files';
   const directory = await mkdtemp(join(services.scratchDirectory, 'stage-'));
-  const memoryMiB = Math.floor(order.resources.memoryMiB * MEMORY_SHARE);
+  const memoryMiB = Math.floor(assignment.resources.memoryMiB * MEMORY_SHARE);
   const database = await openDatabase({
-    threads: isLast ? Math.max(1, Math.floor(order.resources.cpu)) : 1,
+    threads: isLast ? Math.max(1, Math.floor(assignment.resources.cpu)) : 1,
     memoryMiB,
     directories: [directory],
     spillDirectory: join(directory, 'spills'),
     settings: writeSettings(memoryMiB, plan.partitions),
   });
   const { connection } = database;
-  const functions = await callFunctions(connection, plan.functions ?? [], services, log, directory);
-  await makeStageTables(connection, { plan, stage, order, services, counts, directory });
+  const functions = await serveFunctionCalls(connection, plan.functions ?? [], services, log, directory);
+  await makeStageTables(connection, { plan, stage, order: assignment, services, counts, directory });
   const result = join(directory, 'result');
-  const share = { partitions: plan.partitions, instance: order.instance, memoryMiB };
+  const share = { partitions: plan.partitions, instance: assignment.instance, memoryMiB };
   const sent = isLast ? [] : await storePartitions(connection, stage, share, result).catch(functions.explain);
-  const file = await openAttemptFile(pangu, output, order, services.node);
+  const file = await openAttemptFile(pangu, output, assignment, services.node);
   try {
     const written = isLast
       ? await publishRows(connection, stage.sql, output, result, file).catch(functions.explain)

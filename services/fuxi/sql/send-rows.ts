@@ -7,11 +7,11 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../base/sql-quote.ts';
 import { allocate } from '../../datasets/core/memory.ts';
 import type { PanguFile } from '../../pangu/contract.ts';
-import { encodeTail, type Run } from '../core/shuffle-file.ts';
+import { encodeTail, type RunExtent } from '../core/shuffle-file.ts';
 import type { QueryStage } from '../query-contract.ts';
-import { type OutputCounts, writing } from '../runner/output.ts';
+import { type OutputCounts, withWriteErrors } from '../runner/output.ts';
 import { runQuery } from './deliver-result.ts';
-import { partitionsOf } from './receive-rows.ts';
+import { partitionCountOf } from './receive-rows.ts';
 
 const BLOCK_BYTES = 1 << 20;
 /** Half the size of `snappy` for 5 % more time. Worthwhile, since every byte passes through two processes and a disk. */
@@ -45,7 +45,7 @@ export async function storePartitions(
   { partitions, instance, memoryMiB }: { partitions: number; instance: number; memoryMiB: number },
   path: string,
 ): Promise<(StoredPartition | undefined)[]> {
-  const stored = new Array<StoredPartition | undefined>(partitionsOf(sends, partitions)).fill(undefined);
+  const stored = new Array<StoredPartition | undefined>(partitionCountOf(sends, partitions)).fill(undefined);
   const options = `format parquet, ${COMPRESSION}, return_stats true, row_group_size ${rowGroupRows(memoryMiB, Array.isArray(sends) ? partitions : 1)}`;
   const copy = Array.isArray(sends)
     ? `copy (select *, ${await hashOf(connection, sql, sends)} % ${partitions} as ${PARTITION} from query(${quoted(sql)}))
@@ -67,7 +67,7 @@ async function hashOf(connection: DuckDBConnection, sql: string, columns: readon
 }
 
 export async function sendPartitions(file: PanguFile, partitions: readonly (StoredPartition | undefined)[]): Promise<OutputCounts> {
-  const runs: Run[] = [];
+  const runs: RunExtent[] = [];
   const block = allocate(BLOCK_BYTES);
   let offset = 0;
   for (const stored of partitions) {
@@ -77,8 +77,8 @@ export async function sendPartitions(file: PanguFile, partitions: readonly (Stor
     offset += length;
   }
   const tail = encodeTail(runs, offset);
-  await writing(file, () => file.write(tail));
-  await writing(file, () => file.close());
+  await withWriteErrors(file, () => file.write(tail));
+  await withWriteErrors(file, () => file.close());
   return { bytesOut: offset + tail.length, recordsOut: runs.reduce((sum, { records }) => sum + records, 0) };
 }
 
@@ -88,7 +88,7 @@ async function copyInto(file: PanguFile, path: string, block: Uint8Array): Promi
     for (;;) {
       const { bytesRead } = await local.read(block);
       if (bytesRead === 0) return;
-      await writing(file, () => file.write(block.subarray(0, bytesRead)));
+      await withWriteErrors(file, () => file.write(block.subarray(0, bytesRead)));
     }
   } finally {
     await local.close();

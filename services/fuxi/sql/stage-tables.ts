@@ -10,9 +10,9 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { withTableName } from '../../datasets/core/type-mismatch.ts';
 import { LocalFiles, type UsedFiles } from '../../datasets/duckdb/local-files.ts';
 import { openPlanner } from '../../datasets/duckdb/planner.ts';
-import { readsOf } from '../../datasets/duckdb/query-reads.ts';
+import { derivePushdown } from '../../datasets/duckdb/query-reads.ts';
 import { openTable, type SourceTable } from '../../datasets/duckdb/source-tables.ts';
-import { filesOf } from '../../datasets/files/table-files.ts';
+import { asTableFiles } from '../../datasets/files/table-files.ts';
 import { type SparseTable, sparseTable } from '../../datasets/parquet/sparse-parquet.ts';
 import { FuxiError } from '../contract.ts';
 import { partOfTable } from '../core/stage-part.ts';
@@ -26,17 +26,17 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
   const tables: (SourceTable | SparseTable)[] = [];
   const used = new LocalFiles(directory, Number.POSITIVE_INFINITY).begin();
   for (const [i, [name, read]] of Object.entries(stage.reads).entries()) {
-    const own = join(directory, `table-${i}`);
-    await mkdir(own);
+    const tableDirectory = join(directory, `table-${i}`);
+    await mkdir(tableDirectory);
     if ('stage' in read) {
       const fill = async () =>
-        void (await connection.run(`create temp view ${quotedName(name)} as ${await receiveRows(connection, read, run, own)}`));
+        void (await connection.run(`create temp view ${quotedName(name)} as ${await receiveRows(connection, read, run, tableDirectory)}`));
       tables.push({ name, columns: read.columns, fill });
       continue;
     }
     const part = partOfTable(plan.tables[read.table]!, stage, run.order.instance);
     if (part.format === 'parquet') tables.push(await openParquetPart(connection, name, part, run, used));
-    else tables.push(failingAs(read.table, await openText(connection, name, part, run, own)));
+    else tables.push(withTableNameInErrors(read.table, await openText(connection, name, part, run, tableDirectory)));
   }
   const sparse = tables.some((table) => 'choose' in table);
   const reads = sparse ? await planReads(connection, run, tables) : undefined;
@@ -53,7 +53,7 @@ export async function makeStageTables(connection: DuckDBConnection, run: StageRu
 }
 
 /** A stage uses short aliases for its tables, but errors must use the name from the user's query. */
-const failingAs = (name: string, table: SourceTable): SourceTable => ({
+const withTableNameInErrors = (name: string, table: SourceTable): SourceTable => ({
   ...table,
   fill: (counts) =>
     table.fill(counts).catch((error) => {
@@ -69,7 +69,7 @@ async function planReads(
   const planner = await openPlanner(directory);
   try {
     await declareFunctions(planner.connection, plan.functions ?? []);
-    return await readsOf(planner, connection, stage.sql, tables);
+    return await derivePushdown(planner, connection, stage.sql, tables);
   } finally {
     planner.close();
   }
@@ -95,6 +95,6 @@ async function openParquetPart(
   { services }: StageRun,
   used: UsedFiles,
 ): Promise<SparseTable> {
-  const files = filesOf(await services.fileInput({ kind: 'parquet' }), part);
+  const files = asTableFiles(await services.fileInput({ kind: 'parquet' }), part);
   return sparseTable(connection, name, files, part.table!.columns, { used, rowGroups: part.instances[0]! });
 }

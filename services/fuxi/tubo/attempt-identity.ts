@@ -17,7 +17,7 @@ import { createKeyPair, formatPrivateKey, type KeyPair, revoke, tokenIdOf } from
 import type { Capability, ProcessIdentity } from '../../zhongkui/contract.ts';
 import { type AttemptId, attemptTokenParts } from '../attempt-contract.ts';
 import { attemptPath, type BatchRequest, type OneOutput, outputsOf, type Program, type TaskInput, taskDirectory } from '../contract.ts';
-import { inputFilesOf, narrowest } from '../core/attempt-inputs.ts';
+import { inputFilesOf, coveringPaths } from '../core/attempt-inputs.ts';
 import { filesOfStage } from '../core/stage-part.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
@@ -128,7 +128,7 @@ export class AttemptIdentities {
     }
     if (input.kind === 'shuffle') reads.push(...input.from.map(({ directory }) => directory));
     if ('module' in program && program.module.startsWith('pangu://')) reads.push(program.module.replace(/#[^#]*$/, ''));
-    const resources = narrowest([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
+    const resources = coveringPaths([...new Set(reads.map((path) => pathOf(pathResource(path, cluster))))], FILES_MAX);
     const capabilities: Capability[] = resources.map((path) => ({ resource: `pangu://${cluster}${path}`, operations: ['read'] }));
     for (const resource of objectResources(objects, cluster)) capabilities.push({ resource, operations: ['read'] });
     const writes = [
@@ -166,7 +166,7 @@ function objectResources(paths: readonly string[], cluster: string): string[] {
     const { bucket, key } = parseObjectPath(path);
     return storedResource(cluster, bucket, key).slice(root.length);
   });
-  return narrowest([...new Set(resources)], OBJECTS_MAX).map((path) => `${root}${path}`);
+  return coveringPaths([...new Set(resources)], OBJECTS_MAX).map((path) => `${root}${path}`);
 }
 
 /** The path of a resource, without the cluster's name. */

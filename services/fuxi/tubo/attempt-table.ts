@@ -41,7 +41,7 @@ export class AttemptTable {
 }
 
 export function logFile(logsDirectory: string, attempt: Pick<AttemptRow, 'runId' | 'task' | 'instance' | 'attempt'>): string {
-  return join(logsDirectory, segment(attempt.runId), segment(attempt.task), `${attempt.instance}.${attempt.attempt}.log`);
+  return join(logsDirectory, escapeFileName(attempt.runId), escapeFileName(attempt.task), `${attempt.instance}.${attempt.attempt}.log`);
 }
 
 export async function fileBytes(path: string): Promise<number> {
@@ -49,6 +49,6 @@ export async function fileBytes(path: string): Promise<number> {
 }
 
 /** Escapes a name so that it is a single path segment. */
-export function segment(name: string): string {
+export function escapeFileName(name: string): string {
   return encodeURIComponent(name).replace(/^\./, '%2E');
 }

@@ -27,7 +27,7 @@ import {
 } from '../contract.ts';
 import type { NodeHealth } from '../core/node-health.ts';
 import { attemptFailure } from '../runner/failures.ts';
-import type { AttemptOrder } from '../runner/messages.ts';
+import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptIdentities, RunningIdentity } from './attempt-identity.ts';
 import { type AttemptTable, logFile } from './attempt-table.ts';
 import type { Container } from './container.ts';
@@ -55,7 +55,7 @@ export interface BatchControl {
   heartbeat(details: BatchHeartbeat): void;
 }
 
-export async function runInstances(
+export async function runBatchInContainer(
   request: BatchRequest,
   container: Container,
   control: BatchControl,
@@ -140,8 +140,8 @@ class Batch {
         if (!hasFiles(this.#request)) this.#sharedIdentity = identity;
         const file = logFile(logsDirectory, attemptId);
         await this.#container.prepareLog(file);
-        const order = { ...this.#order(instance, attempt, file), identity: identity?.identity };
-        result = await runner.run(order, ({ bytesIn, recordsIn }) => {
+        const assignment = { ...this.#order(instance, attempt, file), identity: identity?.identity };
+        result = await runner.run(assignment, ({ bytesIn, recordsIn }) => {
           this.#running = { instance, attempt, bytesIn, recordsIn };
         });
         if (!result) await this.#container.end();
@@ -163,7 +163,7 @@ class Batch {
     return result;
   }
 
-  #order(instance: number, attempt: number, file: string): AttemptOrder {
+  #order(instance: number, attempt: number, file: string): AttemptAssignment {
     const { job, task, resources, program, input, sideInputs, output, package: archive, programs, network, variables } = this.#request;
     const { image } = this.#container;
     const unpacked = archive !== undefined ? 'package' : programs !== undefined ? 'sent' : undefined;

@@ -14,8 +14,8 @@
  */
 import { chmod, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { killMarked } from '../../base/process.ts';
-import { containerMark } from '../attempt-contract.ts';
+import { killProcessesWithEnv } from '../../base/process.ts';
+import { containerEnvEntry } from '../attempt-contract.ts';
 import type { BatchRequest } from '../contract.ts';
 import { attemptFailure } from '../runner/failures.ts';
 import type { ImageOfTask, RunnerSandbox } from '../runner/messages.ts';
@@ -187,7 +187,7 @@ export class Container {
     await runner?.kill();
     // Processes that started their own session are not in the killed group. Find them by their user, or by their environment, which they can change.
     if (runner && this.#options.fence) await killUser(this.#options.fence.uid);
-    else if (runner) await killMarked(containerMark(this.directory));
+    else if (runner) await killProcessesWithEnv(containerEnvEntry(this.directory));
     await this.#group?.remove();
     this.#group = undefined;
     await remove(this.directory);

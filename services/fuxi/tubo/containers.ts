@@ -1,14 +1,14 @@
 import { basename, dirname } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import { type BatchRequest, type BatchResult, FuxiError } from '../contract.ts';
-import { type BatchControl, type BatchServices, runInstances } from './batch.ts';
+import { type BatchControl, type BatchServices, runBatchInContainer } from './batch.ts';
 import type { Container } from './container.ts';
 import type { MonitoredContainer } from './watch-use.ts';
 
 /** How often `idle` calls its `onWaiting`. */
 const POLL_MS = 1_000;
 
-interface Held {
+interface ContainerEntry {
   container: Container;
   /** The running batch, if any. */
   batch?: { abort: (reason: FuxiError) => void; ended: Promise<unknown> };
@@ -18,7 +18,7 @@ interface Held {
 export class Containers {
   readonly #create: (id: string) => Container;
   readonly #services: BatchServices;
-  readonly #held = new Map<string, Held>();
+  readonly #held = new Map<string, ContainerEntry>();
   /** If set, new batches are rejected with this reason. */
   #refusal: string | undefined;
 
@@ -37,10 +37,10 @@ export class Containers {
       await held.batch.ended.catch(() => {});
     }
     if (this.#refusal !== undefined) throw new FuxiError('NodeLost', this.#refusal);
-    const own = new AbortController();
-    const signal = AbortSignal.any([control.signal, own.signal]);
-    const running = runInstances(request, held.container, { ...control, signal }, this.#services);
-    const batch = { abort: (reason: FuxiError) => own.abort(reason), ended: running };
+    const batchAbort = new AbortController();
+    const signal = AbortSignal.any([control.signal, batchAbort.signal]);
+    const running = runBatchInContainer(request, held.container, { ...control, signal }, this.#services);
+    const batch = { abort: (reason: FuxiError) => batchAbort.abort(reason), ended: running };
     held.batch = batch;
     try {
       return await running;
@@ -53,7 +53,7 @@ export class Containers {
   }
 
   /** Finds a container with an idle runner that can be reused for this batch. */
-  #takeOver(request: BatchRequest): Held | undefined {
+  #takeOver(request: BatchRequest): ContainerEntry | undefined {
     for (const [id, held] of this.#held) {
       if (held.batch || !held.container.canTakeOver(request)) continue;
       this.#held.delete(id);

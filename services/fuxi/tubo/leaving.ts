@@ -8,7 +8,7 @@ const MARKER = 'leaving';
  * Whether this node is leaving the cluster for good. This is stored in a file, because Tubo may restart meanwhile and must not register
  * for new work again. A removed node can rejoin only with an empty data directory.
  */
-export class Leaving {
+export class LeavingMarker {
   readonly #path: string;
   #on: boolean;
 
@@ -17,13 +17,13 @@ export class Leaving {
     this.#on = on;
   }
 
-  static async open(dataDir: string): Promise<Leaving> {
+  static async open(dataDir: string): Promise<LeavingMarker> {
     const path = join(dataDir, MARKER);
     const on = await access(path).then(
       () => true,
       () => false,
     );
-    return new Leaving(path, on);
+    return new LeavingMarker(path, on);
   }
 
   get on(): boolean {

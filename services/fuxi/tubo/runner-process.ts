@@ -7,7 +7,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { processStartTime, sendSignal } from '../../base/process.ts';
 import { type AttemptResult, FuxiError } from '../contract.ts';
 import { STDERR_TAIL_BYTES, withStandardError } from '../runner/failures.ts';
-import type { AttemptIdentity, AttemptOrder, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
+import type { AttemptIdentity, AttemptAssignment, IdentityRenewal, RunnerMessage } from '../runner/messages.ts';
 import { addToLog, PrintedPipe } from './printed-pipe.ts';
 
 /** A runner normally starts in well under a second. On a host without free memory it may never start. */
@@ -37,7 +37,7 @@ export interface RunnerOptions {
 }
 
 interface Pending {
-  order: AttemptOrder;
+  order: AttemptAssignment;
   startedAtMs: number;
   onProgress: (progress: { bytesIn: number; recordsIn: number }) => void;
   resolve: (result: AttemptResult | undefined) => void;
@@ -135,10 +135,10 @@ export class RunnerProcess {
   }
 
   /** Runs one attempt. Also resolves if the process dies during the attempt. @returns undefined if the attempt needs a new runner */
-  run(order: AttemptOrder, onProgress: Pending['onProgress']): Promise<AttemptResult | undefined> {
+  run(assignment: AttemptAssignment, onProgress: Pending['onProgress']): Promise<AttemptResult | undefined> {
     return new Promise((resolve) => {
       const copying = setInterval(() => {
-        this.#copying ??= this.#copyPrinted(order).finally(() => {
+        this.#copying ??= this.#copyPrinted(assignment).finally(() => {
           this.#copying = undefined;
         });
       }, COPY_MS);
@@ -147,17 +147,17 @@ export class RunnerProcess {
         resolve(result);
       };
       this.#lastMessageAtMs = performance.now();
-      this.#pending = { order, startedAtMs: this.#lastMessageAtMs, onProgress, resolve: settle };
+      this.#pending = { order: assignment, startedAtMs: this.#lastMessageAtMs, onProgress, resolve: settle };
       this.isTidy = false;
       this.#outputTail = Buffer.alloc(0);
       if (this.#ended) void this.exited.then(() => this.#fail());
       // Ignore send errors: if the process has ended, `exited` reports it.
-      this.#child.send(order, () => {});
+      this.#child.send(assignment, () => {});
     });
   }
 
   /** Drains the pipe of a runner that is busy or waits for a child, so that the child is not blocked and its output is logged. */
-  async #copyPrinted({ logFile }: AttemptOrder): Promise<void> {
+  async #copyPrinted({ logFile }: AttemptAssignment): Promise<void> {
     while (!this.#ended && performance.now() - this.#lastMessageAtMs > SILENT_MS) if (!(await this.#copyNext(logFile))) return;
   }
 
@@ -202,7 +202,7 @@ export class RunnerProcess {
   /** The process has ended, so its attempt failed. */
   #fail(): void {
     if (!this.#pending) return;
-    const { order, startedAtMs, resolve } = this.#pending;
+    const { order: assignment, startedAtMs, resolve } = this.#pending;
     this.#pending = undefined;
     const { exitCode, signalCode } = this.#child;
     const how = signalCode
@@ -214,11 +214,11 @@ export class RunnerProcess {
       : this.#outputTail.includes('JavaScript heap out of memory')
         ? new FuxiError(
             'ProgramFailed',
-            `the module needs more memory than half of "resources.memoryMiB", which is ${order.resources.memoryMiB}; give the task more`,
+            `the module needs more memory than half of "resources.memoryMiB", which is ${assignment.resources.memoryMiB}; give the task more`,
           )
         : withStandardError('ProgramFailed', how, this.#outputTail.toString());
     const ms = Math.round(performance.now() - startedAtMs);
-    resolve({ instance: order.instance, attempt: order.attempt, ok: false, ms, code: failure.code, message: failure.reason });
+    resolve({ instance: assignment.instance, attempt: assignment.attempt, ok: false, ms, code: failure.code, message: failure.reason });
   }
 }
 

@@ -21,27 +21,27 @@ import {
   type WorkflowPort,
 } from '../contract.ts';
 import { NodeHealth } from '../core/node-health.ts';
-import { attributesOf, attributesOfServices, type ServicesUse } from '../core/pool/registration.ts';
+import { attributesOf, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { passedEnvironment } from '../runner/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
 import { AttemptIdentities } from './attempt-identity.ts';
-import { AttemptTable, segment } from './attempt-table.ts';
+import { AttemptTable, escapeFileName } from './attempt-table.ts';
 import type { BatchControl, BatchServices } from './batch.ts';
 import { Container } from './container.ts';
 import { Containers } from './containers.ts';
 import { openControlGroups } from './control-groups.ts';
-import { Leaving } from './leaving.ts';
+import { LeavingMarker } from './leaving.ts';
 import { removeLeftovers } from './leftovers.ts';
-import { joinNodes, noteLeaving } from './membership.ts';
+import { recordMembership, recordLeaving } from './membership.ts';
 import { createAttempts } from './ops/attempts.ts';
 import { createLog } from './ops/log.ts';
 import { Packages } from './packages.ts';
 import { reportAttempts } from './report-metrics.ts';
-import { keepTidy } from './retention.ts';
+import { startRetentionSweeps } from './retention.ts';
 import { openSandbox } from './sandbox.ts';
 import { watchDisk } from './watch-disk.ts';
 import { watchHealth } from './watch-health.ts';
-import { watchUse } from './watch-use.ts';
+import { enforceLimits } from './watch-use.ts';
 
 export interface Tubo {
   readonly node: string;
@@ -49,7 +49,7 @@ export interface Tubo {
   readonly address: string;
   runBatch(request: BatchRequest, control: BatchControl): Promise<BatchResult>;
   /** Reports the resources that services use on the node, so that FuxiMaster does not grant them to jobs. */
-  leaveToServices(use: ServicesUse): void;
+  leaveToServices(use: ServicesUsage): void;
   /**
    * Removes the node from the cluster for good. No new batches are accepted. Running batches may finish within `graceMs`; then all containers end and the
    * node is unregistered. It is safe to call again, also after a restart: it then continues where it was.
@@ -76,7 +76,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
   if (!node) throw new Error('role tubo needs a node');
   const log = ports.log ?? createLogger({ role: TUBO_SERVICE, node: node.id });
   const directories = { containers: join(dataDir, 'containers'), logs: join(dataDir, 'logs'), packages: join(dataDir, 'packages') };
-  const leaving = await Leaving.open(dataDir);
+  const leaving = await LeavingMarker.open(dataDir);
   const leftovers = await removeLeftovers(directories.containers);
   if (leftovers > 0) log.warn({ leftovers }, 'containers.killed');
   for (const directory of Object.values(directories)) await mkdir(directory, { recursive: true });
@@ -119,16 +119,16 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const containers: Containers = new Containers((id) => {
           if (containers.limited().length === 0) for (const watch of watches) watch.wake();
           // The counter keeps directories unique: a container can be reused under another id, and its first id can then appear again.
-          const directory = join(directories.containers, `${segment(id)}.${++created}`);
+          const directory = join(directories.containers, `${escapeFileName(id)}.${++created}`);
           const own = sandbox?.next(containers.users());
           const shared = { cluster, node: node.id, nuwa: config.nuwa, tls, programs, sharedDirectories: config.sharedDirectories ?? [] };
           const env = { ...passedEnvironment(process.env), ...toEnvironment({ ...shared, directory, ...(own ? { fence: own } : {}) }) };
           return new Container({ directory, env, packages, programs, ...(own ? { fence: own } : {}), ...(groups ? { groups } : {}) });
         }, services);
-        const inUse = (): Set<string> => new Set([...table.list(undefined).map(({ runId }) => segment(runId)), ...containers.images()]);
-        const stopTidying = keepTidy([directories.logs, directories.packages], inUse, (error) => log.warn({ error }, 'retention.failed'));
+        const inUse = (): Set<string> => new Set([...table.list(undefined).map(({ runId }) => escapeFileName(runId)), ...containers.images()]);
+        const stopTidying = startRetentionSweeps([directories.logs, directories.packages], inUse, (error) => log.warn({ error }, 'retention.failed'));
         const watches = [watchDisk(directories.containers, () => containers.limited(), log)];
-        if (sandbox) watches.push(watchUse(() => containers.limited(), log));
+        if (sandbox) watches.push(enforceLimits(() => containers.limited(), log));
 
         // Register last, because FuxiMaster grants containers on this node from then on.
         const {
@@ -143,10 +143,10 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         if (leaving.on) {
           log.info({}, 'node.left'); // the containers were removed at the start of this Tubo
         } else {
-          await joinNodes(nuwa, node);
+          await recordMembership(nuwa, node);
           registration = await nuwa.register(TUBO_SERVICE, node.id, info);
         }
-        const changing: { problem?: string; services?: ServicesUse } = {};
+        const changing: { problem?: string; services?: ServicesUsage } = {};
         const updateRegistration = (): void => {
           const { problem, services } = changing;
           const more = { ...(problem === undefined ? {} : { problem }), ...(services ? attributesOfServices(services) : {}) };
@@ -168,7 +168,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
         const leave = async ({ graceMs, onWaiting, signal }: LeaveControl): Promise<void> => {
           if (!leaving.on) log.info({ graceMs }, 'node.leaving');
           await leaving.begin();
-          await noteLeaving(nuwa, node);
+          await recordLeaving(nuwa, node);
           containers.refuse(leavingReason);
           // First mark the node as leaving, so that no new containers are granted. Unregister it when the running batches have ended.
           await registration?.update({ ...info, attributes: { ...info.attributes, leaving: true } });
@@ -192,7 +192,7 @@ export async function startTubo(config: RoleConfig, ports: { workflows: Workflow
             if (own !== node.id) throw new FuxiError('UnknownContainer', `container ${id} is on ${own}, but this is ${node.id}`);
             return containers.run(request, control);
           },
-          leaveToServices(services: ServicesUse) {
+          leaveToServices(services: ServicesUsage) {
             changing.services = services;
             updateRegistration();
           },

@@ -35,13 +35,13 @@ export function watchRunning(
   return startLoop({ ...options, clock: systemClock, round });
 }
 
-export function watchUse(containers: () => Iterable<MonitoredContainer>, log: Logger, processesMax = PROCESSES_MAX): Loop {
+export function enforceLimits(containers: () => Iterable<MonitoredContainer>, log: Logger, processesMax = PROCESSES_MAX): Loop {
   const check = async (running: readonly MonitoredContainer[]): Promise<void> => {
     const processes = await runningProcesses();
     const ended: Promise<void>[] = [];
     for (const { pid, uid, memoryMiB, stopFor } of running) {
-      const own = processes.filter((process) => process.group === pid || process.uid === uid);
-      const reason = own.length > processesMax ? `it started more than ${processesMax} processes` : await excess(own, memoryMiB);
+      const containerProcesses = processes.filter((process) => process.group === pid || process.uid === uid);
+      const reason = containerProcesses.length > processesMax ? `it started more than ${processesMax} processes` : await memoryProblem(containerProcesses, memoryMiB);
       if (reason !== undefined) ended.push(stopFor(reason));
     }
     await Promise.all(ended);
@@ -49,7 +49,7 @@ export function watchUse(containers: () => Iterable<MonitoredContainer>, log: Lo
   return watchRunning(containers, { name: 'use', intervalMs: CHECK_MS, log, check });
 }
 
-async function excess(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {
+async function memoryProblem(processes: readonly RunningProcess[], memoryMiB: number): Promise<string | undefined> {
   const used = await memoryOf(processes);
   if (used <= memoryMiB + RUNNER_MIB) return undefined;
   return `it used ${Math.round(used - RUNNER_MIB)} MiB, but "resources.memoryMiB" of its task is ${memoryMiB}; give the task more`;

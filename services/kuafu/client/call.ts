@@ -1,5 +1,5 @@
 import { type FeitianError, hasCode, messageOf } from '../../base/errors.ts';
-import type { Alarm, Alarmed } from '../alarm.ts';
+import type { Alarm, AlarmItem } from '../alarm.ts';
 import { decodeBody } from '../codec.ts';
 import { type AnyMethod, type Attachment, KuafuError, type ServiceContract } from '../contract.ts';
 import type { Frame } from '../core/frame.ts';
@@ -16,7 +16,7 @@ export class ConnectionBroken extends Error {}
 export class PeerSilent extends Error {}
 
 /** One attempt of an RPC over one connection. It ends with the first of: reply, error, broken connection, deadline (`due`), abort. */
-export class CallAttempt implements PendingCall, Alarmed {
+export class CallAttempt implements PendingCall, AlarmItem {
   readonly atMs: number;
   readonly promise: Promise<unknown>;
   readonly slot: number;

@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import type { Alarm, Alarmed } from '../alarm.ts';
+import type { Alarm, AlarmItem } from '../alarm.ts';
 import { decodeBody, encodeBody, goAwayReason } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
 import { FLAGS, FRAME_KINDS, FRAME_LIMITS, type Frame } from '../core/frame.ts';
@@ -58,7 +58,7 @@ const NOTHING = Buffer.alloc(0);
  *
  * `leaving` accepts no new calls. If the channel breaks in any state, the connection is closed and all pending calls fail.
  */
-export class ClientConnection implements ChannelEvents, Alarmed {
+export class ClientConnection implements ChannelEvents, AlarmItem {
   readonly #channel: Channel;
   readonly #alarm: Alarm;
   readonly #nowMs: () => number;

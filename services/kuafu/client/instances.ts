@@ -1,4 +1,4 @@
-import { allowsCall, type Breaker, begin, CLOSED, end, isBlank, type Outcome } from '../core/breaker.ts';
+import { allowsCall, type Breaker, breakerAfterStart, CLOSED, breakerAfterEnd, hasNoRecentFailures, type Outcome } from '../core/breaker.ts';
 import { totals } from '../meter.ts';
 
 /**
@@ -13,7 +13,7 @@ interface Instance {
   restUntilMs: number;
 }
 
-export class Instances {
+export class InstanceHealth {
   readonly #byAddress = new Map<string, Instance>();
   readonly #nowMs: () => number;
 
@@ -36,24 +36,24 @@ export class Instances {
       this.#byAddress.set(address, instance);
     }
     instance.pending++;
-    if (instance.breaker !== CLOSED) instance.breaker = begin(instance.breaker, this.#nowMs());
+    if (instance.breaker !== CLOSED) instance.breaker = breakerAfterStart(instance.breaker, this.#nowMs());
   }
 
   /** Records the end of an attempt. `retryAfterMs` is the delay that the instance requested. */
-  end(address: string, outcome: Outcome, restMs = 0): void {
+  end(address: string, outcome: Outcome, retryAfterMs = 0): void {
     const instance = this.#byAddress.get(address);
     if (!instance) return;
     instance.pending--;
-    if (outcome === 'answered' && instance.breaker === CLOSED && restMs === 0) {
+    if (outcome === 'answered' && instance.breaker === CLOSED && retryAfterMs === 0) {
       instance.restUntilMs = 0;
       if (instance.pending === 0) this.#byAddress.delete(address);
       return;
     }
     const nowMs = this.#nowMs();
     const before = instance.breaker.kind;
-    instance.breaker = end(instance.breaker, outcome, nowMs);
+    instance.breaker = breakerAfterEnd(instance.breaker, outcome, nowMs);
     if (instance.breaker.kind === 'open' && before !== 'open') totals.breakersOpened++;
-    if (outcome === 'answered') instance.restUntilMs = restMs > 0 ? nowMs + restMs : 0;
+    if (outcome === 'answered') instance.restUntilMs = retryAfterMs > 0 ? nowMs + retryAfterMs : 0;
     if (mayForget(instance, nowMs)) this.#byAddress.delete(address);
   }
 
@@ -69,5 +69,5 @@ export class Instances {
 }
 
 function mayForget({ pending, breaker, restUntilMs }: Instance, nowMs: number): boolean {
-  return pending === 0 && restUntilMs <= nowMs && isBlank(breaker, nowMs);
+  return pending === 0 && restUntilMs <= nowMs && hasNoRecentFailures(breaker, nowMs);
 }

@@ -6,10 +6,10 @@ import type { Outcome } from '../core/breaker.ts';
 const RETRY_AFTER_MS_MAX = 1_000;
 
 /** Classifies a failed attempt of a call for the circuit breaker of the called instance. `unanswered`: it timed out or the peer is silent. */
-export function outcomeOf(error: unknown, facts: { broke: boolean; neverRan: boolean }, unanswered: boolean): Outcome {
+export function outcomeOf(error: unknown, failure: { broke: boolean; neverRan: boolean }, unanswered: boolean): Outcome {
   if (unanswered) return 'unanswered';
   // An instance that cannot take calls counts as failed, whether the client or the server detects it.
-  if (facts.broke || (facts.neverRan && hasCode(error, 'Unavailable'))) return 'broke';
+  if (failure.broke || (failure.neverRan && hasCode(error, 'Unavailable'))) return 'broke';
   // If the caller gave up, the instance may have been about to answer.
   return hasCode(error, 'Cancelled', 'DeadlineExceeded') ? 'abandoned' : 'answered';
 }

@@ -1,12 +1,12 @@
 import { messageOf } from '../../base/errors.ts';
 import { decodeBody } from '../codec.ts';
 import { type Attachment, KuafuError, type StreamCall, type StreamMessage, type StreamMethod } from '../contract.ts';
-import type { Unread } from '../core/credit.ts';
+import type { UnreadBudget } from '../core/credit.ts';
 import { FRAME_KINDS, type Frame } from '../core/frame.ts';
 import type { CallMeter } from '../meter.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
-import { type Fault, Incoming } from '../streams/incoming.ts';
-import { Outgoing } from '../streams/outgoing.ts';
+import { type StreamFault, IncomingMessages } from '../streams/incoming.ts';
+import { OutgoingMessages } from '../streams/outgoing.ts';
 import { CallAttempt } from './call.ts';
 import type { ClientConnection } from './connection.ts';
 
@@ -16,8 +16,8 @@ import type { ClientConnection } from './connection.ts';
  */
 export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   readonly reply: Promise<unknown>;
-  readonly outgoing: Outgoing;
-  readonly incoming: Incoming<unknown>;
+  readonly outgoing: OutgoingMessages;
+  readonly incoming: IncomingMessages<unknown>;
   readonly #what: string;
   readonly #canceller = new AbortController();
   readonly #callerSignal: AbortSignal | undefined;
@@ -28,7 +28,7 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
     what: string;
     method: StreamMethod;
     meter: CallMeter;
-    unread: Unread;
+    unread: UnreadBudget;
     nowMs: () => number;
     signal: AbortSignal | undefined;
     /** Makes the call; resolves with its reply. */
@@ -36,8 +36,8 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }) {
     const { what, method, meter, unread, nowMs, signal } = options;
     this.#what = what;
-    this.outgoing = new Outgoing({ what, meter, nowMs, mayReopen: true });
-    this.incoming = new Incoming({
+    this.outgoing = new OutgoingMessages({ what, meter, nowMs, mayReopen: true });
+    this.incoming = new IncomingMessages({
       what,
       schema: method.down,
       unread,
@@ -82,9 +82,9 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
   }
 
   /** Called when an attempt has sent the stream's request over `connection`. */
-  opened(opening: StreamAttempt, connection: ClientConnection, flags: number): void {
-    this.#try = opening;
-    this.outgoing.open(connection, opening.id, connection.windowBytes, flags);
+  opened(attempt: StreamAttempt, connection: ClientConnection, flags: number): void {
+    this.#try = attempt;
+    this.outgoing.open(connection, attempt.id, connection.windowBytes, flags);
   }
 
   readonly #onCallerAbort = (): void => this.cancel(this.#callerSignal!.reason);
@@ -101,8 +101,8 @@ export class ClientStream implements StreamCall<unknown, unknown, unknown> {
     this.#callerSignal?.removeEventListener('abort', this.#onCallerAbort);
     this.outgoing.fail(error);
     // Messages that arrived before the end can still be read, unless the caller ended the call.
-    const own = error instanceof KuafuError && error.code === 'DeadlineExceeded';
-    this.incoming.close(this.incoming.ended ? undefined : error, { keep: !own });
+    const timedOut = error instanceof KuafuError && error.code === 'DeadlineExceeded';
+    this.incoming.close(this.incoming.ended ? undefined : error, { keep: !timedOut });
   }
 }
 
@@ -144,7 +144,7 @@ export class StreamAttempt extends CallAttempt {
     super.failed(frame);
   }
 
-  #settleFault(fault: Fault): string | undefined {
+  #settleFault(fault: StreamFault): string | undefined {
     if (fault instanceof KuafuError) this.giveUp(fault);
     return typeof fault === 'string' ? fault : undefined;
   }

@@ -29,8 +29,8 @@ export function refuseCaller(access: Access | undefined, caller: Caller, failure
 }
 
 /** Rate-limits a call that names no resources. It is charged to the token's limits for the subsystem: `pangu-chunk.read` to those for `pangu://`. */
-export function refuseOverSubsystemLimit(access: Access, what: string, bytes: number, caller: Caller): Refusal | undefined {
-  return access === 'identified' ? refuseOverLimit(what.split(/[-.]/, 1)[0]!, [], bytes, caller) : undefined;
+export function refuseOverSubsystemLimit(access: Access, methodName: string, bytes: number, caller: Caller): Refusal | undefined {
+  return access === 'identified' ? refuseOverLimit(methodName.split(/[-.]/, 1)[0]!, [], bytes, caller) : undefined;
 }
 
 /** Checks each of the resources that the method's access rule (`Access.on`) found in the request. */

@@ -28,7 +28,7 @@ export function parseAddress(address: string): Address {
 }
 
 /** Parses an address that must have this scheme, such as `tcp`; throws for any other. */
-export function addressOf<S extends Address['scheme']>(scheme: S, address: string): Extract<Address, { scheme: S }> {
+export function parseAddressAs<S extends Address['scheme']>(scheme: S, address: string): Extract<Address, { scheme: S }> {
   const parsed = parseAddress(address);
   if (parsed.scheme !== scheme) throw new KuafuError('InvalidRequest', `not a ${scheme}:// address: ${address}`);
   return parsed as Extract<Address, { scheme: S }>;

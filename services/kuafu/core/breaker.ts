@@ -60,18 +60,18 @@ export function allowsCall(breaker: Breaker, nowMs: number): boolean {
 }
 
 /** Whether the breaker is closed and has no failure in its time window, so that it need not be kept. */
-export function isBlank(breaker: Breaker, nowMs: number): boolean {
+export function hasNoRecentFailures(breaker: Breaker, nowMs: number): boolean {
   return breaker.kind === 'closed' && (breaker.failed === 0 || nowMs - breaker.sinceMs > WINDOW_MS);
 }
 
 /** Returns the breaker's state after a call to its instance starts. */
-export function begin(breaker: Breaker, nowMs: number): Breaker {
+export function breakerAfterStart(breaker: Breaker, nowMs: number): Breaker {
   if (breaker.kind === 'closed' || !allowsCall(breaker, nowMs)) return breaker;
   return { kind: 'halfOpen', probing: true, times: breaker.times };
 }
 
 /** Returns the breaker's state after a call to its instance ends. */
-export function end(breaker: Breaker, outcome: Outcome, nowMs: number): Breaker {
+export function breakerAfterEnd(breaker: Breaker, outcome: Outcome, nowMs: number): Breaker {
   if (outcome === 'abandoned') return breaker.kind === 'halfOpen' ? { ...breaker, probing: false } : breaker;
   switch (breaker.kind) {
     case 'closed':
@@ -93,7 +93,7 @@ function answered(breaker: Closed, nowMs: number): Breaker {
 
 function failed(breaker: Closed, outcome: 'unanswered' | 'broke', nowMs: number): Breaker {
   if (outcome === 'unanswered') return becomeOpen(0, nowMs);
-  const fresh = isBlank(breaker, nowMs);
+  const fresh = hasNoRecentFailures(breaker, nowMs);
   const next: Closed = {
     kind: 'closed',
     inRow: breaker.inRow + 1,

@@ -64,7 +64,7 @@ export class SendCredit {
 }
 
 /** Shared budget for the unread messages of all streams of one server or client. */
-export interface Unread {
+export interface UnreadBudget {
   bytes: number;
   /** Above this, windows do not grow; at twice this size, streams are ended. */
   readonly bytesMax: number;
@@ -72,7 +72,7 @@ export interface Unread {
 
 /** The reader's side of flow control: sizes the window and decides when to grant credit. */
 export class ReadWindow {
-  readonly #unread: Unread;
+  readonly #unread: UnreadBudget;
   #windowBytes = WINDOW_BYTES;
   #grantedBytes = WINDOW_BYTES;
   #arrivedBytes = 0;
@@ -82,7 +82,7 @@ export class ReadWindow {
   #keptUp = true;
   #closed = false;
 
-  constructor(unread: Unread) {
+  constructor(unread: UnreadBudget) {
     this.#unread = unread;
   }
 

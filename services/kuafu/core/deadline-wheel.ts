@@ -9,12 +9,12 @@ const SLOT_MS = 8;
 /** "No deadline", in remaining milliseconds (8,900 years). It is finite, so that calculations work. Items this far away are not stored. */
 export const NO_DEADLINE_MS = 2 ** 48;
 
-export interface Due {
+export interface HasDeadline {
   /** The deadline on the monotonic clock. It must not change while the item is in the wheel. */
   readonly atMs: number;
 }
 
-export class DeadlineWheel<Item extends Due> {
+export class DeadlineWheel<Item extends HasDeadline> {
   readonly #slots = new Map<number, Set<Item>>();
   #nextSlot = Number.POSITIVE_INFINITY;
   #size = 0;
@@ -60,6 +60,6 @@ export class DeadlineWheel<Item extends Due> {
   }
 }
 
-function slotOf(item: Due): number {
+function slotOf(item: HasDeadline): number {
   return Math.ceil(item.atMs / SLOT_MS);
 }

@@ -202,10 +202,10 @@ export class FrameParser {
       return EMPTY;
     }
     this.#heldBytes += bytes - full.length;
-    const grown = this.#tryAllocate(bytes, allocate);
-    if (!grown) return EMPTY;
-    full.copy(grown);
-    return grown;
+    const larger = this.#tryAllocate(bytes, allocate);
+    if (!larger) return EMPTY;
+    full.copy(larger);
+    return larger;
   }
 
   #tryAllocate(bytes: number, allocate = this.#allocate): Buffer | undefined {

@@ -1,12 +1,12 @@
 import type { PickRule } from '../contract.ts';
 
 /** What the client knows about each instance, by address. */
-export interface InstanceFacts {
+export interface InstanceStatus {
   tried(address: string): boolean;
   isHealthy(address: string): boolean;
 }
 
-export interface Choice {
+export interface InstanceChoice {
   address: string;
   /** There are other instances that this call has not tried. */
   othersLeft: boolean;
@@ -25,17 +25,17 @@ export interface PickState {
  * that this call has not tried yet, and then one that is healthy (connectable and recently responsive). If all are unhealthy, one is called anyway,
  * which is how the first to recover is found. `addresses` must not be empty.
  */
-export function pickInstance(rule: PickRule, addresses: readonly string[], facts: InstanceFacts, state: PickState): Choice {
+export function pickInstance(rule: PickRule, addresses: readonly string[], instances: InstanceStatus, state: PickState): InstanceChoice {
   const turn = state.turn++;
   let best = addresses[0]!;
   let bestRank = -1;
   let untried = 0;
   for (let i = 0; i < addresses.length; i++) {
     const address = addresses[(turn + i) % addresses.length]!;
-    const fresh = !facts.tried(address);
-    if (fresh) untried++;
+    const isUntried = !instances.tried(address);
+    if (isUntried) untried++;
     const stays = rule === 'one' && address === state.current;
-    const rank = (fresh ? 4 : 0) + (facts.isHealthy(address) ? 2 : 0) + (stays ? 1 : 0);
+    const rank = (isUntried ? 4 : 0) + (instances.isHealthy(address) ? 2 : 0) + (stays ? 1 : 0);
     if (rank <= bestRank) continue; // ties go to the first in round-robin order
     best = address;
     bestRank = rank;

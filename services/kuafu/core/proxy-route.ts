@@ -36,15 +36,15 @@ export function normalizeHost(text: string): string {
 }
 
 /** Indexes the proxies of other hosts by host name. A name that two proxies claim is assigned to neither, and is called directly. */
-export function byHost(proxies: Iterable<RemoteProxy>): ReadonlyMap<string, RemoteProxy> {
+export function proxiesByHost(proxies: Iterable<RemoteProxy>): ReadonlyMap<string, RemoteProxy> {
   const found = new Map<string, RemoteProxy | undefined>();
   for (const proxy of proxies)
     for (const host of new Set(proxy.hosts.map(normalizeHost))) found.set(host, found.has(host) ? undefined : proxy);
   return new Map([...found].filter((entry): entry is [string, RemoteProxy] => entry[1] !== undefined));
 }
 
-export function routeOf({ host, port }: Endpoint, own: ReadonlySet<string>, others: ReadonlyMap<string, RemoteProxy>): Route {
-  const proxy = own.has(host) ? undefined : others.get(host);
+export function routeOf({ host, port }: Endpoint, ownHosts: ReadonlySet<string>, proxies: ReadonlyMap<string, RemoteProxy>): Route {
+  const proxy = ownHosts.has(host) ? undefined : proxies.get(host);
   return proxy ? { kind: 'proxy', node: proxy.node, address: proxy.address, host, port } : { kind: 'direct', host, port };
 }
 
@@ -55,8 +55,8 @@ export interface PortRange {
 }
 
 /** Returns why this proxy refuses to open an address for another host, or undefined. It opens only the allowed ports of its own host. */
-export function targetProblem({ host, port }: Endpoint, own: ReadonlySet<string>, ports: readonly PortRange[]): string | undefined {
-  if (!own.has(host)) return `${host} is not this host`;
+export function targetProblem({ host, port }: Endpoint, ownHosts: ReadonlySet<string>, ports: readonly PortRange[]): string | undefined {
+  if (!ownHosts.has(host)) return `${host} is not this host`;
   if (port === 0) return 'no process listens at port 0';
   return ports.some(({ from, to }) => from <= port && port <= to) ? undefined : `port ${port} is not open to other hosts`;
 }

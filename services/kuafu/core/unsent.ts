@@ -45,9 +45,9 @@ export class UnsentBudget {
 
   /** Replaces a connection's share of the total, which was `before`. Returns its new share, to be passed as `before` next time. */
   count(before: number, unsentBytes: number): number {
-    const now = Math.max(0, unsentBytes - CONNECTION_UNSENT_BYTES_SHRUNK);
-    this.#bytes += now - before;
-    return now;
+    const share = Math.max(0, unsentBytes - CONNECTION_UNSENT_BYTES_SHRUNK);
+    this.#bytes += share - before;
+    return share;
   }
 
   hasCapacity(connectionUnsentBytes: number): boolean {

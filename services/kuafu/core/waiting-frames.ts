@@ -8,7 +8,7 @@ import { FLAGS, FRAME_KINDS, type FrameKind } from './frame.ts';
  * Invariants: 1. frames of one call keep their order, so a frame waits in the same lane if an earlier one of its call does; 2. lanes are FIFO; 3.
  * `size` and `bytes` are the totals of all lanes.
  */
-export interface Waiting {
+export interface QueuedFrame {
   readonly kind: FrameKind;
   readonly flags?: number;
   readonly id: number;
@@ -35,7 +35,7 @@ export function keepsOrder(kind: FrameKind): boolean {
   return ORDERED.has(kind);
 }
 
-export class WaitingFrames<F extends Waiting> {
+export class WaitingFrames<F extends QueuedFrame> {
   /** One queue (lane) per priority: high, normal, low. */
   readonly #lanes: [Entry<F>[], Entry<F>[], Entry<F>[]] = [[], [], []];
   /** The lane and the number of waiting frames of each call. */
@@ -75,15 +75,15 @@ export class WaitingFrames<F extends Waiting> {
   withdraw(id: number): boolean {
     const call = this.#calls.get(id);
     if (!call) return false;
-    let whole = false;
+    let hadRequestOrReply = false;
     for (let at = call.lane.length - 1; at >= 0; at--) {
       const entry = call.lane[at]!;
       if (entry.frame.id !== id) continue;
       call.lane.splice(at, 1);
       this.#left(entry);
-      whole ||= entry.frame.kind === FRAME_KINDS.request || entry.frame.kind === FRAME_KINDS.reply;
+      hadRequestOrReply ||= entry.frame.kind === FRAME_KINDS.request || entry.frame.kind === FRAME_KINDS.reply;
     }
-    return whole;
+    return hadRequestOrReply;
   }
 
   clear(): void {

@@ -4,7 +4,7 @@ import { type PortRange, parseEndpoint, targetProblem } from '../core/proxy-rout
 import type { Channels, OpenChannel } from './channels.ts';
 import { connectDirectly } from './dialer.ts';
 import { GoAwayInjector } from './go-away-injector.ts';
-import { join } from './side.ts';
+import { pipeBothWays } from './side.ts';
 import { StreamSide } from './stream-side.ts';
 
 export interface InboundOptions {
@@ -16,7 +16,7 @@ export interface InboundOptions {
 }
 
 /** The incoming half of a host's RPC proxy: for another host's proxy, connects to a local process and relays bytes both ways (a channel). */
-export async function open({ address }: { address: string }, context: StreamContext<void, void>, options: InboundOptions): Promise<void> {
+export async function openInboundChannel({ address }: { address: string }, context: StreamContext<void, void>, options: InboundOptions): Promise<void> {
   const { own, ports, channels, log } = options;
   const endpoint = parseEndpoint(address);
   const problem = typeof endpoint === 'string' ? endpoint : targetProblem(endpoint, own, ports);
@@ -34,15 +34,15 @@ export async function open({ address }: { address: string }, context: StreamCont
         end: resolve,
         break: (reason) => reject(new KuafuError('Unavailable', `${address}: ${reason}`)),
       });
-      const farewell = new GoAwayInjector(side, { encrypted: endpoint.scheme === 'tls' });
+      const injector = new GoAwayInjector(side, { encrypted: endpoint.scheme === 'tls' });
       const channel: OpenChannel = { cut: (reason) => side.break(reason) };
       channels.add(channel);
       target.closed.then(() => {
         channels.delete(channel);
         resolve();
       });
-      join(farewell, target);
-      channels.reached(channel, farewell);
+      pipeBothWays(injector, target);
+      channels.reached(channel, injector);
     });
     target.end();
   } catch (error) {

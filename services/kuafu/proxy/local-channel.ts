@@ -9,14 +9,14 @@ import { parseOpening } from '../core/proxy-opening.ts';
 import { type Endpoint, parseEndpoint } from '../core/proxy-route.ts';
 import type { Channels, OpenChannel } from './channels.ts';
 import { GoAwayInjector, goAwayFrame } from './go-away-injector.ts';
-import { join, type Side } from './side.ts';
+import { pipeBothWays, type Side } from './side.ts';
 import { SocketSide } from './socket-side.ts';
 
 /** A process must name its target within this time. */
 const OPENING_TIMEOUT_MS = 5_000;
 
 /** Connects to an endpoint, and returns the byte stream (`Side`) to it. Throws KuafuError on failure. */
-export type Reach = (endpoint: Endpoint, signal: AbortSignal) => Promise<Side>;
+export type ConnectToEndpoint = (endpoint: Endpoint, signal: AbortSignal) => Promise<Side>;
 
 /**
  * A connection from a process on this host to the host's RPC proxy, which relays it to the target that its first frame names:
@@ -28,14 +28,14 @@ export type Reach = (endpoint: Endpoint, signal: AbortSignal) => Promise<Side>;
 export class LocalChannel implements OpenChannel {
   goAway: GoAwayInjector | undefined;
   readonly #side: SocketSide;
-  readonly #reach: Reach;
+  readonly #reach: ConnectToEndpoint;
   readonly #channels: Channels;
   readonly #log: Logger;
   readonly #disconnected = new AbortController();
   readonly #timeout = new AbortController();
   #head = Buffer.alloc(0);
 
-  constructor(socket: Socket, options: { reach: Reach; channels: Channels; log: Logger }) {
+  constructor(socket: Socket, options: { reach: ConnectToEndpoint; channels: Channels; log: Logger }) {
     this.#reach = options.reach;
     this.#channels = options.channels;
     this.#log = options.log;
@@ -81,10 +81,10 @@ export class LocalChannel implements OpenChannel {
       const endpoint = endpointOf(opening);
       const remote = await this.#reach(endpoint, signal);
       if (signal.aborted) return remote.break('the process went away');
-      const farewell = new GoAwayInjector(this.#side, { encrypted: endpoint.scheme === 'tls' });
+      const injector = new GoAwayInjector(this.#side, { encrypted: endpoint.scheme === 'tls' });
       if (rest.length > 0) remote.write(rest);
-      join(farewell, remote);
-      this.#channels.reached(this, farewell);
+      pipeBothWays(injector, remote);
+      this.#channels.reached(this, injector);
     } catch (error) {
       if (signal.aborted) return;
       this.#log.debug({ err: error }, 'proxy.refused');

@@ -8,7 +8,7 @@ import type { TlsMaterial } from '../tls-contract.ts';
 import { listenAtPath } from '../transports/unix.ts';
 import { Channels } from './channels.ts';
 import { Dialer } from './dialer.ts';
-import { open } from './inbound.ts';
+import { openInboundChannel } from './inbound.ts';
 import { LocalChannel } from './local-channel.ts';
 
 export interface ProxyOptions {
@@ -56,7 +56,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const inbound = { own: hosts, ports, channels, log };
   const server = await serve({
     address: listen,
-    implementations: [implement(kuafuProxyService, { open: (request, context) => open(request, context, inbound) })],
+    implementations: [implement(kuafuProxyService, { open: (request, context) => openInboundChannel(request, context, inbound) })],
     guard,
     cluster,
     tls,

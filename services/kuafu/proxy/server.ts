@@ -6,7 +6,7 @@ import { createLogger, type Logger } from '../../base/log.ts';
 import { followService, joinCluster } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { RoleConfig, RunningRole, StartRole } from '../../roles/config-contract.ts';
-import { byHost, type RemoteProxy } from '../core/proxy-route.ts';
+import { proxiesByHost, type RemoteProxy } from '../core/proxy-route.ts';
 import { HOSTS_ATTRIBUTE, PROXY_SERVICE } from '../proxy-contract.ts';
 import { startProxy } from './proxy.ts';
 
@@ -64,12 +64,12 @@ class ProxyDirectory {
   #byHost: ReadonlyMap<string, RemoteProxy> = new Map();
 
   /** `ownNodeId`: the node of this proxy, which is left out. */
-  constructor(nuwa: NuwaClient, own: string, log: Logger) {
+  constructor(nuwa: NuwaClient, ownNodeId: string, log: Logger) {
     this.#following = followService(nuwa, PROXY_SERVICE, {
       signal: this.#closing.signal,
       log,
       up: ({ instance: node, address, attributes }) => {
-        if (node !== own) this.#set(node, { node, address, hosts: String(attributes[HOSTS_ATTRIBUTE] ?? '').split(',') });
+        if (node !== ownNodeId) this.#set(node, { node, address, hosts: String(attributes[HOSTS_ATTRIBUTE] ?? '').split(',') });
       },
       down: (node) => this.#set(node, undefined),
     }).catch((error) => {
@@ -90,14 +90,14 @@ class ProxyDirectory {
   #set(node: string, proxy: RemoteProxy | undefined): void {
     if (proxy) this.#known.set(node, proxy);
     else this.#known.delete(node);
-    this.#byHost = byHost(this.#known.values());
+    this.#byHost = proxiesByHost(this.#known.values());
   }
 }
 
 /** The host's name and the IP addresses of its external interfaces, except link-local ones. */
 function ownHostAddresses(): string[] {
-  const numbers = Object.values(networkInterfaces()).flatMap((addresses) =>
+  const ipAddresses = Object.values(networkInterfaces()).flatMap((addresses) =>
     (addresses ?? []).filter(({ internal, address }) => !internal && !address.startsWith('fe80:')).map(({ address }) => address),
   );
-  return [hostname(), ...new Set(numbers)];
+  return [hostname(), ...new Set(ipAddresses)];
 }

@@ -27,12 +27,12 @@ export interface SideEvents {
 }
 
 /** Passes the bytes of each side to the other. */
-export function join(one: Side, other: Side): void {
-  one.start(into(other));
-  other.start(into(one));
+export function pipeBothWays(one: Side, other: Side): void {
+  one.start(forwardTo(other));
+  other.start(forwardTo(one));
 }
 
-function into(side: Side): SideEvents {
+function forwardTo(side: Side): SideEvents {
   return {
     bytes: (chunk) => side.write(chunk),
     ended: () => side.end(),

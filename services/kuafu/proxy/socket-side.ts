@@ -1,6 +1,6 @@
 import { connect, type Socket, type SocketConnectOpts } from 'node:net';
 import { recycleAttachment } from '../buffers.ts';
-import { readInto } from '../transports/frame-reader.ts';
+import { adoptAcceptedSocket } from '../transports/frame-reader.ts';
 import { KEEP_ALIVE } from '../transports/sockets.ts';
 import type { Side, SideEvents } from './side.ts';
 
@@ -38,7 +38,7 @@ export class SocketSide implements Side {
 
   /** Wraps a socket that a server with `pauseOnConnect` has accepted. */
   static accepted(socket: Socket): SocketSide {
-    return new SocketSide((reader) => readInto(socket, reader));
+    return new SocketSide((reader) => adoptAcceptedSocket(socket, reader));
   }
 
   /** Rejects with the reason if it cannot connect. */
@@ -146,7 +146,7 @@ export class SocketSide implements Side {
   }
 }
 
-type Reader = Parameters<typeof readInto>[1];
+type Reader = Parameters<typeof adoptAcceptedSocket>[1];
 
 function readerOf(read: (chunk: Buffer) => boolean): Reader {
   return {

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
-import type { Alarm, Alarmed } from '../alarm.ts';
+import type { Alarm, AlarmItem } from '../alarm.ts';
 import { type CallContext, KuafuError, type Priority } from '../contract.ts';
 import { priorityOf } from '../core/priority.ts';
 import type { Caller } from '../guard-contract.ts';
@@ -23,7 +23,7 @@ export interface ServerCallInit {
  * A running call on the server; the handler gets it as its context. Most handlers never use the signal, and an AbortSignal costs more than the
  * rest of a small call. So it is created on first use, and only then is a timer set for the deadline.
  */
-export class ServerCall implements CallContext, Alarmed {
+export class ServerCall implements CallContext, AlarmItem {
   readonly id: number;
   readonly requestBytes: number;
   readonly attachment: Buffer;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { FeitianError } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import type { Alarm, Alarmed } from '../alarm.ts';
+import type { Alarm, AlarmItem } from '../alarm.ts';
 import { KuafuError } from '../contract.ts';
 import { FRAME_KINDS, type Frame } from '../core/frame.ts';
 import { readIdentify } from '../core/identify.ts';
@@ -19,11 +19,11 @@ interface Slot {
   caller: Caller;
   failure: KuafuError | undefined;
   /** Requests that arrived during the check, and their further frames, in order. */
-  waiting: Waiting[];
-  timeout: Alarmed | undefined;
+  waiting: HeldFrame[];
+  timeout: AlarmItem | undefined;
 }
 
-interface Waiting {
+interface HeldFrame {
   readonly frame: Frame;
   readonly sinceMs: number;
 }
@@ -41,7 +41,7 @@ const FOLLOWING_BYTES_MAX = 4 * 1024 * 1024;
 /** Added to the size of each frame, so that the number of empty ones is limited too. */
 const FRAME_WEIGHT_BYTES = 256;
 
-const NONE: Slot = {
+const UNUSED_SLOT: Slot = {
   state: 'refused',
   caller: NOBODY,
   failure: new KuafuError('Unauthenticated', 'there are no credentials for the number in the call', {
@@ -87,12 +87,12 @@ export class Callers {
 
   /** Returns NOBODY for slot 0, for refused credentials, and for an unused slot. */
   callerOf(slot: number): Caller {
-    return slot === 0 ? NOBODY : (this.#slots[slot] ?? NONE).caller;
+    return slot === 0 ? NOBODY : (this.#slots[slot] ?? UNUSED_SLOT).caller;
   }
 
   /** Why authentication failed for a slot, if it did. */
   failureOf(slot: number): KuafuError | undefined {
-    return slot === 0 ? undefined : (this.#slots[slot] ?? NONE).failure;
+    return slot === 0 ? undefined : (this.#slots[slot] ?? UNUSED_SLOT).failure;
   }
 
   /** Keeps a request while its caller is being checked. Returns false if it need not wait. */
@@ -205,10 +205,10 @@ export class Callers {
   #refused(number: number, slot: Slot, error: unknown, fallbackMessage = 'the guard failed'): void {
     if (this.#isStale(number, slot)) return;
     this.#refusedInARow++;
-    const known = error instanceof FeitianError;
-    if (!known) this.#options.log.error({ err: error }, 'kuafu.guard.failed');
-    slot.failure = new KuafuError('Unauthenticated', known ? `${error.code}: ${error.reason}` : fallbackMessage, {
-      details: { cause: known ? error.code : 'Internal', ...(known && error.details.undecided ? { notRun: true } : {}) },
+    const isTyped = error instanceof FeitianError;
+    if (!isTyped) this.#options.log.error({ err: error }, 'kuafu.guard.failed');
+    slot.failure = new KuafuError('Unauthenticated', isTyped ? `${error.code}: ${error.reason}` : fallbackMessage, {
+      details: { cause: isTyped ? error.code : 'Internal', ...(isTyped && error.details.undecided ? { notRun: true } : {}) },
     });
     this.#decided(slot, 'refused');
   }

@@ -1,4 +1,4 @@
-import type { Alarmed } from '../alarm.ts';
+import type { AlarmItem } from '../alarm.ts';
 import { encodeBody, goAwayReason, tryDecodeBody } from '../codec.ts';
 import { type AnyMethod, type KuafuCode, KuafuError, type StreamMethod } from '../contract.ts';
 import { FRAME_KINDS, FRAME_LIMITS, type Frame, type FrameHeader, UNAUTHENTICATED_LIMITS } from '../core/frame.ts';
@@ -9,7 +9,7 @@ import { type Caller, NOBODY } from '../guard-contract.ts';
 import { type CallMeter, codeOf, meterOf, totals } from '../meter.ts';
 import { REFLECTION_SERVICE } from '../reflection-contract.ts';
 import { parseWith } from '../schema.ts';
-import type { Wire } from '../streams/outgoing.ts';
+import type { FrameSink } from '../streams/outgoing.ts';
 import { SendThrottle } from '../streams/send-throttle.ts';
 import type { Channel, ChannelEvents } from '../transport.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
@@ -22,7 +22,7 @@ import { ReplyLimiter } from './reply-limiter.ts';
 import type { ServerShared } from './shared.ts';
 import { StalledFrameDetector } from './stalled-frame.ts';
 import { ServerStream } from './stream.ts';
-import { isPacked, unpack } from './unpack.ts';
+import { isCompressed, decompressFrame } from './unpack.ts';
 
 /** A peer must send its hello within this time. */
 const HELLO_TIMEOUT_MS = 5_000;
@@ -44,11 +44,11 @@ export class ServerConnection implements ChannelEvents {
   readonly #calls = new Map<number, ServerCall>();
   /** Streams whose failure has been sent to the caller, but whose handlers still run. */
   readonly #failedEarly = new Set<ServerCall>();
-  readonly #helloTimeout: Alarmed;
+  readonly #helloTimeout: AlarmItem;
   /** Undefined if callers are not authenticated. */
   readonly #callers: Callers | undefined;
   /** Used by streams to write. */
-  readonly #wire: Wire;
+  readonly #wire: FrameSink;
   readonly #frameWatch: StalledFrameDetector;
   readonly #replies: ReplyLimiter;
   /** Initial flow-control window of each stream to the peer. */
@@ -113,8 +113,8 @@ export class ServerConnection implements ChannelEvents {
       case 'greeting':
         return this.#handleHello(frame);
       default:
-        if (isPacked(frame)) {
-          const unpacked = unpack(frame);
+        if (isCompressed(frame)) {
+          const unpacked = decompressFrame(frame);
           return typeof unpacked === 'string' ? this.violated(unpacked) : this.frame(unpacked);
         }
         switch (frame.kind) {
@@ -278,13 +278,13 @@ export class ServerConnection implements ChannelEvents {
     meter.received(requestBytes);
     const { clock, alarm } = shared;
     const { attachment, flags } = frame;
-    const facts: ServerCallInit = { id, requestBytes, attachment, clock, alarm, remainingMs, meter, caller, trace, flags };
+    const init: ServerCallInit = { id, requestBytes, attachment, clock, alarm, remainingMs, meter, caller, trace, flags };
     let call: ServerCall;
     if (method.kind === 'stream') {
-      const full = streamOverload(shared);
-      if (full) return this.#refuse(id, 'Overloaded', full, { retryAfterMs: shared.retryAfterMs }, meter);
-      call = this.#openStream(facts, `${service}.${name}`, method);
-    } else call = new ServerCall(facts);
+      const streamRefusal = streamOverload(shared);
+      if (streamRefusal) return this.#refuse(id, 'Overloaded', streamRefusal, { retryAfterMs: shared.retryAfterMs }, meter);
+      call = this.#openStream(init, `${service}.${name}`, method);
+    } else call = new ServerCall(init);
     this.#calls.set(id, call);
     shared.calls++;
     totals.callsInFlight++;
@@ -297,8 +297,8 @@ export class ServerConnection implements ChannelEvents {
     );
   }
 
-  #openStream(facts: ServerCallInit, what: string, method: StreamMethod): ServerStream {
-    const call: ServerStream = new ServerStream(facts, {
+  #openStream(init: ServerCallInit, what: string, method: StreamMethod): ServerStream {
+    const call: ServerStream = new ServerStream(init, {
       what,
       method,
       unread: this.#shared.unread,

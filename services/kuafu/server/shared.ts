@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import type { Repeats } from '../../base/repeats.ts';
+import type { RateLimitedLog } from '../../base/rate-limited-log.ts';
 import type { Alarm } from '../alarm.ts';
 import type { Implementation } from '../contract.ts';
-import type { Unread } from '../core/credit.ts';
+import type { UnreadBudget } from '../core/credit.ts';
 import type { PartialFrameBudget } from '../core/partial-frame-budget.ts';
 import type { UnsentBudget } from '../core/unsent.ts';
 import type { CallMeter } from '../meter.ts';
@@ -28,14 +28,14 @@ export interface ServerShared {
   readonly alarm: Alarm;
   readonly log: Logger;
   /** Log of protocol violations, with repeats aggregated. */
-  readonly violations: Repeats;
+  readonly violations: RateLimitedLog;
   /** Authorizes calls. Undefined: everybody may call everything. */
   readonly admission: Admission | undefined;
   /** Running calls on all connections. */
   calls: number;
   requestBytes: number;
   /** Memory budget for the unread messages of streams. */
-  readonly unread: Unread;
+  readonly unread: UnreadBudget;
   /** Memory budget for partly received frames. */
   readonly partialFrames: PartialFrameBudget;
   /** Memory budget for replies and messages that peers have not read. */

@@ -1,41 +1,41 @@
 import { messageOf } from '../../base/errors.ts';
 import { decodeBody } from '../codec.ts';
 import { type Attachment, KuafuError, type StreamContext, type StreamMethod } from '../contract.ts';
-import type { Unread } from '../core/credit.ts';
+import type { UnreadBudget } from '../core/credit.ts';
 import { FRAME_KINDS, type Frame } from '../core/frame.ts';
 import { replyFlagsOf } from '../core/priority.ts';
 import { creditFrame } from '../streams/credit-frame.ts';
-import { type Fault, Incoming } from '../streams/incoming.ts';
-import { Outgoing, type Wire } from '../streams/outgoing.ts';
+import { type StreamFault, IncomingMessages } from '../streams/incoming.ts';
+import { OutgoingMessages, type FrameSink } from '../streams/outgoing.ts';
 import { ServerCall, type ServerCallInit } from './call.ts';
 
 /** A running streaming RPC on the server. The handler gets it as its context: it reads `incoming` and calls `send`, under flow control (credit). */
 export class ServerStream extends ServerCall implements StreamContext<unknown, unknown> {
-  readonly incoming: Incoming<unknown>;
+  readonly incoming: IncomingMessages<unknown>;
   /** The stream's failure has been sent to the caller, but its handler has not ended yet. */
   errorSent = false;
-  readonly #outgoing: Outgoing;
+  readonly #outgoing: OutgoingMessages;
   readonly #what: string;
 
   constructor(
-    facts: ServerCallInit,
+    init: ServerCallInit,
     options: {
       what: string;
       method: StreamMethod;
-      unread: Unread;
-      wire: Wire;
+      unread: UnreadBudget;
+      wire: FrameSink;
       /** Initial flow-control window, from the caller's hello. */
       windowBytes: number;
       failed: (error: KuafuError) => void;
     },
   ) {
-    super(facts);
-    const { id, clock, meter, flags } = facts;
+    super(init);
+    const { id, clock, meter, flags } = init;
     const { what, method, unread, wire, windowBytes, failed } = options;
     this.#what = what;
-    this.#outgoing = new Outgoing({ what, meter, nowMs: () => clock.monotonicMs(), mayReopen: false });
+    this.#outgoing = new OutgoingMessages({ what, meter, nowMs: () => clock.monotonicMs(), mayReopen: false });
     this.#outgoing.open(wire, id, windowBytes, replyFlagsOf(flags));
-    this.incoming = new Incoming({
+    this.incoming = new IncomingMessages({
       what,
       schema: method.up,
       unread,
@@ -67,7 +67,7 @@ export class ServerStream extends ServerCall implements StreamContext<unknown, u
     return value;
   }
 
-  streamed(frame: Frame): Fault {
+  streamed(frame: Frame): StreamFault {
     if (frame.kind === FRAME_KINDS.data) return this.incoming.handleData(frame);
     if (frame.kind === FRAME_KINDS.end) return this.incoming.handleEnd(frame.number);
     try {

@@ -11,10 +11,10 @@ const SIZES_BYTES = 8;
 /** Decompressing 8 MiB blocks the event loop for 19 ms, about as long as decoding the largest body. */
 export const UNPACKED_BYTES_MAX = 8 * 1024 * 1024;
 
-export const isPacked = (frame: Frame): boolean => (frame.flags & FLAGS.compressed) !== 0;
+export const isCompressed = (frame: Frame): boolean => (frame.flags & FLAGS.compressed) !== 0;
 
 /** Returns the decompressed frame, or a description of the error. */
-export function unpack(frame: Frame): Frame | string {
+export function decompressFrame(frame: Frame): Frame | string {
   if (frame.body.length !== SIZES_BYTES) return `a compressed frame whose sizes take ${frame.body.length} bytes`;
   const bodyBytes = frame.body.readUInt32BE(0);
   const attachmentBytes = frame.body.readUInt32BE(4);

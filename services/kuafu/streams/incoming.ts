@@ -2,24 +2,24 @@ import type { z } from 'zod';
 import { messageOf } from '../../base/errors.ts';
 import { decodeBody } from '../codec.ts';
 import { KuafuError, type StreamMessage } from '../contract.ts';
-import { costOf, MESSAGE_BYTES_MAX, ReadWindow, type Unread } from '../core/credit.ts';
+import { costOf, MESSAGE_BYTES_MAX, ReadWindow, type UnreadBudget } from '../core/credit.ts';
 import type { Frame } from '../core/frame.ts';
 import { MessageOrder } from '../core/message-order.ts';
 import type { CallMeter } from '../meter.ts';
 import { parseWith } from '../schema.ts';
 
 /** A problem with a frame. A string is a protocol violation, which closes the connection; an error only ends the stream. */
-export type Fault = string | KuafuError | undefined;
+export type StreamFault = string | KuafuError | undefined;
 
 /** Number of taken messages at the start of the array before it is compacted. */
 const TAKEN_MAX = 1_024;
 
-interface Waiting<T> {
+interface PendingRead<T> {
   resolve(result: IteratorResult<StreamMessage<T>, undefined>): void;
   reject(error: unknown): void;
 }
 
-interface Arrived {
+interface BufferedMessage {
   body: Buffer;
   attachment: Buffer;
   costBytes: number;
@@ -33,20 +33,20 @@ interface Arrived {
  *        --fail--> failed     the iteration throws, at once or after the remaining messages
  *        --leave--> left      the reader has stopped: further messages are dropped
  */
-export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, undefined> {
+export class IncomingMessages<T> implements AsyncIterableIterator<StreamMessage<T>, undefined> {
   readonly #what: string;
   readonly #schema: z.ZodType;
-  readonly #unread: Unread;
+  readonly #unread: UnreadBudget;
   readonly #meter: CallMeter;
   readonly #window: ReadWindow;
   readonly #order = new MessageOrder();
   readonly #grant: (totalBytes: number) => void;
   readonly #invalid: (problem: string) => KuafuError;
   readonly #onLeft: () => void;
-  #arrived: (Arrived | undefined)[] = [];
+  #arrived: (BufferedMessage | undefined)[] = [];
   /** Index of the first message in `#arrived` that was not taken. This is cheaper than shifting the array each time. */
   #first = 0;
-  #waiting: Waiting<T>[] = [];
+  #waiting: PendingRead<T>[] = [];
   #over = false;
   #left = false;
   #failure: unknown;
@@ -55,7 +55,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     /** The name of the call, for error messages. */
     what: string;
     schema: z.ZodType;
-    unread: Unread;
+    unread: UnreadBudget;
     meter: CallMeter;
     /** Tells the writer how many bytes it may have sent in total (flow-control credit). */
     grant: (totalBytes: number) => void;
@@ -79,7 +79,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     return this.#order.ended;
   }
 
-  handleData({ number, body, attachment }: Frame): Fault {
+  handleData({ number, body, attachment }: Frame): StreamFault {
     const bytes = body.length + attachment.length;
     if (bytes > MESSAGE_BYTES_MAX) return `a message of ${bytes} bytes, the limit is ${MESSAGE_BYTES_MAX}`;
     if (this.#over) return undefined;
@@ -104,7 +104,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
   }
 
   /** Ends the messages; `number`: how many there were. */
-  handleEnd(number: number): Fault {
+  handleEnd(number: number): StreamFault {
     if (this.#over) return undefined;
     const order = this.#order.stepEnd(number);
     if (order === 'late') return 'the end frame has the wrong message count';
@@ -128,7 +128,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
 
   next(): Promise<IteratorResult<StreamMessage<T>, undefined>> {
     return new Promise((resolve, reject) => {
-      const waiting: Waiting<T> = { resolve, reject };
+      const waiting: PendingRead<T> = { resolve, reject };
       const arrived = this.#arrived[this.#first];
       if (arrived) {
         this.#arrived[this.#first++] = undefined;
@@ -163,7 +163,7 @@ export class Incoming<T> implements AsyncIterableIterator<StreamMessage<T>, unde
     return this;
   }
 
-  #take({ body, attachment, costBytes }: Arrived, waiting: Waiting<T>): void {
+  #take({ body, attachment, costBytes }: BufferedMessage, waiting: PendingRead<T>): void {
     let problem: string | undefined;
     let value: unknown;
     try {

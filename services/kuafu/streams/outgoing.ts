@@ -15,7 +15,7 @@ const NOTHING = Buffer.alloc(0);
 const DONE = Promise.resolve();
 
 /** The connection on which an open stream sends its frames. */
-export interface Wire {
+export interface FrameSink {
   send(frame: OutgoingFrame): void;
   /** Backpressure of the connection: a message needs capacity here in addition to credit. */
   readonly throttle: SendThrottle;
@@ -28,7 +28,7 @@ interface Message {
 }
 
 /** A pending `send`. It holds its message until that is sent, then waits for credit (the reader's flow-control grant) and capacity for the next. */
-interface Sending {
+interface PendingSend {
   message: Message | undefined;
   sinceMs: number;
   resolve: (() => void) | undefined;
@@ -43,16 +43,16 @@ interface Sending {
  * A failure in any state is final. A call whose opening was refused may be opened again, so sent messages are kept for replay until the peer shows
  * that it has accepted the call (`markAccepted`). That is at most the first window.
  */
-export class Outgoing implements Waiter {
+export class OutgoingMessages implements Waiter {
   readonly #what: string;
   readonly #meter: CallMeter;
   readonly #nowMs: () => number;
-  #wire: Wire | undefined;
+  #wire: FrameSink | undefined;
   #id = 0;
   #flags = 0;
   #credit = new SendCredit(0);
   #count = 0;
-  #queue: Sending[] = [];
+  #queue: PendingSend[] = [];
   #queuedBytes = 0;
   #ending: 'no' | 'wanted' | 'ended' = 'no';
   #failure: unknown;
@@ -72,7 +72,7 @@ export class Outgoing implements Waiter {
     return this.#count % NUMBERS;
   }
 
-  open(wire: Wire, id: number, windowBytes: number, flags = 0): void {
+  open(wire: FrameSink, id: number, windowBytes: number, flags = 0): void {
     if (this.#failure !== undefined) return;
     this.#wire = wire;
     this.#id = id;
@@ -81,9 +81,9 @@ export class Outgoing implements Waiter {
     this.#count = 0;
     if (this.#ending === 'ended') this.#ending = 'wanted';
     if (this.#replayBuffer && this.#replayBuffer.length > 0) {
-      const again = this.#replayBuffer.map((message) => ({ message, sinceMs: 0, resolve: undefined, reject: undefined }));
+      const replays = this.#replayBuffer.map((message) => ({ message, sinceMs: 0, resolve: undefined, reject: undefined }));
       for (const { costBytes } of this.#replayBuffer) this.#queuedBytes += costBytes;
-      this.#queue = [...again, ...this.#queue];
+      this.#queue = [...replays, ...this.#queue];
       this.#replayBuffer = [];
     }
     this.#flush();
@@ -164,7 +164,7 @@ export class Outgoing implements Waiter {
     this.#replayBuffer = undefined;
     this.#wire?.throttle.leave(this);
     this.#wire = undefined;
-    for (const sending of queue) this.#settle(sending, error);
+    for (const pendingSend of queue) this.#settle(pendingSend, error);
     this.#onFlushed?.();
   }
 
@@ -215,15 +215,15 @@ export class Outgoing implements Waiter {
 
   #flush(): void {
     while (this.#queue.length > 0 && this.#mayTransmit()) {
-      const sending = this.#queue[0]!;
-      if (sending.message) {
-        this.#queuedBytes -= sending.message.costBytes;
-        this.#transmit(sending.message);
-        sending.message = undefined;
-        if (!this.#mayTransmit() && sending.resolve) break;
+      const pendingSend = this.#queue[0]!;
+      if (pendingSend.message) {
+        this.#queuedBytes -= pendingSend.message.costBytes;
+        this.#transmit(pendingSend.message);
+        pendingSend.message = undefined;
+        if (!this.#mayTransmit() && pendingSend.resolve) break;
       }
       this.#queue.shift();
-      this.#settle(sending);
+      this.#settle(pendingSend);
     }
     this.#maybeWaitForCapacity();
     if (this.#queuedBytes > 0) return;
@@ -237,7 +237,7 @@ export class Outgoing implements Waiter {
     this.#wire.send({ kind: FRAME_KINDS.end, flags: this.#flags, number: this.number, id: this.#id, body: NOTHING });
   }
 
-  #settle({ sinceMs, resolve, reject }: Sending, error?: unknown): void {
+  #settle({ sinceMs, resolve, reject }: PendingSend, error?: unknown): void {
     if (!resolve || !reject) return;
     this.#meter.creditWaiting--;
     this.#meter.creditWaits++;

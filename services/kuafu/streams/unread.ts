@@ -1,4 +1,4 @@
-import type { Unread } from '../core/credit.ts';
+import type { UnreadBudget } from '../core/credit.ts';
 import { totals } from '../meter.ts';
 
 /**
@@ -8,7 +8,7 @@ import { totals } from '../meter.ts';
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Counts the received but unread stream bytes of one server or client, and adds them to the process's metric. */
-export class UnreadAccount implements Unread {
+export class UnreadAccount implements UnreadBudget {
   readonly bytesMax: number;
   #bytes = 0;
 

@@ -96,7 +96,7 @@ export class FrameReader {
  * connections, so the handle is moved to a new Socket. If a version of Node lacks the required internals, the accepted socket is used unchanged,
  * which is slower.
  */
-export function readInto(accepted: Socket, reader: { readonly onread: FrameReader['onread']; read(chunk: Buffer): void }): Socket {
+export function adoptAcceptedSocket(accepted: Socket, reader: { readonly onread: FrameReader['onread']; read(chunk: Buffer): void }): Socket {
   const handle = (accepted as { _handle?: { useUserBuffer?: unknown } })._handle;
   if (typeof handle?.useUserBuffer !== 'function') {
     accepted.on('data', (chunk: Buffer) => reader.read(chunk));
@@ -112,7 +112,7 @@ export function readInto(accepted: Socket, reader: { readonly onread: FrameReade
  * Like `adoptAcceptedSocket`, for a socket that is already being read and cannot be moved, such as the server side of a TLS connection, which is
  * bound to its session. Node stores each socket's read buffer under three symbols, which can be set. Without them, the socket is read as usual.
  */
-export function readOn(socket: Socket, reader: FrameReader): void {
+export function redirectReads(socket: Socket, reader: FrameReader): void {
   const { _handle: handle } = socket as { _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } };
   const [buffer, generator, callback] = ['kBuffer', 'kBufferGen', 'kBufferCb'].map((name) =>
     Object.getOwnPropertySymbols(socket).find(({ description }) => description === name),

@@ -5,13 +5,13 @@ import { messageOf } from '../../base/errors.ts';
 import { type Logger, silentLogger } from '../../base/log.ts';
 import { encodeBody } from '../codec.ts';
 import { KuafuError } from '../contract.ts';
-import { addressOf } from '../core/address.ts';
+import { parseAddressAs } from '../core/address.ts';
 import { FRAME_KINDS } from '../core/frame.ts';
 import { openingOf } from '../core/proxy-opening.ts';
 import { normalizeHost } from '../core/proxy-route.ts';
 import type { TlsMaterial } from '../tls-contract.ts';
 import type { Channel, Transport } from '../transport.ts';
-import { FrameReader, readOn } from './frame-reader.ts';
+import { FrameReader, redirectReads } from './frame-reader.ts';
 import { hostTls, type Transports, transportsWith } from './index.ts';
 import { Outbox } from './outbox.ts';
 import { ProxyAbsent, ProxyWatch } from './proxy-watch.ts';
@@ -41,20 +41,20 @@ export function transportsThrough(
  */
 function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Logger; clock?: Clock } = {}): Transports {
   const { tls, log = silentLogger, clock = systemClock } = options;
-  const { path } = addressOf('unix', proxy);
-  const watch = new ProxyWatch(path, opening(''), { clock, log });
+  const { path } = parseAddressAs('unix', proxy);
+  const watch = new ProxyWatch(path, encodeOpeningFrame(''), { clock, log });
 
-  const plain: Transport = {
+  const tcpViaProxy: Transport = {
     async connect(address, signal) {
-      if (isLocalHost(addressOf('tcp', address).host)) return tcpTransport.connect(address, signal);
+      if (isLocalHost(parseAddressAs('tcp', address).host)) return tcpTransport.connect(address, signal);
       const direct = (until: AbortSignal): Promise<Channel> => tcpTransport.connect(address, until);
       return watch.connect({ through: (until) => plainChannel(path, address, `${address} through ${proxy}`, until), direct }, signal);
     },
     listen: noListening,
   };
-  const secure: Transport = {
+  const tlsViaProxy: Transport = {
     async connect(address, signal) {
-      const { host } = addressOf('tls', address);
+      const { host } = parseAddressAs('tls', address);
       const material = tls ?? hostTls();
       if (!material) throw new KuafuError('InvalidRequest', `${address} needs certificates, but none are configured`);
       const direct = (until: AbortSignal): Promise<Channel> => secureChannel(material, address, until);
@@ -65,11 +65,11 @@ function proxiedTransports(proxy: string, options: { tls?: TlsMaterial; log?: Lo
     },
     listen: noListening,
   };
-  return { tcp: plain, tls: secure };
+  return { tcp: tcpViaProxy, tls: tlsViaProxy };
 }
 
 /** The first frame to a proxy. With an invalid address, the proxy answers at once that there is no such target. */
-function opening(address: string): Buffer {
+function encodeOpeningFrame(address: string): Buffer {
   const outbox = new Outbox();
   outbox.push({ kind: FRAME_KINDS.hello, id: 0, body: encodeBody(openingOf(address)) });
   return Buffer.concat(outbox.take());
@@ -94,7 +94,7 @@ async function plainChannel(path: string, address: string, peer: string, signal:
     socket.once('close', onReadable);
     if (signal.aborted) abort();
   });
-  readOn(socket, reader);
+  redirectReads(socket, reader);
   return channel;
 }
 
@@ -105,7 +105,7 @@ function openSocket(path: string, address: string, signal: AbortSignal): Promise
     const socket = connectSocket({ path, signal });
     socket.once('error', absent);
     socket.once('connect', () => {
-      socket.write(opening(address), () => {
+      socket.write(encodeOpeningFrame(address), () => {
         socket.off('error', absent);
         resolve(socket);
       });

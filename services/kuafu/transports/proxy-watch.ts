@@ -55,45 +55,45 @@ export class ProxyWatch {
       this.#maybePing();
       return connectDirect(signal);
     }
-    const first = new AbortController();
-    const second = new AbortController();
-    const patience = new AbortController();
+    const proxyAttempt = new AbortController();
+    const directAttempt = new AbortController();
+    const waitTimer = new AbortController();
     const abort = (): void => {
-      first.abort(signal.reason);
-      second.abort(signal.reason);
+      proxyAttempt.abort(signal.reason);
+      directAttempt.abort(signal.reason);
     };
     signal.addEventListener('abort', abort);
     if (signal.aborted) abort();
     let direct: Promise<Channel> | undefined;
     try {
-      const proxied = through(first.signal).then((channel) => {
+      const proxied = through(proxyAttempt.signal).then((channel) => {
         this.#absent = false;
         channel.detour = this.#detour(connectDirect);
         return channel;
       });
-      const late = this.#clock.sleep(PROXY_WAIT_MS, patience.signal, { ref: false }).then(
+      const timedOut = this.#clock.sleep(PROXY_WAIT_MS, waitTimer.signal, { ref: false }).then(
         () => undefined,
         () => new Promise<never>(() => {}), // the race is already decided
       );
-      const early = await Promise.race([proxied, late]);
-      if (early) return early;
-      direct = connectDirect(second.signal).then((channel) => {
+      const channelInTime = await Promise.race([proxied, timedOut]);
+      if (channelInTime) return channelInTime;
+      direct = connectDirect(directAttempt.signal).then((channel) => {
         this.#becomeSilent();
         return channel;
       });
       const channel = await firstOf(proxied, direct);
-      discard(channel.viaProxy ? second : first, channel.viaProxy ? direct : proxied);
+      discard(channel.viaProxy ? directAttempt : proxyAttempt, channel.viaProxy ? direct : proxied);
       return channel.channel;
     } catch (error) {
       if (!(error instanceof ProxyAbsent)) {
-        if (direct) discard(second, direct);
+        if (direct) discard(directAttempt, direct);
         throw error;
       }
       if (!this.#absent) this.#log.warn({ proxy: this.#path, reason: error.message }, 'kuafu.proxy.absent');
       this.#absent = true;
       return direct ?? connectDirect(signal);
     } finally {
-      patience.abort();
+      waitTimer.abort();
       signal.removeEventListener('abort', abort);
     }
   }

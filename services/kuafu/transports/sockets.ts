@@ -9,7 +9,7 @@ import type { Channel, Listener } from '../transport.ts';
 export const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
 /** Opens a socket and wraps it in a channel. `ready`: the event after which the socket is usable. `channelOf` may throw to refuse the peer. */
-export function connectThrough(
+export function connectChannel(
   address: string,
   signal: AbortSignal,
   ready: 'connect' | 'secureConnect',
@@ -50,7 +50,7 @@ export function connectThrough(
 }
 
 /** Resolves when the server listens; `addressOf` returns the actual address. */
-export function listenThrough(
+export function startListening(
   address: string,
   server: Server,
   options: ListenOptions,

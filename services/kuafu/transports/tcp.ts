@@ -1,17 +1,17 @@
 import { connect as connectSocket, createServer } from 'node:net';
 import { reachableHost } from '../../base/reachable-host.ts';
-import { addressOf, formatAddress } from '../core/address.ts';
+import { parseAddressAs, formatAddress } from '../core/address.ts';
 import type { Transport } from '../transport.ts';
-import { FrameReader, readInto } from './frame-reader.ts';
+import { FrameReader, adoptAcceptedSocket } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
-import { connectThrough, KEEP_ALIVE, listenThrough, portOf } from './sockets.ts';
+import { connectChannel, KEEP_ALIVE, startListening, portOf } from './sockets.ts';
 
 /** Kuafu's transport for `tcp://` addresses. `pauses`: a server stops reading from a peer that does not read its replies; a client never does. */
 export const tcpTransport: Transport = {
   async connect(address, signal) {
-    const { host, port } = addressOf('tcp', address);
+    const { host, port } = parseAddressAs('tcp', address);
     const reader = new FrameReader();
-    return connectThrough(
+    return connectChannel(
       address,
       signal,
       'connect',
@@ -21,13 +21,13 @@ export const tcpTransport: Transport = {
   },
 
   async listen(address, onChannel) {
-    const { host, port } = addressOf('tcp', address);
+    const { host, port } = parseAddressAs('tcp', address);
     const server = createServer({ noDelay: true, ...KEEP_ALIVE, pauseOnConnect: true }, (accepted) => {
       const reader = new FrameReader();
-      const socket = readInto(accepted, reader);
+      const socket = adoptAcceptedSocket(accepted, reader);
       const peer = formatAddress('tcp', socket.remoteAddress ?? 'unknown', socket.remotePort ?? 0);
       onChannel(new SocketChannel(socket, reader, peer, { pauses: true }));
     });
-    return listenThrough(address, server, { host, port }, () => formatAddress('tcp', reachableHost(host), portOf(server)));
+    return startListening(address, server, { host, port }, () => formatAddress('tcp', reachableHost(host), portOf(server)));
   },
 };

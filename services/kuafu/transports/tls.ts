@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { connect as connectSocket, createServer, type TLSSocket } from 'node:tls';
 import { reachableHost } from '../../base/reachable-host.ts';
-import { addressOf, formatAddress } from '../core/address.ts';
+import { parseAddressAs, formatAddress } from '../core/address.ts';
 import type { TlsMaterial } from '../tls-contract.ts';
 import type { Channel, Transport } from '../transport.ts';
-import { FrameReader, readOn } from './frame-reader.ts';
+import { FrameReader, redirectReads } from './frame-reader.ts';
 import { refusePeer } from './refuse.ts';
 import { SocketChannel } from './socket-channel.ts';
-import { connectThrough, KEEP_ALIVE, listenThrough, portOf } from './sockets.ts';
+import { connectChannel, KEEP_ALIVE, startListening, portOf } from './sockets.ts';
 
 /**
  * TLS 1.3 only, with certificates of the cluster's authority on both sides.
@@ -39,7 +39,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
     connect: (address, signal) => secureChannel(material, address, signal),
 
     async listen(address, onChannel, onRefused = () => {}) {
-      const { host, port } = addressOf('tls', address);
+      const { host, port } = parseAddressAs('tls', address);
       const server = createServer({
         ...serverOptions(),
         ...VERSIONS,
@@ -55,7 +55,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
         const problem = strangers && !hasPeerCertificate(socket) ? undefined : certificateProblem(socket);
         const channel = new SocketChannel(socket, reader, peer, { pauses: true, binding: bindingOf(socket) });
         if (problem === undefined) {
-          readOn(socket, reader);
+          redirectReads(socket, reader);
           onChannel(channel);
         } else {
           refusePeer(channel, `your certificate ${problem}`);
@@ -64,7 +64,7 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
       });
       server.on('tlsClientError', (error, socket) => onRefused(peerOf(socket), error.message));
       const stopListening = material.onRenewed(() => server.setSecureContext({ ...serverOptions(), ...VERSIONS }));
-      return listenThrough(
+      return startListening(
         address,
         server,
         { host, port },
@@ -76,17 +76,17 @@ export function tlsTransport(material: TlsMaterial, { strangers = false }: { str
 }
 
 /** Connects to `address` with TLS. `existingSocket`: a connection to that address, such as one through a proxy. */
-export function secureChannel(material: TlsMaterial, address: string, signal: AbortSignal, over?: Socket): Promise<Channel> {
-  const { host, port } = addressOf('tls', address);
+export function secureChannel(material: TlsMaterial, address: string, signal: AbortSignal, existingSocket?: Socket): Promise<Channel> {
+  const { host, port } = parseAddressAs('tls', address);
   const reader = new FrameReader();
-  return connectThrough(
+  return connectChannel(
     address,
     signal,
     'secureConnect',
     () => {
       const { onread } = reader;
       const options = { ...material.clientOptions(host), host, port, ...VERSIONS, rejectUnauthorized: false };
-      if (over) return connectSocket({ ...options, socket: over });
+      if (existingSocket) return connectSocket({ ...options, socket: existingSocket });
       // Node's types lack `onread` for TLS sockets, but it works.
       return connectSocket({ ...options, onread } as typeof options)
         .setNoDelay(true)
@@ -97,7 +97,7 @@ export function secureChannel(material: TlsMaterial, address: string, signal: Ab
       const problem = material.problemOf ? material.problemOf(chainOf(socket)) : certificateProblem(socket);
       const channel = new SocketChannel(socket, reader, address, { pauses: false, binding: bindingOf(socket) });
       if (problem === undefined) {
-        if (over) readOn(socket, reader);
+        if (existingSocket) redirectReads(socket, reader);
         return channel;
       }
       refusePeer(channel, `your certificate ${problem}`);

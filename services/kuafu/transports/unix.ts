@@ -2,11 +2,11 @@ import { chmod, lstat, unlink } from 'node:fs/promises';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
 import { messageOf } from '../../base/errors.ts';
 import { KuafuError } from '../contract.ts';
-import { addressOf } from '../core/address.ts';
+import { parseAddressAs } from '../core/address.ts';
 import type { Listener, Transport } from '../transport.ts';
-import { FrameReader, readInto } from './frame-reader.ts';
+import { FrameReader, adoptAcceptedSocket } from './frame-reader.ts';
 import { SocketChannel } from './socket-channel.ts';
-import { connectThrough, listenThrough } from './sockets.ts';
+import { connectChannel, startListening } from './sockets.ts';
 
 /**
  * Unix domain sockets. Whoever can open the file can connect, so it is accessible only to its owner from its creation on. A stale socket of a killed
@@ -19,7 +19,7 @@ export const unixTransport: Transport = {
   async connect(address, signal) {
     const path = pathOf(address);
     const reader = new FrameReader();
-    return connectThrough(
+    return connectChannel(
       address,
       signal,
       'connect',
@@ -31,7 +31,7 @@ export const unixTransport: Transport = {
   async listen(address, onChannel) {
     return listenAtPath(address, (accepted) => {
       const reader = new FrameReader();
-      onChannel(new SocketChannel(readInto(accepted, reader), reader, address, { pauses: true }));
+      onChannel(new SocketChannel(adoptAcceptedSocket(accepted, reader), reader, address, { pauses: true }));
     });
   },
 };
@@ -43,9 +43,9 @@ export async function listenAtPath(address: string, onSocket: (socket: Socket) =
   const server = createServer({ pauseOnConnect: true }, onSocket);
   // The file is created within this call. During it, no new file of this process is accessible to others.
   const umask = process.umask(0o077);
-  let listening: ReturnType<typeof listenThrough>;
+  let listening: ReturnType<typeof startListening>;
   try {
-    listening = listenThrough(address, server, { path }, () => address);
+    listening = startListening(address, server, { path }, () => address);
   } finally {
     process.umask(umask);
   }
@@ -55,7 +55,7 @@ export async function listenAtPath(address: string, onSocket: (socket: Socket) =
 }
 
 function pathOf(address: string): string {
-  const { path } = addressOf('unix', address);
+  const { path } = parseAddressAs('unix', address);
   const bytes = Buffer.byteLength(path);
   if (bytes > PATH_BYTES_MAX)
     throw new KuafuError('InvalidRequest', `the path of ${address} has ${bytes} bytes, a socket's has at most ${PATH_BYTES_MAX}`);

@@ -24,15 +24,15 @@ export async function correctAddress(options: {
   const move = { kind: 'move', id: group.id, address } as const;
   try {
     while (!signal.aborted) {
-      const own = group.config.members.find(({ id }) => id === group.id);
+      const self = group.config.members.find(({ id }) => id === group.id);
       const { leader } = group;
       // A server that is not yet in a group gets its address when it is added.
-      if (own && own.address === address) return;
-      if (own && leader !== undefined) {
+      if (self && self.address === address) return;
+      if (self && leader !== undefined) {
         try {
           if (leader === group.id) await group.changeMembers(move);
           else await kuafu.service(nuwaService, group.addressOf(leader)!).changeMembers(move, { timeoutMs: TIMEOUT_MS, signal });
-          log.info({ from: own.address, to: address }, 'nuwa.address.moved');
+          log.info({ from: self.address, to: address }, 'nuwa.address.moved');
           return;
         } catch (error) {
           log.debug({ problem: messageOf(error) }, 'nuwa.address.move-failed');

@@ -2,7 +2,7 @@ import { backoffMs } from '../../base/backoff.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
-import { CompactedError, type Followed, NuwaError, type NuwaEvent } from '../contract.ts';
+import { CompactedError, type FollowUpdate, NuwaError, type NuwaEvent } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import { isRefusal } from './rpc.ts';
 import type { Depth } from './snapshot.ts';
@@ -24,7 +24,7 @@ export async function* followNodes(options: {
   recursive: boolean;
   signal?: AbortSignal;
   log: Logger;
-}): AsyncGenerator<Followed, undefined> {
+}): AsyncGenerator<FollowUpdate, undefined> {
   const { watches, path, recursive, signal, log } = options;
   const isDone = (): boolean => signal?.aborted === true || watches.closed;
   const depth: Depth = recursive ? 'all' : 'children';

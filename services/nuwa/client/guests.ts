@@ -1,5 +1,5 @@
 import { type Acl, GUESTS_PATH, type NuwaClient, PERMISSIONS } from '../contract.ts';
-import { digestOf } from '../digest.ts';
+import { zookeeperDigestId } from '../digest.ts';
 import { ensureNode } from './ensure-node.ts';
 
 const NOBODY: Acl = [{ permissions: 0, scheme: 'world', id: 'anyone' }];
@@ -8,9 +8,9 @@ const NOBODY: Acl = [{ permissions: 0, scheme: 'world', id: 'anyone' }];
  * Creates the private subtree of a ZooKeeper client that Feitian itself runs (a "guest" here, unrelated to ECS). Only a client with this login
  * (`user:password`) can use the node, and no ZooKeeper client can create or delete it. The guest must set ACLs on the nodes that it creates below.
  */
-export async function admitGuest(nuwa: NuwaClient, name: string, login: string): Promise<void> {
+export async function createGuestSubtree(nuwa: NuwaClient, name: string, login: string): Promise<void> {
   await ensureNode(nuwa, GUESTS_PATH, { acl: NOBODY });
   await ensureNode(nuwa, `${GUESTS_PATH}/${name}`, {
-    acl: [{ permissions: PERMISSIONS.all, scheme: 'digest', id: digestOf(Buffer.from(login)) }],
+    acl: [{ permissions: PERMISSIONS.all, scheme: 'digest', id: zookeeperDigestId(Buffer.from(login)) }],
   });
 }

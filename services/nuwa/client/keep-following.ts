@@ -1,13 +1,13 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import type { Followed, NuwaClient } from '../contract.ts';
+import type { FollowUpdate, NuwaClient } from '../contract.ts';
 
 interface FollowingOptions {
   recursive?: boolean;
   /** Also reports the node at `path` itself. @default false */
   withSelf?: boolean;
   signal: AbortSignal;
-  take(changes: Followed): void;
+  take(changes: FollowUpdate): void;
 }
 
 /**
@@ -44,7 +44,7 @@ export function keepFollowing(
 }
 
 /** Removes the directory itself from the snapshots and events. */
-export async function* childrenOnly(followed: AsyncIterable<Followed>, path: string): AsyncGenerator<Followed, undefined> {
+export async function* childrenOnly(followed: AsyncIterable<FollowUpdate>, path: string): AsyncGenerator<FollowUpdate, undefined> {
   for await (const changes of followed) {
     if (changes.kind === 'snapshot') yield { ...changes, nodes: changes.nodes.filter((node) => node.path !== path) };
     else if (changes.event.path !== path) yield changes;

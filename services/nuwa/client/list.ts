@@ -5,7 +5,7 @@ import type { NuwaRpc } from './rpc.ts';
  * Lists a whole directory of Nuwa's tree, page by page. Changes between two pages may already be in the children. `revision` (the tree's change
  * counter) is that of the first page, so a watch from there misses nothing. `readTo` is the revision of the last page.
  */
-export async function listAll(
+export async function listAllChildren(
   rpc: NuwaRpc,
   path: string,
   signal?: AbortSignal,

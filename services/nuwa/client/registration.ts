@@ -1,5 +1,5 @@
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
@@ -57,7 +57,7 @@ export class RegistrationKeeper implements Registration, Presence {
     this.#value = encodeServiceInfo(info);
     await this.#inTurn(async () => {
       if (this.#held === undefined) return; // the next claim will use the new value
-      await this.#port.setOwned(this.path, this.#value, this.#held).catch(unless('NoNode', 'BadVersion'));
+      await this.#port.setOwned(this.path, this.#value, this.#held).catch(ignoreCodes('NoNode', 'BadVersion'));
     });
   }
 
@@ -65,7 +65,7 @@ export class RegistrationKeeper implements Registration, Presence {
     this.stop();
     await this.#inTurn(async () => {
       if (this.#held === undefined) return;
-      await this.#port.deleteOwned(this.path, this.#held).catch(unless('NoNode', 'BadVersion', 'NoSession'));
+      await this.#port.deleteOwned(this.path, this.#held).catch(ignoreCodes('NoNode', 'BadVersion', 'NoSession'));
       this.#held = undefined;
     });
   }

@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { KuafuError } from '../../kuafu/contract.ts';
-import type { Followed, NuwaClient } from '../contract.ts';
+import type { FollowUpdate, NuwaClient } from '../contract.ts';
 import { childrenOnly } from './keep-following.ts';
 import { decodeServiceAddress } from './service-info.ts';
 
@@ -78,7 +78,7 @@ export class ServiceDirectory {
     }
   }
 
-  #take(update: Followed): void {
+  #take(update: FollowUpdate): void {
     const nameOf = (path: string): string => path.slice(this.#path.length + 1);
     if (update.kind === 'snapshot') {
       this.#listed = true;

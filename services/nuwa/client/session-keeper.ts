@@ -20,7 +20,7 @@ import { isOutage, type NuwaRpc, SILENCE_MS, TRY_TIMEOUT_MS } from './rpc.ts';
  * jeopardy is reported, a third of the TTL is left to stop everything that depends on the session. Only a server can say that a session has expired,
  * because its clock decides. A client without a connection stays in jeopardy for any length of time.
  */
-export class SessionKeeper implements NuwaSession {
+export class ClientSession implements NuwaSession {
   readonly id = newId('session');
   readonly ttlMs: number;
   readonly requests = new RequestWindow(this.id);

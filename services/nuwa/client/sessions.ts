@@ -1,19 +1,19 @@
 import { hasCode } from '../../base/errors.ts';
 import type { RequestId } from '../core/tree/command.ts';
-import type { SessionKeeper } from './session-keeper.ts';
+import type { ClientSession } from './session-keeper.ts';
 
-export type OpenSession = (signal?: AbortSignal) => Promise<SessionKeeper>;
+export type OpenSession = (signal?: AbortSignal) => Promise<ClientSession>;
 
 /** A Nuwa client's first session (`main`), and the successors that `live()` opens after an expiry. */
 export class Sessions {
-  readonly main: SessionKeeper;
+  readonly main: ClientSession;
   readonly #open: OpenSession;
   readonly #closing: AbortSignal;
   /** `main`, or its successor after it has expired. */
-  #current: Promise<SessionKeeper>;
-  #latest: SessionKeeper;
+  #current: Promise<ClientSession>;
+  #latest: ClientSession;
 
-  constructor(main: SessionKeeper, open: OpenSession, closing: AbortSignal) {
+  constructor(main: ClientSession, open: OpenSession, closing: AbortSignal) {
     this.main = main;
     this.#open = open;
     this.#closing = closing;
@@ -22,11 +22,11 @@ export class Sessions {
   }
 
   /** The session that was opened last. It may have expired. */
-  get latest(): SessionKeeper {
+  get latest(): ClientSession {
     return this.#latest;
   }
 
-  async live(): Promise<SessionKeeper> {
+  async live(): Promise<ClientSession> {
     const current = this.#current;
     const session = await current;
     if (session.state !== 'expired' || this.#closing.aborted) return session;

@@ -1,7 +1,7 @@
 import { hasCode } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { CompactedError, NuwaEvent } from '../contract.ts';
-import { type Batch, bytesOf, Follower } from '../core/client/feed.ts';
+import { type ChangeBatch, bytesOf, Follower } from '../core/client/feed.ts';
 
 /** Delay before asking again a server that lags behind the feed. */
 const BEHIND_MS = 20;
@@ -14,7 +14,7 @@ export interface WatchIteratorPort {
   signals: AbortSignal[];
   join(follower: Follower, watching: WatchIterator): boolean;
   leave(follower: Follower): void;
-  poll(position: number, until: AbortSignal): Promise<Batch | undefined>;
+  poll(position: number, until: AbortSignal): Promise<ChangeBatch | undefined>;
   feedRevision(): number | undefined;
   compacted(position: number, cause: unknown, until: AbortSignal): Promise<CompactedError | undefined>;
 }
@@ -105,7 +105,7 @@ export class WatchIterator implements AsyncIterator<NuwaEvent, undefined> {
   async #catchUp(follower: Follower): Promise<void> {
     const { poll, join, feedRevision, compacted } = this.#port;
     const { signal } = this.#ending;
-    let batch: Batch | undefined;
+    let batch: ChangeBatch | undefined;
     try {
       batch = await poll(follower.position, signal);
     } catch (error) {

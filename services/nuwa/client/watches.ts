@@ -4,7 +4,7 @@ import { hasCode } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
 import { CompactedError, type NodesSnapshot, type NuwaEvent, POLL_WAIT_MS_MAX } from '../contract.ts';
-import { type Batch, Feed, type Follower } from '../core/client/feed.ts';
+import { type ChangeBatch, Feed, type Follower } from '../core/client/feed.ts';
 import { isOutage, type NuwaRpc, TRY_TIMEOUT_MS } from './rpc.ts';
 import { type Depth, takeSnapshot } from './snapshot.ts';
 import { WatchIterator } from './watch-iterator.ts';
@@ -61,12 +61,12 @@ export class Watches {
 
   watch(path: string, options: WatchOptions = {}): AsyncIterable<NuwaEvent> {
     const { recursive = false, afterRevision, signal, depth = recursive ? 'all' : 'node' } = options;
-    const seen = this.#seenRevision();
+    const revisionAtCall = this.#seenRevision();
     // "From now on" means from this call, not from the first iteration.
     const begin =
       afterRevision !== undefined
         ? Promise.resolve(afterRevision)
-        : this.#begin(path, recursive, signal).then((revision) => (revision === undefined ? undefined : Math.max(seen, revision)));
+        : this.#begin(path, recursive, signal).then((revision) => (revision === undefined ? undefined : Math.max(revisionAtCall, revision)));
     begin.catch(() => {}); // whoever iterates gets the error
     return {
       [Symbol.asyncIterator]: () =>
@@ -74,7 +74,7 @@ export class Watches {
           begin,
           fresh: afterRevision === undefined,
           signals: signal ? [signal, this.closing] : [this.closing],
-          join: (follower, watching) => this.#join(path, recursive, follower, watching),
+          join: (follower, iterator) => this.#join(path, recursive, follower, iterator),
           leave: (follower) => this.#leave(path, recursive, follower),
           poll: (position, until) => this.#poll(path, recursive, position, 0, until),
           feedRevision: () => this.#feeds.get(keyOf(path, recursive))?.feed.revision,
@@ -114,7 +114,7 @@ export class Watches {
     afterRevision: number | undefined,
     waitMs: number,
     until: AbortSignal,
-  ): Promise<Batch | undefined> {
+  ): Promise<ChangeBatch | undefined> {
     for (let tries = 1; !until.aborted && !this.closing.aborted; tries++) {
       try {
         const timeoutMs = waitMs + MARGIN_MS;
@@ -132,12 +132,12 @@ export class Watches {
     return undefined;
   }
 
-  #join(path: string, recursive: boolean, follower: Follower, watching: WatchIterator): boolean {
+  #join(path: string, recursive: boolean, follower: Follower, iterator: WatchIterator): boolean {
     const key = keyOf(path, recursive);
     const known = this.#feeds.get(key);
     const shared = known ?? { feed: new Feed(), stopping: new AbortController() };
     if (!shared.feed.join(follower)) return false;
-    this.#watching.set(follower, watching);
+    this.#watching.set(follower, iterator);
     if (!known) {
       this.#feeds.set(key, shared);
       void this.#run(path, recursive, key, shared);
@@ -176,7 +176,7 @@ export class Watches {
   }
 
   /** A poll that waits for changes. Returns undefined when it was ended early. */
-  async #wait(path: string, recursive: boolean, position: number, until: AbortSignal): Promise<Batch | undefined> {
+  async #wait(path: string, recursive: boolean, position: number, until: AbortSignal): Promise<ChangeBatch | undefined> {
     const wait = new AbortController();
     const abort = (): void => wait.abort();
     until.addEventListener('abort', abort);

@@ -68,7 +68,7 @@ function sameMembers(a: readonly ServerId[], b: readonly ServerId[]): boolean {
 }
 
 /** The founding of a group as seen by one server. `births` are those of the servers that have answered so far. */
-export class Founding {
+export class FoundingProgress {
   readonly others: readonly ServerId[];
   readonly births = new Map<ServerId, string>();
   #refusal: { by: ServerId; answer: ClaimAnswer } | undefined;

@@ -37,8 +37,8 @@ export class SessionClock {
   }
 
   /** Returns the expired sessions, and marks them as closing. `checkIntervalMsMax`: the longest usual time between two calls. */
-  due(state: TreeState, nowMs: number, everyMs: number): string[] {
-    this.#everyMs = everyMs;
+  due(state: TreeState, nowMs: number, checkIntervalMsMax: number): string[] {
+    this.#everyMs = checkIntervalMsMax;
     this.#checkedAtMs ??= nowMs;
     this.#ownMs = this.#ownTime(nowMs);
     this.#checkedAtMs = nowMs;

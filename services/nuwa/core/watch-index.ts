@@ -54,14 +54,14 @@ export class WatchIndex<Watcher> {
   matching({ kind, path }: Pick<NuwaEvent, 'kind' | 'path'>): Watch<Watcher>[] {
     const found: Watch<Watcher>[] = [];
     if (this.#size === 0) return found;
-    take(this.#node.get(path), found);
+    appendAll(this.#node.get(path), found);
     if (this.#children.size > 0 && kind !== 'changed') {
-      if (kind === 'deleted') take(this.#children.get(path), found);
-      if (path !== '/') take(this.#children.get(parentPath(path)), found);
+      if (kind === 'deleted') appendAll(this.#children.get(path), found);
+      if (path !== '/') appendAll(this.#children.get(parentPath(path)), found);
     }
     if (this.#below.size > 0) {
       for (let at = path; ; at = parentPath(at)) {
-        take(this.#below.get(at), found);
+        appendAll(this.#below.get(at), found);
         if (at === '/') break;
       }
     }
@@ -69,6 +69,6 @@ export class WatchIndex<Watcher> {
   }
 }
 
-function take<Each>(from: Iterable<Each> | undefined, into: Each[]): void {
+function appendAll<Each>(from: Iterable<Each> | undefined, into: Each[]): void {
   if (from) for (const each of from) into.push(each);
 }

@@ -3,7 +3,7 @@ import type { MemberEffects } from '../core/member/types.ts';
 type Messages = MemberEffects['afterWrite'];
 
 /** Holds back Raft messages, such as votes and acknowledgements, until the disk write with the sequence number `seq` is done. */
-export class AfterWrite {
+export class MessagesAwaitingDisk {
   #held: { seq: number; messages: Messages }[] = [];
 
   hold(seq: number, messages: Messages): void {

@@ -1,4 +1,4 @@
-import { Durations } from '../../base/durations.ts';
+import { DurationHistogram } from '../../base/durations.ts';
 
 /** The counters of one Nuwa server, in plain fields. report-metrics.ts turns them into metrics. */
 export class GroupCounts {
@@ -12,6 +12,6 @@ export class GroupCounts {
   leaderChanges = 0;
   peersLost = 0;
   /** Time from a change to its reply, and time that writes take to reach the disk. */
-  readonly commit = new Durations();
-  readonly sync = new Durations();
+  readonly commit = new DurationHistogram();
+  readonly sync = new DurationHistogram();
 }

@@ -15,7 +15,7 @@ export interface DiskOptions {
  * Queues a Nuwa server's writes to its Raft log, which are numbered by `seq`, and writes them in order. Those that arrive during a sync are written
  * with the next one, so the busier the server, the more changes share one sync (group commit).
  */
-export class Disk {
+export class WriteQueue {
   readonly #options: DiskOptions;
   #waiting: DiskWrite[] = [];
   #busy = false;

@@ -5,13 +5,13 @@ import { pause } from '../../base/pause.ts';
 import { createKuafuClient } from '../../kuafu/client.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import type { Identity } from '../../kuafu/guard-contract.ts';
-import { answerClaim, type Claim, type ClaimAnswer, Founding, type FoundingState } from '../core/founding.ts';
+import { answerClaim, type Claim, type ClaimAnswer, FoundingProgress, type FoundingState } from '../core/founding.ts';
 import type { GroupConfig, ServerId } from '../core/raft/types.ts';
 import type { Birth } from '../log/birth.ts';
 import { nuwaPeerService } from '../peer-contract.ts';
 import { FilesLost } from './files-lost.ts';
 
-export interface FounderOptions {
+export interface BootstrapOptions {
   cluster: string;
   id: ServerId;
   /** The initial members of the group, as configured for this server. Empty if it is added to an existing group. */
@@ -33,16 +33,16 @@ const WARN_INTERVAL_MS = 10_000;
  * vote once all have accepted, so that one that lost its files cannot vote again. This class makes and answers claims; core/founding.ts has the
  * rules.
  */
-export class Founder {
-  readonly #options: FounderOptions;
-  readonly #founding: Founding;
+export class GroupBootstrapper {
+  readonly #options: BootstrapOptions;
+  readonly #founding: FoundingProgress;
   readonly #wake = new Map<ServerId, () => void>();
   /** Why a server has not answered, by its id. */
   readonly #problems = new Map<ServerId, string>();
 
-  constructor(options: FounderOptions) {
+  constructor(options: BootstrapOptions) {
     this.#options = options;
-    this.#founding = new Founding({ id: options.id, members: this.#members });
+    this.#founding = new FoundingProgress({ id: options.id, members: this.#members });
   }
 
   /** Human-readable list of the servers that have not answered, or undefined if none is awaited. */

@@ -7,19 +7,19 @@ import type { Command } from '../core/tree/command.ts';
 import type { EventRing } from '../core/tree/event-ring.ts';
 import type { TreeState } from '../core/tree/state.ts';
 import { Links, type Peer } from '../peer/links.ts';
-import { AfterWrite } from './after-write.ts';
-import { commandProblem } from './command-problem.ts';
+import { MessagesAwaitingDisk } from './after-write.ts';
+import { commandSizeProblem } from './command-size.ts';
 import { GroupCounts } from './counts.ts';
-import { Disk } from './disk.ts';
+import { WriteQueue } from './disk.ts';
 import { Listeners } from './listeners.ts';
-import { notLeader } from './not-leader.ts';
+import { notLeaderError } from './not-leader.ts';
 import type { GroupOptions } from './options.ts';
-import { type DownReason, participationOf, Refused } from './participation.ts';
+import { type DownReason, participationOf, RefusedByGroup } from './participation.ts';
 import { type OnAlive, type OnReadable, type OnReply, PendingRequests } from './pending-requests.ts';
 import type { NuwaGroup } from './port.ts';
 import { Snapshots } from './snapshots.ts';
 import { Ticker } from './ticker.ts';
-import { Voting } from './voting.ts';
+import { VoteGate } from './voting.ts';
 
 /** Two election timeouts: by then, a group that is able to elect a leader has done so. */
 const CUT_OFF_TICKS = 2 * MEMBER_TIMING.electionTicks;
@@ -39,8 +39,8 @@ export class Group implements NuwaGroup {
   readonly snapshots: Snapshots;
   readonly #options: GroupOptions;
   readonly #member: Member;
-  readonly #disk: Disk;
-  readonly #voting: Voting;
+  readonly #disk: WriteQueue;
+  readonly #voting: VoteGate;
   readonly #waiting = new PendingRequests();
   readonly #onEvents = new Listeners<readonly NuwaEvent[]>();
   readonly #onMissed = new Listeners<void>();
@@ -59,7 +59,7 @@ export class Group implements NuwaGroup {
   #readers: OnReadable[] = [];
   /** Sessions whose clients were active since the last tick. */
   readonly #touched = new Set<string>();
-  readonly #afterWrite = new AfterWrite();
+  readonly #afterWrite = new MessagesAwaitingDisk();
   #appliedConfig: object | undefined;
   #leaderlessTicks = 0;
   #now: Now = { monotonicMs: 0, wallMs: 0 };
@@ -69,8 +69,8 @@ export class Group implements NuwaGroup {
     this.#options = options;
     this.#member = member;
     this.id = member.id;
-    this.#voting = new Voting({ id: this.id, birth: storage.birth, log });
-    this.#disk = new Disk({
+    this.#voting = new VoteGate({ id: this.id, birth: storage.birth, log });
+    this.#disk = new WriteQueue({
       storage,
       clock,
       onWritten: (seq, tookMs) => {
@@ -191,7 +191,7 @@ export class Group implements NuwaGroup {
   submit(command: Command, answered: OnReply): void {
     this.counts.proposals++;
     if (this.#down) return this.#unanswered(() => answered(undefined));
-    const problem = commandProblem(command);
+    const problem = commandSizeProblem(command);
     if (problem) return answered({ kind: 'refused', ...problem, revision: this.state.revision });
     this.#commands.push(command);
     this.#answered.push(answered);
@@ -367,9 +367,9 @@ export class Group implements NuwaGroup {
 
   #adminRequest(start: (id: number) => void): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.#down || this.leader !== this.id) return reject(notLeader(this));
+      if (this.#down || this.leader !== this.id) return reject(notLeaderError(this));
       const id = this.#waiting.adminRequest((problem, lost) => {
-        if (lost) reject(notLeader(this));
+        if (lost) reject(notLeaderError(this));
         else if (problem !== undefined) reject(new NuwaError('BadMembers', problem));
         else resolve();
       });
@@ -400,7 +400,7 @@ export class Group implements NuwaGroup {
   #leave(down: DownReason, why: string): void {
     this.#down = down;
     this.#whyDown = why;
-    this.#leaving.abort(down === 'refused' ? new Refused(why) : undefined);
+    this.#leaving.abort(down === 'refused' ? new RefusedByGroup(why) : undefined);
     this.#ticker.stop();
     void this.#links?.close();
     this.#loseAll();

@@ -11,21 +11,21 @@ const HAND_OVER_MS_MAX = 1_000;
  * Before a leader stops, it transfers the leadership to the follower with the most entries, so that the group does not have to wait for an
  * election.
  */
-export async function handOver(group: Group, clock: Clock, log: Logger): Promise<void> {
+export async function handOverLeadership(group: Group, clock: Clock, log: Logger): Promise<void> {
   const { role, progress, config } = group.status();
   if (role !== 'leader') return;
   const voters = new Set(config.members.filter((member) => member.role === 'voter').map(({ id }) => id));
-  const [best] = progress
+  const [successor] = progress
     .filter(({ id, active }) => active && voters.has(id) && group.reaches(id))
     .sort((a, b) => b.matchIndex - a.matchIndex);
-  if (!best) return;
+  if (!successor) return;
   const stopWaiting = new AbortController();
   // When the whole group stops, the target may stop before it takes over.
   const unsubscribe = group.onTick(() => {
-    if (!group.reaches(best.id)) stopWaiting.abort();
+    if (!group.reaches(successor.id)) stopWaiting.abort();
   });
-  const transferred = group.transferLeadership(best.id).catch((error: unknown) => {
-    log.warn({ to: best.id, problem: messageOf(error) }, 'nuwa.leader.hand-over-failed');
+  const transferred = group.transferLeadership(successor.id).catch((error: unknown) => {
+    log.warn({ to: successor.id, problem: messageOf(error) }, 'nuwa.leader.hand-over-failed');
   });
   await Promise.race([transferred, pause(HAND_OVER_MS_MAX, stopWaiting.signal, { clock })]);
   unsubscribe();

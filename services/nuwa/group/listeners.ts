@@ -3,9 +3,9 @@ export class Listeners<Value> {
   readonly #listeners = new Set<(value: Value) => void>();
 
   add(listener: (value: Value) => void): () => void {
-    const own = (value: Value): void => listener(value);
-    this.#listeners.add(own);
-    return () => void this.#listeners.delete(own);
+    const entry = (value: Value): void => listener(value);
+    this.#listeners.add(entry);
+    return () => void this.#listeners.delete(entry);
   }
 
   emit(value: Value): void {

@@ -3,17 +3,17 @@ import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import type { KuafuClient } from '../../kuafu/contract.ts';
 import { nuwaService } from '../contract.ts';
-import type { ServerId, SnapshotMark } from '../core/raft/types.ts';
+import type { ServerId, SnapshotMetadata } from '../core/raft/types.ts';
 import type { LoadedSnapshot, Storage } from '../log/port.ts';
-import type { Disk } from './disk.ts';
+import type { WriteQueue } from './disk.ts';
 
 export interface SnapshotsOptions {
   storage: Storage;
-  disk: Disk;
+  disk: WriteQueue;
   clock: Clock;
   log: Logger;
   appliedIndex: () => number;
-  onMade: (mark: SnapshotMark) => void;
+  onMade: (mark: SnapshotMetadata) => void;
   /** Called with disk writes blocked (`disk.hold`); the listener must release them. */
   onFetched: (loaded: LoadedSnapshot) => void;
   onFetchFailed: () => void;
@@ -35,7 +35,7 @@ const REFETCH_MS_MAX = 60_000;
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  #making: Promise<SnapshotMark> | undefined;
+  #making: Promise<SnapshotMetadata> | undefined;
   #fetching = false;
   #notBeforeMs = 0;
   /** Number of failed snapshots since the last successful one. */
@@ -77,7 +77,7 @@ export class Snapshots {
   }
 
   /** Makes a snapshot of the current state. Waits for a running one first. */
-  async make(): Promise<SnapshotMark> {
+  async make(): Promise<SnapshotMetadata> {
     const { storage, clock, log, appliedIndex, onMade } = this.#options;
     while (this.#making) await this.#making.catch(() => {});
     const index = appliedIndex();

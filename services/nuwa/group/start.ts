@@ -1,5 +1,5 @@
 import { messageOf } from '../../base/errors.ts';
-import type { Founder } from './founding.ts';
+import type { GroupBootstrapper } from './founding.ts';
 import type { Group } from './group.ts';
 
 /** Interval at which the first server of a group campaigns while there is no leader. Shorter than the election timeout of the others. */
@@ -27,25 +27,25 @@ export function campaignWhileLeaderless(group: Group): void {
  * Has a server with new files ask the other initial members whether it may join (core/founding.ts), then calls `joinGroup`. Rejects with FilesLost if
  * a running server refuses it. If some are not running yet, this returns, and the server joins or is refused once they have answered.
  */
-export async function beginGroup(founder: Founder, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
+export async function bootstrapGroup(founder: GroupBootstrapper, group: Group, joinGroup: () => void, signal: AbortSignal): Promise<void> {
   let firstAsked = (): void => {};
-  const asked = new Promise<void>((resolve) => {
+  const allAskedOnce = new Promise<void>((resolve) => {
     firstAsked = resolve;
   });
-  let waited = true;
+  let isCallerWaiting = true;
   const founded = founder.found(signal, firstAsked).then(() => {
     if (!signal.aborted) joinGroup();
   });
   founded.catch((error: unknown) => {
-    if (!waited && !signal.aborted) group.refuse(messageOf(error));
+    if (!isCallerWaiting && !signal.aborted) group.refuse(messageOf(error));
   });
-  await asked;
+  await allAskedOnce;
   if (founder.decided) await founded;
-  waited = false;
+  isCallerWaiting = false;
 }
 
 /** Resolves when a group of a single server answers. For a larger group it resolves at once, because the others may not be running yet. */
-export async function untilReady(group: Group): Promise<void> {
+export async function untilSingleServerReady(group: Group): Promise<void> {
   if (!group.alone || group.config.members.length === 0) return;
   while (!(await new Promise<boolean>((resolve) => group.read(resolve)))) {
     if (!group.writable) throw new Error(`${group.id} cannot write its log`);

@@ -46,13 +46,13 @@ export class Ticker {
   take({ isLeader, isFollowing }: { isLeader: boolean; isFollowing: boolean }): number {
     const nowMs = this.#nowMs();
     const isAwake = nowMs < this.#awakeUntilMs;
-    const rest = isLeader ? REST_TICKS : isFollowing ? RESTED_TICKS_MAX : 1;
-    const wanted = isAwake ? 1 : rest;
-    const isChanging = isAwake ? this.#planned > 1 : isFollowing;
-    if (!this.#isDue && !isChanging) return 0;
+    const idleTicks = isLeader ? REST_TICKS : isFollowing ? RESTED_TICKS_MAX : 1;
+    const nextTicks = isAwake ? 1 : idleTicks;
+    const mustReplan = isAwake ? this.#planned > 1 : isFollowing;
+    if (!this.#isDue && !mustReplan) return 0;
     const ticks = this.#isDue ? this.#planned : Math.min(this.#planned, Math.floor((nowMs - this.#sinceMs) / TICK_MS));
     this.#sinceMs = ticks === this.#planned ? nowMs : this.#sinceMs + ticks * TICK_MS;
-    this.#plan(wanted);
+    this.#plan(nextTicks);
     return ticks;
   }
 

@@ -9,7 +9,7 @@ import { RECOVERY_ADVICE } from '../log/damage.ts';
  * Keeps a Nuwa server from voting until its birth record (the identity of its files, on disk) says that it may. So a server that lost its files, and
  * with them its earlier votes, cannot act as the voter that its group knows under its name. See core/founding.ts.
  */
-export class Voting {
+export class VoteGate {
   readonly #id: ServerId;
   readonly #birth: Birth;
   readonly #log: Logger;

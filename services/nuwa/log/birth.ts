@@ -4,8 +4,8 @@ import { newId } from '../../base/ids.ts';
 import type { ServerId } from '../core/raft/types.ts';
 import { LogDamage } from './damage.ts';
 import type { FileSystem } from './file-system.ts';
-import { BIRTH, type Listing, writeAll, writeAtomically } from './files.ts';
-import { Reached } from './reached.ts';
+import { BIRTH_FILE, type Listing, writeAll, writeAtomically } from './files.ts';
+import { LastSegmentMarker } from './reached.ts';
 
 /**
  * Contents of the file `birth`. A birth is one incarnation of a Nuwa server's files, with a random id. A server that lost its files has a new birth,
@@ -59,9 +59,9 @@ export async function openBirth(
   { dir, segments, snapshots, reached }: { dir: string } & Pick<Listing, 'segments' | 'snapshots' | 'reached'>,
   files: FileSystem,
 ): Promise<BirthRecord> {
-  const path = join(dir, BIRTH);
+  const path = join(dir, BIRTH_FILE);
   const holds = segments.length + snapshots.length > 0;
-  if ((await files.list(dir)).includes(BIRTH)) {
+  if ((await files.list(dir)).includes(BIRTH_FILE)) {
     const record = decodeBirth(await files.readFile(path));
     if (!record) throw new LogDamage(path, 'it is damaged');
     const lost = missingFiles(record, { holds, reached });
@@ -70,7 +70,7 @@ export async function openBirth(
   }
   const lost = missingWithoutBirth({ segments, snapshots, reached });
   if (lost !== undefined) throw new LogDamage(path, lost);
-  if (segments.length > 0) await new Reached(dir, reached, files).note(segments.at(-1)!);
+  if (segments.length > 0) await new LastSegmentMarker(dir, reached, files).note(segments.at(-1)!);
   const record = { id: newId('birth'), mayVote: holds, births: {} };
   await saveBirth(dir, record, files);
   return record;
@@ -95,7 +95,7 @@ export function missingWithoutBirth({
 }
 
 export function saveBirth(dir: string, record: BirthRecord, files: FileSystem): Promise<void> {
-  return writeAtomically(dir, BIRTH, (file) => writeAll(file, encodeBirth(record), 0), files);
+  return writeAtomically(dir, BIRTH_FILE, (file) => writeAll(file, encodeBirth(record), 0), files);
 }
 
 /** A line of JSON, followed by its checksum. */

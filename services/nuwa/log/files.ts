@@ -16,8 +16,8 @@ import { type FileSystem, nodeFiles, type OpenFile } from './file-system.ts';
  */
 const NUMBER_DIGITS = 10;
 const INDEX_DIGITS = 16;
-export const RESTORING = 'restoring';
-export const BIRTH = 'birth';
+export const RESTORE_MARKER_FILE = 'restoring';
+export const BIRTH_FILE = 'birth';
 
 export function reachedFile(segment: number): string {
   return `reached-${String(segment).padStart(NUMBER_DIGITS, '0')}`;
@@ -54,7 +54,7 @@ export async function listFiles(dir: string, files: FileSystem = nodeFiles): Pro
   const listing: Listing = { segments: [], snapshots: [], reached: 0, temporary: [], restoring: false };
   for (const name of (await files.list(dir)).sort()) {
     const snapshot = /^snapshot-(\d{16})-(\d{10})$/.exec(name);
-    if (name === RESTORING) listing.restoring = true;
+    if (name === RESTORE_MARKER_FILE) listing.restoring = true;
     else if (name.endsWith('.tmp')) listing.temporary.push(name);
     else if (snapshot) listing.snapshots.push({ index: Number(snapshot[1]), segment: Number(snapshot[2]) });
     else if (/^log-\d{10}$/.test(name)) listing.segments.push(Number(name.slice(4)));
@@ -81,7 +81,7 @@ export function missingSegment(
 }
 
 /** Downloads a snapshot of `bytes` bytes through `read` into a file, and syncs it. Errors: the data ends too early, and those of `read`. */
-export async function writePieces(
+export async function downloadToFile(
   path: string,
   bytes: number,
   read: (offset: number, bytes: number) => Promise<Uint8Array>,

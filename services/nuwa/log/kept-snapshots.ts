@@ -42,8 +42,8 @@ export class KeptSnapshots {
   async replaced(name: SnapshotName): Promise<void> {
     const { clock, closing } = this.#options;
     const nowMs = clock.monotonicMs();
-    const read = nowMs - (this.#readAtMs.get(name.index) ?? Number.NEGATIVE_INFINITY) < KEPT_MS;
-    if (!read) return await this.#remove(name);
+    const wasReadRecently = nowMs - (this.#readAtMs.get(name.index) ?? Number.NEGATIVE_INFINITY) < KEPT_MS;
+    if (!wasReadRecently) return await this.#remove(name);
     this.#kept.add(name);
     clock.sleep(KEPT_MS, closing, { ref: false }).then(
       () => this.#remove(name),

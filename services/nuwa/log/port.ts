@@ -1,11 +1,11 @@
 import type { NuwaEvent } from '../contract.ts';
-import type { DiskWrite, GroupConfig, RaftStored, SnapshotMark } from '../core/raft/types.ts';
+import type { DiskWrite, GroupConfig, RaftStored, SnapshotMetadata } from '../core/raft/types.ts';
 import type { TreeState } from '../core/tree/state.ts';
 import type { Birth } from './birth.ts';
 
 /** A snapshot in memory. `mark`: its last log entry. `events`: the latest changes before it, so that watchers can continue without a gap. */
 export interface LoadedSnapshot {
-  mark: SnapshotMark;
+  mark: SnapshotMetadata;
   state: TreeState;
   events: NuwaEvent[];
 }
@@ -32,7 +32,7 @@ export interface Storage {
    * Makes a snapshot of all entries up to `index`, which must be applied, from the newest snapshot and the log. This runs in a separate process
    * with low priority, while writes continue. Then deletes what the snapshot replaces. If it rejects, nothing has changed.
    */
-  makeSnapshot(index: number): Promise<SnapshotMark>;
+  makeSnapshot(index: number): Promise<SnapshotMetadata>;
   /**
    * The newest snapshot on disk, for other servers to read. While it is being read, it is kept for a minute after a newer one was made. Index 0:
    * there is none.

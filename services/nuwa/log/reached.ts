@@ -7,7 +7,7 @@ import { reachedFile, syncDir } from './files.ts';
  * would look complete, and the server would start without votes and entries that it had acknowledged. The file is written after the segment itself is
  * durable, so the number is never too high.
  */
-export class Reached {
+export class LastSegmentMarker {
   readonly #dir: string;
   readonly #files: FileSystem;
   #segment: number;

@@ -19,17 +19,17 @@ export async function* readEntries(
   files: FileSystem = nodeFiles,
 ): AsyncGenerator<Entry> {
   const truncations = await findTruncations(files, dir, segments);
-  let next = 0;
+  let nextTruncation = 0;
   let position = 0;
-  let last = afterIndex;
+  let lastIndex = afterIndex;
   for await (const { entry, where: segmentReader } of writtenEntries(files, dir, segments)) {
-    if (last === throughIndex) return;
-    while (next < truncations.length && truncations[next]!.position <= position) next++;
+    if (lastIndex === throughIndex) return;
+    while (nextTruncation < truncations.length && truncations[nextTruncation]!.position <= position) nextTruncation++;
     position++;
-    const voided = next < truncations.length && truncations[next]!.indexMin <= entry.index;
-    if (voided || entry.index <= afterIndex) continue;
-    if (entry.index !== last + 1) throw segmentReader.damage(`entry ${entry.index} follows ${last}`);
-    last = entry.index;
+    const isOverwritten = nextTruncation < truncations.length && truncations[nextTruncation]!.indexMin <= entry.index;
+    if (isOverwritten || entry.index <= afterIndex) continue;
+    if (entry.index !== lastIndex + 1) throw segmentReader.damage(`entry ${entry.index} follows ${lastIndex}`);
+    lastIndex = entry.index;
     yield entry;
   }
 }
@@ -42,10 +42,10 @@ async function findTruncations(
 ): Promise<{ position: number; indexMin: number }[]> {
   const truncations: { position: number; indexMin: number }[] = [];
   let position = 0;
-  let last = 0;
+  let lastIndex = 0;
   for await (const { entry } of writtenEntries(files, dir, segments)) {
-    if (entry.index <= last) truncations.push({ position, indexMin: entry.index });
-    last = entry.index;
+    if (entry.index <= lastIndex) truncations.push({ position, indexMin: entry.index });
+    lastIndex = entry.index;
     position++;
   }
   for (let i = truncations.length - 2; i >= 0; i--)

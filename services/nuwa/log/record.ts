@@ -60,13 +60,13 @@ function writeEntry(buffer: Buffer, at: number, { index, term, kind, timeMs }: E
   return at + ENTRY_HEAD_BYTES + data.length;
 }
 
-export type Record = { hardState: HardState; entry?: undefined } | { hardState?: undefined; entry: Entry };
+export type LogRecord = { hardState: HardState; entry?: undefined } | { hardState?: undefined; entry: Entry };
 
 /**
  * The records of a frame. The data of entries is copied, because otherwise each entry would keep its whole segment in memory. Throws if the
  * payload is invalid.
  */
-export function* decodeRecords(payload: Buffer): Generator<Record> {
+export function* decodeRecords(payload: Buffer): Generator<LogRecord> {
   for (let at = 0; at < payload.length; ) {
     const code = payload[at]!;
     if (code === HARD_STATE) {
@@ -94,7 +94,7 @@ const NO_DATA = new Uint8Array(0);
 const FRAME_BYTES = 8 * 1024 * 1024;
 
 /** Splits writes between entries, so that no frame exceeds the limit of the readers. */
-export function* portionsOf(writes: readonly DiskWrite[]): Generator<DiskWrite[]> {
+export function* splitIntoFrames(writes: readonly DiskWrite[]): Generator<DiskWrite[]> {
   let portion: DiskWrite[] = [];
   let bytes = 0;
   for (const { seq, hardState, entries } of writes) {

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import { RESTORED_MS } from '../core/member/tree.ts';
+import { RESTORE_ENTRY_TIME_MS } from '../core/member/tree.ts';
 import type { GroupConfig } from '../core/raft/types.ts';
-import { makeDir, RESTORING, syncDir } from './files.ts';
-import { nodeHost, type StorageHost } from './host.ts';
+import { makeDir, RESTORE_MARKER_FILE, syncDir } from './files.ts';
+import { systemEnvironment, type StorageEnvironment } from './environment.ts';
 import type { LoadedSnapshot } from './port.ts';
 import { openStorage } from './storage.ts';
 
 /** `index` and `bytes` are the snapshot's last log index and its size; `read` returns a range of its file. */
-export interface Restore {
+export interface RestoreOptions {
   dir: string;
   /** Configuration of the new group. */
   config: GroupConfig;
@@ -28,35 +28,35 @@ export interface Restore {
  * While this runs, the files temporarily look like those of an empty server, and then like those of the old group. So a marker file exists until all
  * files are durable. While it exists, no server starts from the directory, and the restore can be repeated.
  */
-export async function restoreFiles(
-  { dir, config, index, bytes, read }: Restore,
+export async function restoreServerFiles(
+  { dir, config, index, bytes, read }: RestoreOptions,
   log: Logger,
   clock: Clock = systemClock,
-  host: StorageHost = nodeHost,
+  environment: StorageEnvironment = systemEnvironment,
 ): Promise<LoadedSnapshot> {
-  const { files } = host;
+  const { files } = environment;
   await makeDir(dir, files);
   const existing = await files.list(dir);
-  if (existing.length > 0 && !existing.includes(RESTORING))
+  if (existing.length > 0 && !existing.includes(RESTORE_MARKER_FILE))
     throw new Error(`${dir} is not empty; restore each server into an empty directory`);
-  const mark = await files.open(join(dir, RESTORING), 'w', 0o600);
-  await mark.close();
+  const markerFile = await files.open(join(dir, RESTORE_MARKER_FILE), 'w', 0o600);
+  await markerFile.close();
   await syncDir(dir, files);
-  for (const name of existing) if (name !== RESTORING) await files.remove(join(dir, name));
-  const storage = await openStorage({ dir, initialConfig: config, restoring: true }, log, clock, host);
+  for (const name of existing) if (name !== RESTORE_MARKER_FILE) await files.remove(join(dir, name));
+  const storage = await openStorage({ dir, initialConfig: config, restoring: true }, log, clock, environment);
   let loaded: LoadedSnapshot;
   try {
     loaded = await storage.installSnapshot(index, bytes, read);
     const { term } = loaded.mark;
     // The entry's time is a sentinel (0) that marks the restore. Times of entries never decrease, so any real clock time can follow it.
     // The birth record (the identity of the new files) is marked as a voter's, so that the server votes without asking its peers first.
-    const entry = { index: index + 1, term, kind: 'config' as const, timeMs: RESTORED_MS, data: new Uint8Array(), config };
+    const entry = { index: index + 1, term, kind: 'config' as const, timeMs: RESTORE_ENTRY_TIME_MS, data: new Uint8Array(), config };
     await storage.birth.becomeVoter();
     await storage.write([{ seq: 1, hardState: { term, vote: undefined }, entries: [entry] }]);
   } finally {
     await storage.close();
   }
-  await files.remove(join(dir, RESTORING));
+  await files.remove(join(dir, RESTORE_MARKER_FILE));
   await syncDir(dir, files);
   return loaded;
 }

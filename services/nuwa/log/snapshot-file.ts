@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { NuwaEvent } from '../contract.ts';
-import type { SnapshotMark } from '../core/raft/types.ts';
+import type { SnapshotMetadata } from '../core/raft/types.ts';
 import { type NodeRow, nodeRows, type SessionRow, SnapshotRestorer, sessionRows } from '../core/tree/snapshot.ts';
 import { decode, encode } from './codec.ts';
 import { type FileSystem, nodeFiles } from './file-system.ts';
@@ -31,7 +31,7 @@ const EVENTS = 4;
 const END = 5;
 
 export interface SnapshotHead {
-  mark: SnapshotMark;
+  mark: SnapshotMetadata;
   revision: number;
   /** The group was restored from a backup, and has not yet skipped ahead to unused revisions. */
   restored?: true;
@@ -50,14 +50,14 @@ export async function writeSnapshot(
   const counts = { sessions: sessions.size, nodes: nodes + 1, events: events.length };
   const head: SnapshotHead = { mark, revision, ...(restored ? { restored } : {}), ...counts };
   await writeFrames(files, dir, name, head, function* () {
-    for (const rows of portions(sessionRows(state), sessionBytes)) yield frame(SESSIONS, encode(rows));
+    for (const rows of splitIntoFrames(sessionRows(state), sessionBytes)) yield taggedPayload(SESSIONS, encode(rows));
     const writer = new NodeRowsWriter();
     for (const row of nodeRows(state)) {
       writer.add(row);
-      if (writer.bytes >= FRAME_BYTES) yield frame(NODES, writer.take());
+      if (writer.bytes >= FRAME_BYTES) yield taggedPayload(NODES, writer.take());
     }
-    if (writer.rows > 0) yield frame(NODES, writer.take());
-    for (const part of portions(events, eventBytes)) yield frame(EVENTS, encode(part));
+    if (writer.rows > 0) yield taggedPayload(NODES, writer.take());
+    for (const part of splitIntoFrames(events, eventBytes)) yield taggedPayload(EVENTS, encode(part));
   });
 }
 
@@ -77,7 +77,7 @@ export async function loadSnapshot(path: string, files: FileSystem = nodeFiles):
 }
 
 /** Reads only the head of a snapshot, and returns its `mark`: the index, term and group configuration of its last log entry. */
-export async function snapshotMark(path: string, files: FileSystem = nodeFiles): Promise<SnapshotMark> {
+export async function readSnapshotMetadata(path: string, files: FileSystem = nodeFiles): Promise<SnapshotMetadata> {
   const reader = await FrameFileReader.open(files, path, SNAPSHOT_KIND);
   try {
     return (await readHead(reader)).mark;
@@ -98,7 +98,7 @@ async function writeFrames(
   head: SnapshotHead,
   frames: () => Iterable<Uint8Array>,
 ): Promise<void> {
-  const headFrame = frame(HEAD, encode(head));
+  const headFrame = taggedPayload(HEAD, encode(head));
   const salt = createHash('sha256').update(headFrame).digest().subarray(0, SALT_BYTES);
   await writeAtomically(
     dir,
@@ -111,7 +111,7 @@ async function writeFrames(
         await writer.write(each);
         count++;
       }
-      await writer.write(frame(END, encode(count)));
+      await writer.write(taggedPayload(END, encode(count)));
     },
     files,
   );
@@ -178,7 +178,7 @@ async function readHead(reader: FrameFileReader): Promise<SnapshotHead> {
 
 const ignore = (): void => {};
 
-function frame(kind: number, body: Uint8Array): Uint8Array {
+function taggedPayload(kind: number, body: Uint8Array): Uint8Array {
   const payload = Buffer.allocUnsafe(1 + body.length);
   payload[0] = kind;
   payload.set(body, 1);
@@ -195,7 +195,7 @@ function eventBytes({ path, value }: NuwaEvent): number {
   return path.length + (value?.length ?? 0) + 50;
 }
 
-function* portions<Row>(rows: Iterable<Row>, bytesOf: (row: Row) => number): Generator<Row[]> {
+function* splitIntoFrames<Row>(rows: Iterable<Row>, bytesOf: (row: Row) => number): Generator<Row[]> {
   let portion: Row[] = [];
   let bytes = 0;
   for (const row of rows) {

@@ -3,7 +3,7 @@ import { assertInvariant } from '../../base/assert.ts';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
-import type { DiskWrite, HardState, RaftStored, SnapshotMark } from '../core/raft/types.ts';
+import type { DiskWrite, HardState, RaftStored, SnapshotMetadata } from '../core/raft/types.ts';
 import { newState } from '../core/tree/state.ts';
 import { Birth, type BirthRecord, openBirth, saveBirth } from './birth.ts';
 import { LogDamage } from './damage.ts';
@@ -18,18 +18,18 @@ import {
   snapshotFile,
   syncDir,
   writeAll,
-  writePieces,
+  downloadToFile,
 } from './files.ts';
-import { withFinalSyncs } from './final-syncs.ts';
+import { reportingSyncFailures } from './sync-failures.ts';
 import { frameOf } from './frame.ts';
-import { nodeHost, type StorageHost } from './host.ts';
+import { systemEnvironment, type StorageEnvironment } from './environment.ts';
 import { KeptSnapshots } from './kept-snapshots.ts';
 import { writeNewSegment } from './new-segment.ts';
 import type { LoadedSnapshot, Storage, StorageOptions } from './port.ts';
-import { Reached } from './reached.ts';
+import { LastSegmentMarker } from './reached.ts';
 import { LogReader } from './read-log.ts';
-import { encodeWrites, portionsOf } from './record.ts';
-import { loadSnapshot, snapshotMark, writeSnapshot } from './snapshot-file.ts';
+import { encodeWrites, splitIntoFrames } from './record.ts';
+import { loadSnapshot, readSnapshotMetadata, writeSnapshot } from './snapshot-file.ts';
 
 /** Log size that triggers a snapshot. Replaying 32 MiB takes well under a second, and snapshotting a small tree costs little next to writing it. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
@@ -40,7 +40,7 @@ const SEGMENT_BYTES_MAX = 2 * LOG_BYTES_MAX;
  * update: 0.28 ms instead of 0.43 ms with three servers on one disk. Preallocation happens in steps of a quarter of this size, so only few writes
  * pay for it.
  */
-const AHEAD_BYTES = 2 * 1024 * 1024;
+const PREALLOCATED_BYTES = 2 * 1024 * 1024;
 
 interface Segment {
   number: number;
@@ -57,12 +57,12 @@ export async function openStorage(
   options: StorageOptions,
   log: Logger,
   clock: Clock = systemClock,
-  host: StorageHost = nodeHost,
+  environment: StorageEnvironment = systemEnvironment,
 ): Promise<Storage> {
-  const { dir, initialConfig, logBytesMax = LOG_BYTES_MAX, segmentBytesMax = SEGMENT_BYTES_MAX, aheadBytes = AHEAD_BYTES } = options;
-  const { files } = host;
+  const { dir, initialConfig, logBytesMax = LOG_BYTES_MAX, segmentBytesMax = SEGMENT_BYTES_MAX, aheadBytes = PREALLOCATED_BYTES } = options;
+  const { files } = environment;
   await makeDir(dir, files);
-  const unlock = await host.lock(dir);
+  const unlock = await environment.lock(dir);
   try {
     const { segments, snapshots, reached, temporary, restoring } = await listFiles(dir, files);
     if (restoring && !options.restoring)
@@ -73,14 +73,14 @@ export async function openStorage(
     if (snapshots.length === 0) {
       if (segments.length > 0) throw new LogDamage(join(dir, segmentFile(segments[0]!)), 'the snapshot before it is missing');
       const first = { index: 0, segment: 1 };
-      const nothing = { mark: { index: 0, term: 0, config: initialConfig }, state: newState(), events: [] };
-      await writeSnapshot(dir, snapshotFile(first), nothing, files);
+      const emptySnapshot = { mark: { index: 0, term: 0, config: initialConfig }, state: newState(), events: [] };
+      await writeSnapshot(dir, snapshotFile(first), emptySnapshot, files);
       snapshots.push(first);
     }
     const newest = snapshots.at(-1)!;
     const loaded = await loadSnapshot(join(dir, snapshotFile(newest)), files);
     if (loaded.mark.index !== newest.index) throw new LogDamage(join(dir, snapshotFile(newest)), 'its contents do not match its name');
-    const storage = new StorageFiles({ dir, log, clock, host, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest });
+    const storage = new StorageFiles({ dir, log, clock, host: environment, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest });
     const inUse = segments.filter((each) => each >= newest.segment);
     await storage.openLog(inUse, reached);
     // Remove files that are left after a crash between two snapshots.
@@ -98,7 +98,7 @@ interface StorageInit {
   dir: string;
   log: Logger;
   clock: Clock;
-  host: StorageHost;
+  host: StorageEnvironment;
   logBytesMax: number;
   segmentBytesMax: number;
   aheadBytes: number;
@@ -112,7 +112,7 @@ class StorageFiles implements Storage {
   readonly birth: Birth;
   readonly #dir: string;
   readonly #log: Logger;
-  readonly #makeFile: StorageHost['makeSnapshot'];
+  readonly #makeFile: StorageEnvironment['makeSnapshot'];
   readonly #files: FileSystem;
   readonly #logBytesMax: number;
   readonly #segmentBytesMax: number;
@@ -126,7 +126,7 @@ class StorageFiles implements Storage {
   readonly #kept: KeptSnapshots;
   /** Ascending; the last one is open. */
   #segments: Segment[] = [];
-  #reached!: Reached;
+  #reached!: LastSegmentMarker;
   #file!: OpenFile;
   #salt!: Uint8Array;
   /** Up to where the open segment is preallocated; infinite if the disk has no space for that. */
@@ -140,11 +140,11 @@ class StorageFiles implements Storage {
   readonly #closing = new AbortController();
   #making: Promise<unknown> = Promise.resolve();
 
-  constructor({ dir, log, clock, host, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest }: StorageInit) {
+  constructor({ dir, log, clock, host: environment, logBytesMax, segmentBytesMax, aheadBytes, unlock, birth, loaded, newest }: StorageInit) {
     this.#dir = dir;
     this.#log = log;
-    this.#makeFile = host.makeSnapshot;
-    this.#files = withFinalSyncs(host.files, (error) => this.#fail(error));
+    this.#makeFile = environment.makeSnapshot;
+    this.#files = reportingSyncFailures(environment.files, (error) => this.#fail(error));
     this.birth = new Birth(birth, (record) => this.#inTurn(() => saveBirth(dir, record, this.#files)));
     this.#logBytesMax = logBytesMax;
     this.#segmentBytesMax = segmentBytesMax;
@@ -154,12 +154,12 @@ class StorageFiles implements Storage {
     this.#unlock = unlock;
     this.#loaded = loaded;
     this.#newest = { ...newest, term: loaded.mark.term, bytes: 0 };
-    this.#kept = new KeptSnapshots({ dir, files: host.files, clock, log, closing: this.#closing.signal });
+    this.#kept = new KeptSnapshots({ dir, files: environment.files, clock, log, closing: this.#closing.signal });
   }
 
   /** Reads the segments and opens the last one for writing. An incomplete frame from a crash is removed, because it was never acknowledged. */
   async openLog(numbers: readonly number[], reached: number): Promise<void> {
-    this.#reached = new Reached(this.#dir, reached, this.#files);
+    this.#reached = new LastSegmentMarker(this.#dir, reached, this.#files);
     const { mark } = this.#loaded!;
     const reader = new LogReader(mark.index, this.#files);
     const missing = missingSegment(this.#newest, numbers, reached);
@@ -230,7 +230,7 @@ class StorageFiles implements Storage {
     this.#inTurn(() => this.#rotate()).catch((error: unknown) => this.#log.warn({ err: error }, 'nuwa.log.not-sealed'));
   }
 
-  makeSnapshot(index: number): Promise<SnapshotMark> {
+  makeSnapshot(index: number): Promise<SnapshotMetadata> {
     const making = this.#makeSnapshot(index);
     this.#making = making.catch(() => {});
     return making;
@@ -268,7 +268,7 @@ class StorageFiles implements Storage {
     const temporaryName = `fetched-${index}.tmp`;
     try {
       await assertFreeSpace(this.#dir, bytes + this.#logBytesMax, this.#files);
-      await writePieces(join(this.#dir, temporaryName), bytes, read, this.#files);
+      await downloadToFile(join(this.#dir, temporaryName), bytes, read, this.#files);
       const loaded = await loadSnapshot(join(this.#dir, temporaryName), this.#files);
       if (loaded.mark.index !== index)
         throw new LogDamage(join(this.#dir, temporaryName), `it has index ${loaded.mark.index}, not ${index}`);
@@ -309,7 +309,7 @@ class StorageFiles implements Storage {
   /** Writes frames that are small enough for the readers. Each is synced before the next, so a crash can damage only the last one. */
   async #append(writes: readonly DiskWrite[]): Promise<void> {
     try {
-      for (const portion of portionsOf(writes)) {
+      for (const portion of splitIntoFrames(writes)) {
         const frame = frameOf(encodeWrites(portion), this.#salt);
         await this.#fillAhead(this.#open.bytes + frame.length);
         this.#open.bytes = await writeAll(this.#file, frame, this.#open.bytes);
@@ -337,9 +337,9 @@ class StorageFiles implements Storage {
     }
   }
 
-  async #makeSnapshot(index: number): Promise<SnapshotMark> {
+  async #makeSnapshot(index: number): Promise<SnapshotMetadata> {
     const { index: newestIndex } = this.newestSnapshot();
-    if (index <= newestIndex) return snapshotMark(join(this.#dir, snapshotFile(this.#newest)), this.#files);
+    if (index <= newestIndex) return readSnapshotMetadata(join(this.#dir, snapshotFile(this.#newest)), this.#files);
     // Space for the old and the new tree, and for the log that grows meanwhile.
     await assertFreeSpace(this.#dir, 2 * this.#newest.bytes + 2 * this.logBytes, this.#files);
     // The snapshotter only reads closed segments.
@@ -367,10 +367,10 @@ class StorageFiles implements Storage {
     await this.#files.rename(join(this.#dir, temporaryName), join(this.#dir, snapshotFile(name)));
     await syncDir(this.#dir, this.#files);
     this.#newest = { ...name, term, bytes };
-    const before = this.#segments.filter(({ number }) => number < name.segment).map(({ number }) => segmentFile(number));
+    const obsoleteFiles = this.#segments.filter(({ number }) => number < name.segment).map(({ number }) => segmentFile(number));
     this.#segments = this.#segments.filter(({ number }) => number >= name.segment);
     // If a file cannot be removed now, that is done at the next start.
-    for (const file of before)
+    for (const file of obsoleteFiles)
       await this.#files
         .remove(join(this.#dir, file))
         .catch((error: unknown) => this.#log.warn({ err: error, file }, 'nuwa.log.not-removed'));

@@ -10,7 +10,7 @@ import { type NuwaContext, readTree } from './context.ts';
 export function changeMembers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['changeMembers'] {
   const { group } = nuwa;
   return async ({ kind, id, address }) => {
-    const change = changeOf(kind, id, address);
+    const change = parseMemberChange(kind, id, address);
     if (kind === 'promote') await obtainConsent(nuwa, id);
     await group.changeMembers(change);
     return { members: [...group.status().config.members] };
@@ -28,7 +28,7 @@ const ID = /^[a-z0-9][a-z0-9-]{0,62}$/;
 const ADDRESS = /^(?:tcp|tls):\/\/(\[[0-9a-fA-F:.]+\]|[^/:[\]\s]+):(\d{1,5})$/;
 
 /** Checks the name and address, because they stay in the log of every server. */
-function changeOf(kind: MemberChange['kind'], id: string, address: string | undefined): MemberChange {
+function parseMemberChange(kind: MemberChange['kind'], id: string, address: string | undefined): MemberChange {
   if (kind === 'promote' || kind === 'remove') return { kind, id };
   if (!ID.test(id))
     throw new NuwaError('BadMembers', `${JSON.stringify(id)} is not a valid server name: use lowercase letters, digits and dashes`);
@@ -45,12 +45,12 @@ const CONSENT_TIMEOUT_MS = 2_000;
  * Before a learner is promoted, it must consent: record on disk that it may vote (core/founding.ts). Call this only on a confirmed leader, because
  * other servers may have an outdated configuration. Errors: BadMembers.
  */
-async function askConsent(group: Group, of: ServerId): Promise<void> {
-  const peer = group.peer(of);
-  if (!peer || memberOf(group.config, of)?.role !== 'learner') return; // changeMembers will refuse this change
+async function askConsent(group: Group, learnerId: ServerId): Promise<void> {
+  const peer = group.peer(learnerId);
+  if (!peer || memberOf(group.config, learnerId)?.role !== 'learner') return; // changeMembers will refuse this change
   await peer.service.consent(peer.between, { timeoutMs: CONSENT_TIMEOUT_MS }).catch((error: unknown) => {
     // Servers of older versions vote without this step.
     if (hasCode(error, 'Unimplemented')) return;
-    throw new NuwaError('BadMembers', `${of} did not confirm that it will vote: ${messageOf(error)}`, { cause: error });
+    throw new NuwaError('BadMembers', `${learnerId} did not confirm that it will vote: ${messageOf(error)}`, { cause: error });
   });
 }

@@ -6,7 +6,7 @@ import type { Command, Create, Done, Write } from '../core/tree/command.ts';
 import { parsePath } from '../core/tree/path.ts';
 import { nodeAt, type Session, type TreeNode, type TreeState } from '../core/tree/state.ts';
 import { isSystemPath, SYSTEM_PATH } from '../core/tree/system-path.ts';
-import type { Founder } from '../group/founding.ts';
+import type { GroupBootstrapper } from '../group/founding.ts';
 import type { Group } from '../group/group.ts';
 import type { Watchers } from '../watchers.ts';
 import type { RetryingListener } from '../zookeeper/retrying-listener.ts';
@@ -18,7 +18,7 @@ export interface NuwaContext {
   readonly watchers: Watchers;
   readonly clock: Clock;
   /** Bootstraps a new group; reports which servers it still waits for. */
-  readonly founder?: Pick<Founder, 'waitsFor'>;
+  readonly founder?: Pick<GroupBootstrapper, 'waitsFor'>;
   readonly answers: AnswerThrottle;
   /** State of the ZooKeeper port; undefined if it is not enabled. */
   readonly zookeeper: () => Pick<RetryingListener, 'address' | 'problem'> | undefined;
@@ -31,7 +31,7 @@ export async function submitWrite(nuwa: NuwaContext, write: Write, caller: Calle
   const pendingCheck = assertOwnSession(nuwa, write.session, caller);
   if (pendingCheck) await pendingCheck;
   nuwa.group.touch(write.session);
-  return submit(nuwa, write);
+  return submitCommand(nuwa, write);
 }
 
 /** Refuses new nodes below /zookeeper. A sequential name such as /zookeeper0000000000 is a different path. Errors: BadPath. */
@@ -67,7 +67,7 @@ function assertOwn({ id, holder, password }: Session, caller: Caller): undefined
 export const holderOf = (caller: Caller): { holder?: string } => (caller === NOBODY ? {} : { holder: caller.key });
 
 /** Submits a command to the Raft group, and resolves when it is applied. Errors: those of the tree; Unavailable; Unwritable (single server). */
-export function submit({ group, answers }: NuwaContext, command: Command): Promise<Done> {
+export function submitCommand({ group, answers }: NuwaContext, command: Command): Promise<Done> {
   return new Promise((resolve, reject) => {
     group.submit(command, (reply) =>
       answers.schedule(() => {
@@ -112,14 +112,14 @@ export function findNode(state: TreeState, path: string): TreeNode {
 /** The error when the group gives no result. A single server that cannot write will not recover, so its clients get Unwritable and do not retry. */
 export function noResultError(group: Group): Error {
   if (!group.writable && group.alone) return new NuwaError('Unwritable', `${group.id} can no longer write its log`);
-  return unavailable(group);
+  return groupUnreachableError(group);
 }
 
 /**
  * The error when the group cannot be reached. The result of a change is then unknown. All calls can be repeated, and `notRun` makes clients do
  * so, here or on another server, until their deadline.
  */
-export function unavailable(group: Group): Error {
+export function groupUnreachableError(group: Group): Error {
   const reason = group.writable ? `${group.id} cannot reach its group` : `${group.id} can no longer write its log`;
   return new KuafuError('Unavailable', reason, { details: { notRun: true, leader: group.leader } });
 }

@@ -3,19 +3,19 @@ import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { viewChildren, viewNode } from '../core/tree/read.ts';
 import { changeMembers } from './change-members.ts';
-import { assertOwnSession, findNode, holderOf, type NuwaContext, readTree, submit, submitWrite, unavailable } from './context.ts';
-import { poll } from './poll.ts';
-import { status } from './status.ts';
+import { assertOwnSession, findNode, holderOf, type NuwaContext, readTree, submitCommand, submitWrite, groupUnreachableError } from './context.ts';
+import { pollHandler } from './poll.ts';
+import { statusHandler } from './status.ts';
 
 /** Size of one page of a listing: half of Kuafu's limit for a body, because the caller decodes it on its event loop. */
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The RPC handlers of the `nuwa` service. The longer ones have their own files. */
-export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService> {
+export function createNuwaHandlers(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService> {
   const { group } = nuwa;
   return {
     async openSession({ session, ttlMs, creator }, { caller }) {
-      const { revision } = await submit(nuwa, { kind: 'openSession', session, ttlMs, creator, ...holderOf(caller) });
+      const { revision } = await submitCommand(nuwa, { kind: 'openSession', session, ttlMs, creator, ...holderOf(caller) });
       return { revision };
     },
     async keepAlive({ session }, { caller }) {
@@ -24,7 +24,7 @@ export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServic
       return await new Promise((resolve, reject) => {
         group.keepAlive(session, (lives) => {
           if (lives) resolve({ revision: group.state.revision });
-          else reject(lives === undefined ? unavailable(group) : new NuwaError('NoSession', `session ${session} is unknown or expired`));
+          else reject(lives === undefined ? groupUnreachableError(group) : new NuwaError('NoSession', `session ${session} is unknown or expired`));
         });
       });
     },
@@ -36,7 +36,7 @@ export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServic
         if (hasCode(error, 'NoSession') && !group.state.sessions.has(session)) return { revision: group.state.revision };
         throw error;
       }
-      const { revision } = await submit(nuwa, { kind: 'closeSession', session, why: 'closed' });
+      const { revision } = await submitCommand(nuwa, { kind: 'closeSession', session, why: 'closed' });
       return { revision };
     },
     async create(request, { caller }) {
@@ -61,8 +61,8 @@ export function handlersOf(nuwa: NuwaContext): ServiceHandlers<typeof nuwaServic
         ...viewChildren(path, findNode(state, path), after, PAGE_BYTES_MAX, limit),
         revision: state.revision,
       })),
-    poll: poll(nuwa),
-    status: status(nuwa),
+    poll: pollHandler(nuwa),
+    status: statusHandler(nuwa),
     changeMembers: changeMembers(nuwa),
     async transferLeadership({ to }) {
       await group.transferLeadership(to);

@@ -1,7 +1,7 @@
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { parsePath } from '../core/tree/path.ts';
-import { type NuwaContext, readTree, unavailable } from './context.ts';
+import { type NuwaContext, readTree, groupUnreachableError } from './context.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 /** The reply must be sent before the caller's deadline. */
@@ -12,7 +12,7 @@ const MARGIN_MS = 200;
  * elsewhere, the poll waits until this server has reached it. A server that is cut off from its group returns an error, so that the watcher moves to
  * another one.
  */
-export function poll(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
+export function pollHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['poll'] {
   const { group, watchers } = nuwa;
   return async ({ path, recursive, afterRevision, waitMs }, context) => {
     const { problem } = parsePath(path);
@@ -26,14 +26,14 @@ export function poll(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['po
     if (afterRevision > group.events.revision) await readTree(nuwa, false, ({ revision }) => assertReached(revision, afterRevision));
     const immediate = group.events.after(afterRevision, path, recursive, BATCH_BYTES_MAX);
     if (immediate.events.length > 0) return immediate;
-    if (group.cutOff) throw unavailable(group);
+    if (group.cutOff) throw groupUnreachableError(group);
     const waitedMs = Math.max(0, Math.min(waitMs, context.remainingMs() - MARGIN_MS));
     const unchangedTo = await watchers.wait(path, recursive, waitedMs, context.signal);
     // The buffer of recent events may have dropped changes of other paths meanwhile, which do not matter here.
     const fromRevision = Math.max(immediate.revision, Math.min(unchangedTo, group.events.revision));
     // If more changes arrived at once than that buffer can keep, the caller learns that with its next poll.
     const afterWait = group.events.reaches(fromRevision) ? group.events.after(fromRevision, path, recursive, BATCH_BYTES_MAX) : immediate;
-    if (afterWait.events.length === 0 && group.cutOff) throw unavailable(group);
+    if (afterWait.events.length === 0 && group.cutOff) throw groupUnreachableError(group);
     return afterWait;
   };
 }

@@ -3,7 +3,7 @@ import type { nuwaService, ServerStatus } from '../contract.ts';
 import type { NuwaContext } from './context.ts';
 
 /** The `status` RPC of a Nuwa server. If it has no other problem, it reports the initial members that it still waits for (`founder`). */
-export function status(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['status'] {
+export function statusHandler(nuwa: NuwaContext): ServiceHandlers<typeof nuwaService>['status'] {
   const startedMs = nuwa.clock.monotonicMs();
   return async () => statusOf(nuwa, nuwa.clock.monotonicMs() - startedMs);
 }

@@ -1,18 +1,18 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
-import { assertOptions, WAIT } from '../client/arguments.ts';
+import { assertOptions, WAIT_OPTIONS } from '../client/arguments.ts';
 import { type Barrier, NuwaError, type NuwaNode } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
 import {
   childrenOf,
-  ensureContainer,
+  ensureContainerNode,
   orAbort,
   type RecipeContext,
-  removeOwn,
+  removeInSession,
   untilCreated,
   untilDeleted,
   withinSession,
-  writeOwn,
+  writeInSession,
 } from './context.ts';
 
 /** Maximum duration of a round. `ready` belongs to no session, because the party that created it may crash during the round. */
@@ -56,7 +56,7 @@ export class DoubleBarrier implements Barrier {
   }
 
   async enter(options: { signal?: AbortSignal } = {}): Promise<void> {
-    assertOptions(options, WAIT);
+    assertOptions(options, WAIT_OPTIONS);
     const { signal } = options;
     if (this.#inside) throw new NuwaError('BadArguments', `${this.#path} has already been entered`);
     this.#inside = await withinSession(this.#context, signal, async (until) => {
@@ -74,7 +74,7 @@ export class DoubleBarrier implements Barrier {
   }
 
   async leave(options: { signal?: AbortSignal } = {}): Promise<void> {
-    assertOptions(options, WAIT);
+    assertOptions(options, WAIT_OPTIONS);
     const { signal } = options;
     const inside = this.#inside;
     if (!inside) throw new NuwaError('NotHeld', `${this.#path} has not been entered`);
@@ -100,10 +100,10 @@ export class DoubleBarrier implements Barrier {
           { kind: 'check' as const, path: this.#ready, absent: true },
           { kind: 'create' as const, path, value: new Uint8Array(), ephemeral: true },
         ];
-        const { revision } = await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations }));
+        const { revision } = await writeInSession(this.#context, (id) => rpc.transact({ ...id, operations }));
         return { path, revision };
       } catch (error) {
-        if (hasCode(error, 'NoNode')) await ensureContainer(this.#context, this.#path);
+        if (hasCode(error, 'NoNode')) await ensureContainerNode(this.#context, this.#path);
         else if (hasCode(error, 'Conflict')) await this.#untilRoundOver(until);
         else throw error;
       }
@@ -130,8 +130,8 @@ export class DoubleBarrier implements Barrier {
 
   async #makeReady(): Promise<void> {
     const { rpc } = this.#context;
-    const make = writeOwn(this.#context, (id) => rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }));
-    await make.catch(unless('NodeExists'));
+    const make = writeInSession(this.#context, (id) => rpc.create({ ...id, path: this.#ready, value: new Uint8Array(), ttlMs: ROUND_MS_MAX }));
+    await make.catch(ignoreCodes('NodeExists'));
   }
 
   async #untilAllLeft({ path, round }: { path: string; round: number }, until: AbortSignal): Promise<void> {
@@ -142,7 +142,7 @@ export class DoubleBarrier implements Barrier {
       if (others.length === 0) return this.#endRound(round, parties[0]?.path);
       const inOrder = parties.toSorted((a, b) => a.createRevision - b.createRevision);
       const weAreFirst = inOrder[0]!.path === path;
-      if (!weAreFirst) await removeOwn(this.#context, path);
+      if (!weAreFirst) await removeInSession(this.#context, path);
       await untilDeleted(this.#context, inOrder.at(weAreFirst ? -1 : 0)!.path, revision, until);
     }
   }
@@ -156,7 +156,7 @@ export class DoubleBarrier implements Barrier {
     ];
     const { rpc } = this.#context;
     // Conflict: another party ended the round, which is fine. NoNode: another client deleted our node; the next party to enter deletes `ready`.
-    await writeOwn(this.#context, (id) => rpc.transact({ ...id, operations })).catch(unless('Conflict', 'NoNode'));
+    await writeInSession(this.#context, (id) => rpc.transact({ ...id, operations })).catch(ignoreCodes('Conflict', 'NoNode'));
   }
 
   async #readState(until: AbortSignal): Promise<{ ready: NuwaNode | undefined; parties: NuwaNode[]; revision: number }> {
@@ -170,13 +170,13 @@ export class DoubleBarrier implements Barrier {
   }
 
   #remove(path: string): void {
-    this.#inBackground(removeOwn(this.#context, path));
+    this.#inBackground(removeInSession(this.#context, path));
   }
 
   /** Removes our node, and the round if nobody else is in it. */
   #giveUp(path: string): void {
     const withdraw = async (): Promise<void> => {
-      await removeOwn(this.#context, path);
+      await removeInSession(this.#context, path);
       const { ready, parties } = await this.#readState(this.#context.session.ended);
       if (ready && parties.length === 0) await this.#endRound(ready.createRevision);
     };

@@ -1,11 +1,11 @@
 import { backoffMs } from '../../base/backoff.ts';
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { systemRandom } from '../../base/random.ts';
-import { listAll } from '../client/list.ts';
+import { listAllChildren } from '../client/list.ts';
 import { isOutage, type NuwaRpc } from '../client/rpc.ts';
-import type { SessionKeeper } from '../client/session-keeper.ts';
+import type { ClientSession } from '../client/session-keeper.ts';
 import type { Sessions } from '../client/sessions.ts';
 import type { Watches } from '../client/watches.ts';
 import { CompactedError, NuwaError, type NuwaEvent, type NuwaNode } from '../contract.ts';
@@ -16,7 +16,7 @@ export interface RecipeContext {
   readonly rpc: NuwaRpc;
   readonly sessions: Sessions;
   /** The session that owns the recipe's nodes. The recipe ends with it. */
-  readonly session: SessionKeeper;
+  readonly session: ClientSession;
   readonly watches: Watches;
   readonly log: Logger;
 }
@@ -25,19 +25,19 @@ export interface RecipeContext {
  * Runs a change in our own session, and repeats it until there is a reply. So none of our nodes can exist without our knowledge. Errors:
  * NoSession.
  */
-export function writeOwn<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
+export function writeInSession<T>(context: RecipeContext, call: (id: RequestId) => Promise<T>): Promise<T> {
   return context.session.writeUntilAnswered(call);
 }
 
 /** Deletes a node. Succeeds if it no longer exists. */
-export async function removeOwn(context: RecipeContext, path: string): Promise<void> {
-  await writeOwn(context, (id) => context.rpc.delete({ ...id, path })).catch(unless('NoNode', 'NoSession'));
+export async function removeInSession(context: RecipeContext, path: string): Promise<void> {
+  await writeInSession(context, (id) => context.rpc.delete({ ...id, path })).catch(ignoreCodes('NoNode', 'NoSession'));
 }
 
 /** Creates the parent of a recipe's nodes as a container node, which is deleted automatically some time after its last child. */
-export async function ensureContainer(context: RecipeContext, path: string): Promise<void> {
+export async function ensureContainerNode(context: RecipeContext, path: string): Promise<void> {
   const make = (id: RequestId) => context.rpc.create({ ...id, path, value: new Uint8Array(), container: true, parents: true });
-  await writeOwn(context, make).catch(unless('NodeExists'));
+  await writeInSession(context, make).catch(ignoreCodes('NodeExists'));
 }
 
 /**
@@ -53,7 +53,7 @@ export async function childrenOf(
   for (let tries = 1; ; tries++) {
     until.throwIfAborted();
     try {
-      return await listAll(context.rpc, path, until);
+      return await listAllChildren(context.rpc, path, until);
     } catch (error) {
       if (hasCode(error, 'NoNode')) return { children: [], revision: Number(error.details.revision) };
       if (!isOutage(error) && !until.aborted) throw error;

@@ -2,8 +2,8 @@ import { hasCode } from '../../base/errors.ts';
 import { assertValue } from '../client/arguments.ts';
 import { followNodes } from '../client/follow.ts';
 import { type Leadership, NuwaError, type NuwaNode } from '../contract.ts';
-import { orAbort, type RecipeContext, withinSession, writeOwn } from './context.ts';
-import { acquire, GrantedLock, modeOf } from './lock.ts';
+import { orAbort, type RecipeContext, withinSession, writeInSession } from './context.ts';
+import { acquireLockNode, GrantedLock, modeOf } from './lock.ts';
 
 /**
  * Leader election for Nuwa's clients. An election is the exclusive lock of its path (lock.ts), with the lock's fencing tokens, order and failures;
@@ -16,7 +16,7 @@ export async function elect(
   value: Uint8Array,
   options: { signal?: AbortSignal } = {},
 ): Promise<Leadership> {
-  return new Leader(context, await acquire(context, path, 'exclusive', value, options.signal));
+  return new Leader(context, await acquireLockNode(context, path, 'exclusive', value, options.signal));
 }
 
 class Leader extends GrantedLock implements Leadership {
@@ -24,7 +24,7 @@ class Leader extends GrantedLock implements Leadership {
     const { context, path, token } = this;
     assertValue(value);
     if (!this.held) throw new NuwaError('NotHeld', `${path} is no longer held by this leader`);
-    const set = () => writeOwn(context, (id) => context.rpc.set({ ...id, path, value, createRevision: token }));
+    const set = () => writeInSession(context, (id) => context.rpc.set({ ...id, path, value, createRevision: token }));
     await withinSession(context, this.lost, (until) => orAbort(set(), until, () => {})).catch((error) => {
       if (hasCode(error, 'NoNode', 'BadVersion', 'NoSession'))
         throw new NuwaError('NotHeld', `${path} is no longer held by this leader`, { cause: error });

@@ -1,8 +1,8 @@
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type HeldLock, type LockOptions, NuwaError, type NuwaNode, type NuwaSession } from '../contract.ts';
 import { childPath } from '../core/tree/path.ts';
-import { childrenOf, ensureContainer, orAbort, type RecipeContext, removeOwn, untilDeleted, withinSession, writeOwn } from './context.ts';
+import { childrenOf, ensureContainerNode, orAbort, type RecipeContext, removeInSession, untilDeleted, withinSession, writeInSession } from './context.ts';
 
 /**
  * A lock is a queue of nodes below its path, as in ZooKeeper's recipes (Hunt et al., "ZooKeeper: wait-free coordination for internet-scale
@@ -33,10 +33,10 @@ import { childrenOf, ensureContainer, orAbort, type RecipeContext, removeOwn, un
  */
 export async function lock(context: RecipeContext, path: string, options: LockOptions = {}): Promise<HeldLock> {
   const { mode = 'exclusive', holder = '', signal } = options;
-  return new GrantedLock(context, await acquire(context, path, mode, new TextEncoder().encode(holder), signal));
+  return new GrantedLock(context, await acquireLockNode(context, path, mode, new TextEncoder().encode(holder), signal));
 }
 
-export type Mode = 'exclusive' | 'shared';
+export type LockMode = 'exclusive' | 'shared';
 
 /** Our node in the queue. */
 export interface QueueNode {
@@ -45,10 +45,10 @@ export interface QueueNode {
 }
 
 /** Joins the lock's queue and waits for the lock. If this fails, none of our nodes remain. */
-export function acquire(
+export function acquireLockNode(
   context: RecipeContext,
   path: string,
-  mode: Mode,
+  mode: LockMode,
   value: Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<QueueNode> {
@@ -65,24 +65,24 @@ export function acquire(
   });
 }
 
-async function enterQueue(context: RecipeContext, path: string, mode: Mode, value: Uint8Array): Promise<QueueNode> {
+async function enterQueue(context: RecipeContext, path: string, mode: LockMode, value: Uint8Array): Promise<QueueNode> {
   const name = childPath(path, `${mode}-${newId()}-`);
   for (;;) {
-    const made = await writeOwn(context, (id) => context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true })).catch(
-      unless('NoNode'),
+    const made = await writeInSession(context, (id) => context.rpc.create({ ...id, path: name, value, ephemeral: true, sequential: true })).catch(
+      ignoreCodes('NoNode'),
     );
     if (made) return { path: made.path, token: made.revision };
-    await ensureContainer(context, path);
+    await ensureContainerNode(context, path);
   }
 }
 
 /** Runs in the background, so that a caller that gave up does not wait for a server. */
 function leaveQueue(context: RecipeContext, { path }: QueueNode): void {
-  removeOwn(context, path).catch((error: unknown) => context.log.warn({ err: error, path }, 'nuwa.lock.leave-failed'));
+  removeInSession(context, path).catch((error: unknown) => context.log.warn({ err: error, path }, 'nuwa.lock.leave-failed'));
 }
 
 /** Waits until no earlier node blocks ours. @returns false if another client deleted our node although our session is alive */
-async function untilFirst(context: RecipeContext, path: string, mode: Mode, mine: QueueNode, until: AbortSignal): Promise<boolean> {
+async function untilFirst(context: RecipeContext, path: string, mode: LockMode, mine: QueueNode, until: AbortSignal): Promise<boolean> {
   for (;;) {
     const { children, revision } = await childrenOf(context, path, until);
     if (!children.some((child) => child.path === mine.path)) return false;
@@ -94,13 +94,13 @@ async function untilFirst(context: RecipeContext, path: string, mode: Mode, mine
 }
 
 /** Undefined for nodes that are not part of a queue. Such nodes were created manually, and block no one. */
-export function modeOf({ path }: Pick<NuwaNode, 'path'>): Mode | undefined {
+export function modeOf({ path }: Pick<NuwaNode, 'path'>): LockMode | undefined {
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (name.startsWith('exclusive-')) return 'exclusive';
   return name.startsWith('shared-') ? 'shared' : undefined;
 }
 
-function excludes(earlier: Mode | undefined, mode: Mode): boolean {
+function excludes(earlier: LockMode | undefined, mode: LockMode): boolean {
   return earlier === 'exclusive' || (earlier === 'shared' && mode === 'exclusive');
 }
 
@@ -156,7 +156,7 @@ export class GrantedLock implements HeldLock {
    */
   async #release(): Promise<void> {
     this.#watching.abort();
-    const removed = removeOwn(this.context, this.path).catch((error: unknown) =>
+    const removed = removeInSession(this.context, this.path).catch((error: unknown) =>
       this.context.log.warn({ err: error, path: this.path }, 'nuwa.lock.release-failed'),
     );
     let timer: NodeJS.Timeout | undefined;

@@ -1,4 +1,4 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { RecipeContext } from './context.ts';
 
 /**
@@ -18,6 +18,6 @@ export async function nextNumber({ rpc, sessions }: RecipeContext, path: string)
     } catch (error) {
       if (!hasCode(error, 'NoNode')) throw error;
     }
-    await sessions.write((id) => rpc.create({ ...id, path, value, parents: true })).catch(unless('NodeExists'));
+    await sessions.write((id) => rpc.create({ ...id, path, value, parents: true })).catch(ignoreCodes('NodeExists'));
   }
 }

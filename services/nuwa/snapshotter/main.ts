@@ -5,11 +5,11 @@ import type { SnapshotRequest, SnapshotterMessage } from './run.ts';
 /** Entry point of the child process that makes a snapshot for a Nuwa server: gets one request and sends one reply. Exits if its server dies. */
 process.once('disconnect', () => process.exit(1));
 
-process.once('message', (order: SnapshotRequest) => {
+process.once('message', (request: SnapshotRequest) => {
   const answer = (message: SnapshotterMessage): void => {
     process.send!(message, () => process.exit(message.kind === 'made' ? 0 : 1));
   };
-  makeSnapshotFile(order).then(
+  makeSnapshotFile(request).then(
     (mark) => answer({ kind: 'made', mark }),
     (error: unknown) => answer({ kind: 'failed', problem: messageOf(error) }),
   );

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { decodeBatch } from '../core/member/batch.ts';
 import { MEMBER_RING } from '../core/member/settings.ts';
 import { MemberTree } from '../core/member/tree.ts';
-import type { Entry, SnapshotMark } from '../core/raft/types.ts';
+import type { Entry, SnapshotMetadata } from '../core/raft/types.ts';
 import type { Command } from '../core/tree/command.ts';
 import { type FileSystem, nodeFiles } from '../log/file-system.ts';
 import { snapshotFile } from '../log/files.ts';
@@ -18,11 +18,11 @@ const NO_COMMANDS: readonly Command[] = [];
  * Writes a new snapshot of Nuwa's tree from the newest one and the log entries after it, up to `index`, and returns its `mark` (last entry). Does not
  * modify existing files. The new file is read again and checked, because the log that it replaces will be deleted.
  */
-export async function makeSnapshotFile({ dir, index, from, to }: SnapshotRequest, files: FileSystem = nodeFiles): Promise<SnapshotMark> {
-  const { mark: before, state, events } = await loadSnapshot(join(dir, snapshotFile(from.snapshot)), files);
+export async function makeSnapshotFile({ dir, index, from, to }: SnapshotRequest, files: FileSystem = nodeFiles): Promise<SnapshotMetadata> {
+  const { mark: previousMark, state, events } = await loadSnapshot(join(dir, snapshotFile(from.snapshot)), files);
   const tree = new MemberTree({ ...MEMBER_RING, bytesMax: EVENTS_BYTES_MAX }, state, events);
-  let mark = before;
-  for await (const entry of readEntries(dir, from.segments, { afterIndex: before.index, throughIndex: index }, files)) {
+  let mark = previousMark;
+  for await (const entry of readEntries(dir, from.segments, { afterIndex: previousMark.index, throughIndex: index }, files)) {
     tree.apply(entry, commandsOf(entry), []);
     mark = { index: entry.index, term: entry.term, config: entry.config ?? mark.config };
   }

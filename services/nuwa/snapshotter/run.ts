@@ -5,7 +5,7 @@ import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { Logger } from '../../base/log.ts';
-import type { SnapshotMark } from '../core/raft/types.ts';
+import type { SnapshotMetadata } from '../core/raft/types.ts';
 import type { SnapshotName } from '../log/files.ts';
 
 /**
@@ -30,7 +30,7 @@ export interface SnapshotRequest {
   to: string;
 }
 
-export type SnapshotterMessage = { kind: 'made'; mark: SnapshotMark } | { kind: 'failed'; problem: string };
+export type SnapshotterMessage = { kind: 'made'; mark: SnapshotMetadata } | { kind: 'failed'; problem: string };
 
 /** Nice value. Other processes on the host come first, but a busy host must not starve snapshots, because the log grows meanwhile. */
 const PRIORITY = 5;
@@ -40,28 +40,28 @@ const STDERR_TAIL_MAX = 2_000;
 export async function runSnapshotter({
   log,
   signal,
-  ...order
-}: SnapshotRequest & { log: Logger; signal: AbortSignal }): Promise<SnapshotMark> {
+  ...request
+}: SnapshotRequest & { log: Logger; signal: AbortSignal }): Promise<SnapshotMetadata> {
   signal.throwIfAborted();
-  const { program, execArgv } = programOf();
+  const { program, execArgv } = snapshotterCommand();
   const child = fork(program, [], { execArgv, serialization: 'advanced', stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
   const kill = (): void => {
     child.kill('SIGKILL');
   };
   signal.addEventListener('abort', kill);
   lowerPriority(child);
-  log.debug({ index: order.index, childPid: child.pid }, 'nuwa.snapshotter.started');
+  log.debug({ index: request.index, childPid: child.pid }, 'nuwa.snapshotter.started');
   try {
-    const ended = endOf(child);
-    const answered = answerOf(child);
-    child.send(order, () => {}); // if it has already exited, `untilExit` reports that
+    const ended = untilExit(child);
+    const answered = captureAnswer(child);
+    child.send(request, () => {}); // if it has already exited, `untilExit` reports that
     const { problem } = await ended;
     const answer = answered();
     if (answer?.kind === 'made') return answer.mark;
     signal.throwIfAborted();
     throw new Error(answer?.problem ?? `the snapshotter ended without an answer: ${problem}`);
   } catch (error) {
-    for (const name of [order.to, `${order.to}.tmp`]) await rm(join(order.dir, name), { force: true }).catch(() => {});
+    for (const name of [request.to, `${request.to}.tmp`]) await rm(join(request.dir, name), { force: true }).catch(() => {});
     throw error;
   } finally {
     signal.removeEventListener('abort', kill);
@@ -77,7 +77,7 @@ function lowerPriority({ pid }: ChildProcess): void {
   }
 }
 
-function answerOf(child: ChildProcess): () => SnapshotterMessage | undefined {
+function captureAnswer(child: ChildProcess): () => SnapshotterMessage | undefined {
   let answer: SnapshotterMessage | undefined;
   child.once('message', (message: SnapshotterMessage) => {
     answer = message;
@@ -86,7 +86,7 @@ function answerOf(child: ChildProcess): () => SnapshotterMessage | undefined {
 }
 
 /** Resolves when the process has ended and all its output was read, or if it could not be started. */
-function endOf(child: ChildProcess): Promise<{ problem: string }> {
+function untilExit(child: ChildProcess): Promise<{ problem: string }> {
   let stderrTail = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
     stderrTail = (stderrTail + text).slice(-STDERR_TAIL_MAX);
@@ -101,7 +101,7 @@ function endOf(child: ChildProcess): Promise<{ problem: string }> {
  * The compiled program if we run from a build, otherwise the source through tsx. It gets the same heap size as this process, because it loads the
  * same tree.
  */
-function programOf(): { program: string; execArgv: string[] } {
+function snapshotterCommand(): { program: string; execArgv: string[] } {
   const heap = process.execArgv.filter((option) => /^--max[-_]old[-_]space[-_]size=/.test(option));
   const build = process.env.FEITIAN_BUILD;
   if (build) return { program: join(build, 'snapshotter.js'), execArgv: heap };

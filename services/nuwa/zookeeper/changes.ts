@@ -2,9 +2,9 @@ import type { Acl } from '../contract.ts';
 import { NO_BYTES } from '../core/tree/bytes.ts';
 import type { Change, Check, Done, Refused } from '../core/tree/command.ts';
 import { isInternalPath } from './feitian-nodes.ts';
-import { ERRORS, errorOf, MODES, OPS, readAcl, writeStat } from './protocol.ts';
-import { systemProblem } from './system-nodes.ts';
-import { Malformed, type Reader, type Writer } from './wire.ts';
+import { ERRORS, zookeeperErrorOf, CREATE_MODES, OPS, readAcl, writeStat } from './protocol.ts';
+import { systemNodeChangeError } from './system-nodes.ts';
+import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
 /** A ZooKeeper request that changes the tree: the decoded operation, and how to write the reply. */
 export interface ChangeRequest {
@@ -24,7 +24,7 @@ const PATH_AND_STAT: ChangeRequest['write'] = (writer, { path, stat }) => {
 const STAT_BODY: ChangeRequest['write'] = (writer, { stat }) => writeStat(writer, stat!);
 
 /** -1 means any version. */
-const guardOf = (version: number): { version?: number } => (version === -1 ? {} : { version });
+const versionCondition = (version: number): { version?: number } => (version === -1 ? {} : { version });
 
 /** Distinguishes a missing value from an empty one, so that clients read back what they wrote. */
 function readValue(reader: Reader): { value: Uint8Array; noValue?: boolean } {
@@ -46,7 +46,7 @@ export function readChange(op: number, reader: Reader, identities: readonly stri
  */
 function problemOf(operation: Change | Check): number | undefined {
   if (isInternalPath(operation.path)) return ERRORS.noAuth;
-  return operation.kind === 'check' ? undefined : systemProblem(operation);
+  return operation.kind === 'check' ? undefined : systemNodeChangeError(operation);
 }
 
 function readAnyChange(op: number, reader: Reader, identities: readonly string[]): ChangeRequest | undefined {
@@ -57,9 +57,9 @@ function readAnyChange(op: number, reader: Reader, identities: readonly string[]
     case OPS.createTtl:
       return readCreate(op, reader, identities);
     case OPS.delete:
-      return { operation: { kind: 'delete', path: reader.string(), ...guardOf(reader.int()) }, write: NO_BODY };
+      return { operation: { kind: 'delete', path: reader.string(), ...versionCondition(reader.int()) }, write: NO_BODY };
     case OPS.setData:
-      return { operation: { kind: 'set', path: reader.string(), ...readValue(reader), ...guardOf(reader.int()) }, write: STAT_BODY };
+      return { operation: { kind: 'set', path: reader.string(), ...readValue(reader), ...versionCondition(reader.int()) }, write: STAT_BODY };
     case OPS.setAcl: {
       const path = reader.string();
       const acl = expandAuth(readAcl(reader), identities);
@@ -67,7 +67,7 @@ function readAnyChange(op: number, reader: Reader, identities: readonly string[]
       return { operation: { kind: 'setAcl', path, acl, ...(version === -1 ? {} : { aclVersion: version }) }, write: STAT_BODY };
     }
     case OPS.check:
-      return { operation: { kind: 'check', path: reader.string(), ...guardOf(reader.int()) }, write: NO_BODY };
+      return { operation: { kind: 'check', path: reader.string(), ...versionCondition(reader.int()) }, write: NO_BODY };
     default:
       return undefined;
   }
@@ -75,15 +75,15 @@ function readAnyChange(op: number, reader: Reader, identities: readonly string[]
 
 function readCreate(op: number, reader: Reader, identities: readonly string[]): ChangeRequest {
   const path = reader.string();
-  const given = readValue(reader);
+  const valueFields = readValue(reader);
   const acl = expandAuth(readAcl(reader), identities);
-  const mode = MODES[reader.int()];
+  const mode = CREATE_MODES[reader.int()];
   const ttlMs = op === OPS.createTtl ? reader.long() : undefined;
   const write = op === OPS.create ? PATH_BODY : PATH_AND_STAT;
   if (!mode || (mode.ttl === true) !== (ttlMs !== undefined) || (ttlMs !== undefined && ttlMs <= 0))
     return { error: ERRORS.badArguments, write };
   const { ephemeral, sequential, container } = mode;
-  return { operation: { kind: 'create', path, ...given, acl, ephemeral, sequential, container, ttlMs }, write };
+  return { operation: { kind: 'create', path, ...valueFields, acl, ephemeral, sequential, container, ttlMs }, write };
 }
 
 /** Replaces the scheme `auth`, which stands for all identities of the connection. */
@@ -103,26 +103,26 @@ function expandAuth(acl: Acl, identities: readonly string[]): Acl {
 
 /** Decodes the operations of a transaction (`multi`). */
 export function readMulti(reader: Reader, identities: readonly string[]): { op: number; request: ChangeRequest }[] {
-  const parts: { op: number; request: ChangeRequest }[] = [];
+  const operations: { op: number; request: ChangeRequest }[] = [];
   for (;;) {
     const op = reader.int();
     const done = reader.bool();
     reader.int();
-    if (done) return parts;
+    if (done) return operations;
     const request = readChange(op, reader, identities);
-    if (!request) throw new Malformed(`operation ${op} in a transaction`);
-    parts.push(resultOf(op, request));
+    if (!request) throw new MalformedPacket(`operation ${op} in a transaction`);
+    operations.push(withZookeeperResultType(op, request));
   }
 }
 
 /** Clients know two kinds of results for a created node. ZooKeeper returns the one without a stat even where a client might expect the other. */
-function resultOf(op: number, request: ChangeRequest): { op: number; request: ChangeRequest } {
+function withZookeeperResultType(op: number, request: ChangeRequest): { op: number; request: ChangeRequest } {
   if (op === OPS.create2) return { op: OPS.create, request: { ...request, write: PATH_BODY } };
   return { op: op === OPS.createContainer || op === OPS.createTtl ? OPS.create2 : op, request };
 }
 
-export function writeMultiDone(writer: Writer, parts: readonly { op: number; request: ChangeRequest }[], { results = [] }: Done): void {
-  parts.forEach(({ op, request }, i) => {
+export function writeMultiDone(writer: Writer, operations: readonly { op: number; request: ChangeRequest }[], { results = [] }: Done): void {
+  operations.forEach(({ op, request }, i) => {
     multiHeader(writer, op, false, 0);
     request.write(writer, results[i]!);
   });
@@ -132,7 +132,7 @@ export function writeMultiDone(writer: Writer, parts: readonly { op: number; req
 /** As in ZooKeeper, operations before the failed one are reported as successful, later ones as not attempted. */
 export function writeMultiRefused(writer: Writer, count: number, refused: Refused | { error: number; operation: number }): void {
   const failed = refused.operation ?? 0;
-  const error = 'error' in refused ? refused.error : errorOf(refused);
+  const error = 'error' in refused ? refused.error : zookeeperErrorOf(refused);
   for (let i = 0; i < count; i++) {
     const each = i < failed ? ERRORS.ok : i === failed ? error : ERRORS.runtimeInconsistency;
     multiHeader(writer, OPS.error, false, each);

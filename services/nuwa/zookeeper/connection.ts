@@ -1,21 +1,21 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Change, Check, Command, Reply } from '../core/tree/command.ts';
-import { digestOf } from '../digest.ts';
-import type { Worker } from '../time-slicer.ts';
+import { zookeeperDigestId } from '../digest.ts';
+import type { SlicedWorker } from '../time-slicer.ts';
 import { type ChangeRequest, readChange, readMulti, writeMultiDone, writeMultiRefused } from './changes.ts';
 import { type ConnectRequest, isUserAndPassword, newSessionHex, type OpenedSession, readConnect, writeConnected } from './connecting.ts';
 import { REQUEST_OVERHEAD_BYTES } from './flow.ts';
-import { answerOf } from './four-letters.ts';
+import { answerFourLetterWord } from './four-letters.ts';
 import { Intake } from './intake.ts';
 import type { ListenerShared } from './listener.ts';
 import { Outbox } from './outbox.ts';
-import { ERRORS, errorOf, OPS, sessionOf, XIDS } from './protocol.ts';
-import { decodeRead, type Read } from './reads.ts';
-import { RequestQueue, type Slot } from './request-queue.ts';
+import { ERRORS, zookeeperErrorOf, OPS, sessionNameOf, XIDS } from './protocol.ts';
+import { decodeRead, type ReadOperation } from './reads.ts';
+import { RequestQueue, type QueuedRequest } from './request-queue.ts';
 import { readWatchRequest } from './watch-requests.ts';
-import { ConnectionWatches, type Notified, WatchesFull } from './watches.ts';
-import { Malformed, type Reader, type Writer } from './wire.ts';
+import { ConnectionWatches, type WatchingConnection, WatchesFull } from './watches.ts';
+import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
 /** Maximum packet size: a value of 1 MiB, or a transaction of 2 MiB, with the fields around them. */
 const PACKET_BYTES_MAX = 4 * 1024 * 1024;
@@ -33,7 +33,7 @@ const IDENTITIES_MAX = 16;
  * are answered and the group has confirmed, after the read arrived, that the local state is current. A change waits for earlier reads. So a client
  * sees all its earlier changes, and never outdated data.
  */
-export class Connection implements Notified, Worker {
+export class Connection implements WatchingConnection, SlicedWorker {
   readonly #socket: Socket;
   readonly #shared: ListenerShared;
   readonly #outbox: Outbox;
@@ -47,9 +47,9 @@ export class Connection implements Notified, Worker {
   readonly #intake: Intake;
   readonly #requests: RequestQueue;
   /** Reads of this turn. They share one request to the group. */
-  #reads: Slot[] = [];
+  #reads: QueuedRequest[] = [];
   /** Reads that are answered from the local state. */
-  #localReads: Slot[] = [];
+  #localReads: QueuedRequest[] = [];
   /** Size and arrival time of the current packet. */
   #packetBytes = 0;
   #receivedAtMs = 0;
@@ -177,7 +177,7 @@ export class Connection implements Notified, Worker {
 
   /** Errors only close this connection, because this may run inside the group's own turn. */
   #handleFailure(error: unknown): void {
-    if (error instanceof Malformed || error instanceof WatchesFull) return this.close(error.message);
+    if (error instanceof MalformedPacket || error instanceof WatchesFull) return this.close(error.message);
     this.#shared.log.error({ err: error, peer: this.peer }, 'nuwa.zookeeper.request-failed');
     this.close('a request could not be answered');
   }
@@ -188,7 +188,7 @@ export class Connection implements Notified, Worker {
 
   #fourLetters(): boolean {
     const { word } = this.#intake;
-    const text = word === undefined ? undefined : answerOf(word, this.#shared);
+    const text = word === undefined ? undefined : answerFourLetterWord(word, this.#shared);
     if (text === undefined) return false;
     this.#socket.end(text);
     this.close('four letters');
@@ -225,18 +225,18 @@ export class Connection implements Notified, Worker {
     const open = { kind: 'openSession', creator: `zookeeper ${this.peer}`, connection: this.#number, ttlMs } as const;
     if (isNew) {
       const hex = newSessionHex();
-      const own = randomBytes(16);
-      group.submit({ ...open, session: sessionOf(hex), password: own }, (reply) => {
-        if (reply?.kind === 'done') this.#joined(request, { sessionHex: hex, timeoutMs: ttlMs, password: own });
+      const newPassword = randomBytes(16);
+      group.submit({ ...open, session: sessionNameOf(hex), password: newPassword }, (reply) => {
+        if (reply?.kind === 'done') this.#joined(request, { sessionHex: hex, timeoutMs: ttlMs, password: newPassword });
         else this.close('the session could not be opened');
       });
       return;
     }
     // The client reconnects. This goes through the log, so that pending requests of its old connection are either applied before this, or never.
-    const again = { ...open, session: sessionOf(sessionHex), password: new Uint8Array(password), again: true };
-    group.submit(again, (reply) => {
+    const reconnect = { ...open, session: sessionNameOf(sessionHex), password: new Uint8Array(password), again: true };
+    group.submit(reconnect, (reply) => {
       if (!reply) return this.close('the group cannot be reached');
-      const session = group.state.sessions.get(sessionOf(sessionHex));
+      const session = group.state.sessions.get(sessionNameOf(sessionHex));
       const lives = reply.kind === 'done' && session !== undefined;
       this.#joined(request, lives ? { sessionHex, timeoutMs: session.ttlMs, password } : undefined);
     });
@@ -248,7 +248,7 @@ export class Connection implements Notified, Worker {
     this.#countSent();
     if (!session) return this.close('no such session');
     this.#sessionHex = session.sessionHex;
-    this.#session = sessionOf(session.sessionHex);
+    this.#session = sessionNameOf(session.sessionHex);
     this.#state = 'open';
     this.#shared.opened(this);
     this.#shared.slicer.schedule(this);
@@ -274,7 +274,7 @@ export class Connection implements Notified, Worker {
     const scheme = reader.string();
     const auth = reader.buffer();
     if (scheme === 'digest' && isUserAndPassword(auth) && this.identities.length <= IDENTITIES_MAX) {
-      this.identities = [...this.identities, `digest:${digestOf(auth)}`];
+      this.identities = [...this.identities, `digest:${zookeeperDigestId(auth)}`];
       return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));
     }
     if (scheme === 'world') return this.#answered(() => this.#reply(XIDS.auth, ERRORS.ok));
@@ -285,52 +285,52 @@ export class Connection implements Notified, Worker {
   }
 
   #handleClose(xid: number): void {
-    const slot = this.#wait(false, () => {
+    const pending = this.#wait(false, () => {
       this.#reply(xid, ERRORS.ok);
       this.close('its session was closed');
     });
-    this.#submit({ kind: 'closeSession', session: this.#session, why: 'closed' }, slot);
+    this.#submit({ kind: 'closeSession', session: this.#session, why: 'closed' }, pending);
   }
 
   #submitChange(xid: number, request: ChangeRequest): void {
     const { operation, error = ERRORS.badArguments, write } = request;
     if (!operation) return this.#answered(() => this.#reply(xid, error));
-    const slot = this.#wait(false);
-    this.#submit({ ...(operation as Change), ...this.#requestId() }, slot, (reply) => {
+    const pending = this.#wait(false);
+    this.#submit({ ...(operation as Change), ...this.#requestId() }, pending, (reply) => {
       if (reply.kind === 'done') this.#reply(xid, ERRORS.ok, (writer) => write(writer, reply), reply.revision);
-      else this.#reply(xid, errorOf(reply), undefined, reply.revision);
+      else this.#reply(xid, zookeeperErrorOf(reply), undefined, reply.revision);
     });
   }
 
   /** A single check is sent as a transaction with one operation. */
   #submitCheck(xid: number, { operation, error = ERRORS.badArguments }: ChangeRequest): void {
     if (!operation) return this.#answered(() => this.#reply(xid, error));
-    const slot = this.#wait(false);
-    this.#submit({ kind: 'transaction', operations: [operation as Check], ...this.#requestId() }, slot, (reply) => {
-      this.#reply(xid, reply.kind === 'done' ? ERRORS.ok : errorOf(reply), undefined, reply.revision);
+    const pending = this.#wait(false);
+    this.#submit({ kind: 'transaction', operations: [operation as Check], ...this.#requestId() }, pending, (reply) => {
+      this.#reply(xid, reply.kind === 'done' ? ERRORS.ok : zookeeperErrorOf(reply), undefined, reply.revision);
     });
   }
 
   #handleMulti(xid: number, reader: Reader): void {
-    const parts = readMulti(reader, this.identities);
-    const bad = parts.findIndex(({ request }) => !request.operation);
-    if (bad !== -1) {
-      const error = parts[bad]!.request.error!;
+    const steps = readMulti(reader, this.identities);
+    const invalidIndex = steps.findIndex(({ request }) => !request.operation);
+    if (invalidIndex !== -1) {
+      const error = steps[invalidIndex]!.request.error!;
       return this.#answered(() =>
-        this.#reply(xid, ERRORS.ok, (writer) => writeMultiRefused(writer, parts.length, { error, operation: bad })),
+        this.#reply(xid, ERRORS.ok, (writer) => writeMultiRefused(writer, steps.length, { error, operation: invalidIndex })),
       );
     }
-    const operations = parts.map(({ request }) => request.operation!);
-    const slot = this.#wait(false);
-    this.#submit({ kind: 'transaction', operations, ...this.#requestId() }, slot, (reply) => {
-      if (reply.kind === 'done') this.#reply(xid, ERRORS.ok, (writer) => writeMultiDone(writer, parts, reply), reply.revision);
-      else if (reply.operation === undefined) this.#reply(xid, errorOf(reply), undefined, reply.revision);
-      else this.#reply(xid, ERRORS.ok, (writer) => writeMultiRefused(writer, parts.length, reply), reply.revision);
+    const operations = steps.map(({ request }) => request.operation!);
+    const pending = this.#wait(false);
+    this.#submit({ kind: 'transaction', operations, ...this.#requestId() }, pending, (reply) => {
+      if (reply.kind === 'done') this.#reply(xid, ERRORS.ok, (writer) => writeMultiDone(writer, steps, reply), reply.revision);
+      else if (reply.operation === undefined) this.#reply(xid, zookeeperErrorOf(reply), undefined, reply.revision);
+      else this.#reply(xid, ERRORS.ok, (writer) => writeMultiRefused(writer, steps.length, reply), reply.revision);
     });
   }
 
-  #queueRead(xid: number, read: Read, isSync: boolean): void {
-    const slot = this.#wait(true, () => {
+  #queueRead(xid: number, read: ReadOperation, isSync: boolean): void {
+    const pending = this.#wait(true, () => {
       const { state } = this.#shared.group;
       const result = read({
         state,
@@ -343,8 +343,8 @@ export class Connection implements Notified, Worker {
       else this.#reply(xid, ERRORS.ok, result);
     });
     // `sync` must always ask the group, because its purpose is to make later local reads current.
-    if (this.#shared.localReads && !isSync) this.#localReads.push(slot);
-    else this.#reads.push(slot);
+    if (this.#shared.localReads && !isSync) this.#localReads.push(pending);
+    else this.#reads.push(pending);
   }
 
   /** One request to the group for all reads that arrived together. */
@@ -352,13 +352,13 @@ export class Connection implements Notified, Worker {
     const [reads, localReads] = [this.#reads, this.#localReads];
     this.#reads = [];
     this.#localReads = [];
-    for (const slot of localReads) slot.ready = true;
+    for (const pending of localReads) pending.ready = true;
     if (reads.length > 0)
       this.#shared.group.read((ok) => {
         if (!this.#open) return;
         if (!ok) return this.close('the group cannot be reached');
         // Later reads in the queue will show a newer state, which is just as correct.
-        for (const slot of reads) slot.ready = true;
+        for (const pending of reads) pending.ready = true;
         this.#shared.slicer.schedule(this);
       });
   }
@@ -369,15 +369,15 @@ export class Connection implements Notified, Worker {
     return { session, request: 0, settled: 0, identities, wantStat: true, connection: this.#number };
   }
 
-  #submit(command: Command, slot: Slot, answer?: (reply: Reply) => void): void {
-    slot.submit = () => {
+  #submit(command: Command, pending: QueuedRequest, answer?: (reply: Reply) => void): void {
+    pending.submit = () => {
       this.#shared.group.submit(command, (reply) => {
         if (!this.#open) return;
         if (!reply) return this.close('the result of a change is unknown');
         // As in ZooKeeper, there is no answer: the client has already moved, or must reconnect.
         if (reply.kind === 'refused' && reply.code === 'SessionMoved') return this.close('its session moved to another connection');
-        if (answer) slot.answer = () => answer(reply);
-        slot.ready = true;
+        if (answer) pending.answer = () => answer(reply);
+        pending.ready = true;
         this.#shared.slicer.schedule(this);
       });
     };
@@ -386,7 +386,7 @@ export class Connection implements Notified, Worker {
 
   // ---- answers ----
 
-  #wait(isRead: boolean, answer?: () => void): Slot {
+  #wait(isRead: boolean, answer?: () => void): QueuedRequest {
     return this.#requests.wait({ isRead, bytes: this.#packetBytes, atMs: this.#receivedAtMs }, answer);
   }
 

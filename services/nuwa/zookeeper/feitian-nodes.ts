@@ -9,5 +9,5 @@ import { isUnder } from '../core/tree/path.ts';
  * Below GUESTS_PATH are the subtrees of ZooKeeper clients that Feitian itself runs. ACLs protect those.
  */
 export function isInternalPath(path: string): boolean {
-  return FEITIAN_PATHS.some((own) => isUnder(path, own, true)) && !path.startsWith(`${GUESTS_PATH}/`);
+  return FEITIAN_PATHS.some((root) => isUnder(path, root, true)) && !path.startsWith(`${GUESTS_PATH}/`);
 }

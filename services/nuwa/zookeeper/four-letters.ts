@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import type { ListenerShared } from './listener.ts';
 
 /** Answers one of ZooKeeper's four-letter words, an admin command that a client sends instead of a connect request. Undefined for an unknown word. */
-export function answerOf(word: string, shared: ListenerShared): string | undefined {
+export function answerFourLetterWord(word: string, shared: ListenerShared): string | undefined {
   switch (word) {
     case 'ruok':
       return shared.group.writable ? 'imok' : 'This server cannot write its files.\n';

@@ -122,8 +122,8 @@ export class Intake implements PausedConnection {
 
   #count(): void {
     const bytes = this.#requests.heldBytes + this.#partialBytes + (this.hasBacklog && !this.#ended ? this.#packets.heldBytes : 0);
-    const more = bytes - this.#countedBytes;
+    const addedBytes = bytes - this.#countedBytes;
     this.#countedBytes = bytes;
-    if (more !== 0) this.#flow.countHeld(more);
+    if (addedBytes !== 0) this.#flow.countHeld(addedBytes);
   }
 }

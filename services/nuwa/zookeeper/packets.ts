@@ -1,4 +1,4 @@
-import { Malformed, Reader } from './wire.ts';
+import { MalformedPacket, Reader } from './wire.ts';
 
 const LENGTH_BYTES = 4;
 
@@ -41,7 +41,7 @@ export class Packets {
     if (this.#bytes < this.#needed) return undefined;
     const bytes = this.#whole();
     const length = this.#bytes < LENGTH_BYTES ? 0 : bytes.readInt32BE(this.#at);
-    if (length < 0 || length > bytesMax) throw new Malformed(`a packet of ${length} bytes`);
+    if (length < 0 || length > bytesMax) throw new MalformedPacket(`a packet of ${length} bytes`);
     this.#needed = LENGTH_BYTES + length;
     if (this.#bytes < this.#needed) {
       // Copy the rest of a larger read, so that it does not keep the whole buffer in memory.

@@ -69,7 +69,7 @@ const ERROR_OF: Partial<Record<NuwaCode, number>> = {
   NoAuth: ERRORS.noAuth,
 };
 
-export function errorOf({ code, found }: Refused): number {
+export function zookeeperErrorOf({ code, found }: Refused): number {
   return ERROR_OF[found ?? code] ?? ERRORS.runtimeInconsistency;
 }
 
@@ -78,7 +78,7 @@ const SYNC_CONNECTED = 3;
 export const XIDS = { notification: -1, ping: -2, auth: -4, setWatches: -8 } as const;
 
 /** The meaning of each `CreateMode`, by number. */
-export const MODES: readonly { ephemeral?: boolean; sequential?: boolean; container?: boolean; ttl?: boolean }[] = [
+export const CREATE_MODES: readonly { ephemeral?: boolean; sequential?: boolean; container?: boolean; ttl?: boolean }[] = [
   {},
   { ephemeral: true },
   { sequential: true },
@@ -102,7 +102,7 @@ export function writeStat(writer: Writer, stat: NodeStat): void {
   writer.int(stat.version);
   writer.int(stat.childVersion);
   writer.int(stat.aclVersion);
-  writer.longHex(stat.ephemeralOwner === undefined ? NOBODY : ownerHex(stat.ephemeralOwner));
+  writer.longHex(stat.ephemeralOwner === undefined ? NO_OWNER_HEX : sessionHexOf(stat.ephemeralOwner));
   writer.int(stat.valueBytes);
   writer.int(stat.childCount);
   writer.long(stat.childRevision);
@@ -131,10 +131,10 @@ export function writeAcl(writer: Writer, acl: Acl): void {
 
 // ---- sessions have numbers in the protocol, and names in the tree ----
 
-const NOBODY = '0000000000000000';
+const NO_OWNER_HEX = '0000000000000000';
 const PREFIX = 'zk-';
 
-export function sessionOf(hex: string): string {
+export function sessionNameOf(hex: string): string {
   return PREFIX + hex;
 }
 
@@ -142,7 +142,7 @@ export function sessionOf(hex: string): string {
  * The numeric id of a session, in hex. For a ZooKeeper session it is part of the name. For a native one it is a hash of the name, which is always
  * positive.
  */
-export function ownerHex(session: string): string {
+export function sessionHexOf(session: string): string {
   if (session.startsWith(PREFIX) && session.length === PREFIX.length + 16) return session.slice(PREFIX.length);
   // Two FNV-1a hashes with different initial values (Fowler, Noll, Vo).
   let high = 0x811c9dc5;

@@ -1,14 +1,14 @@
 import { type Acl, PERMISSIONS } from '../contract.ts';
-import { allows } from '../core/tree/acl.ts';
+import { nodeAllows } from '../core/tree/acl.ts';
 import type { TreeNode } from '../core/tree/node.ts';
 import { parsePath } from '../core/tree/path.ts';
 import type { TreeState } from '../core/tree/state.ts';
 import { multiHeader } from './changes.ts';
 import { isInternalPath } from './feitian-nodes.ts';
-import { ERRORS, EVENTS, OPS, sessionOf, writeAcl, writeStat } from './protocol.ts';
+import { ERRORS, EVENTS, OPS, sessionNameOf, writeAcl, writeStat } from './protocol.ts';
 import { countVisibleBelow, visibleNames, visibleNodeAt, visibleStat } from './system-nodes.ts';
 import { type ConnectionWatches, notificationOf, WatchesFull, type ZkWatchKind } from './watches.ts';
-import { Malformed, type Reader, type Writer } from './wire.ts';
+import { MalformedPacket, type Reader, type Writer } from './wire.ts';
 
 /** If the answer to a multi-read exceeds this size, the remaining reads are refused. */
 const READ_MANY_BYTES_MAX = 16 * 1024 * 1024;
@@ -24,10 +24,10 @@ export interface ReadContext {
 }
 
 /** Reads the tree and sets the requested watches. Returns an error code, or a function that writes the body of the reply. */
-export type Read = (context: ReadContext) => number | ((writer: Writer) => void);
+export type ReadOperation = (context: ReadContext) => number | ((writer: Writer) => void);
 
 /** Decodes a request that changes nothing; undefined for other requests. It is decoded at once and executed when its turn comes. */
-export function decodeRead(op: number, reader: Reader): Read | undefined {
+export function decodeRead(op: number, reader: Reader): ReadOperation | undefined {
   switch (op) {
     case OPS.exists: {
       const path = reader.string();
@@ -46,8 +46,8 @@ export function decodeRead(op: number, reader: Reader): Read | undefined {
       const path = reader.string();
       return ({ state, identities }) =>
         withNode(state, path, (node) => {
-          if (!allows(node, PERMISSIONS.read, identities) && !allows(node, PERMISSIONS.admin, identities)) return ERRORS.noAuth;
-          const mayChange = allows(node, PERMISSIONS.admin, identities);
+          if (!nodeAllows(node, PERMISSIONS.read, identities) && !nodeAllows(node, PERMISSIONS.admin, identities)) return ERRORS.noAuth;
+          const mayChange = nodeAllows(node, PERMISSIONS.admin, identities);
           return (writer) => {
             writeAcl(writer, mayChange ? node.acl : withoutSecrets(node.acl));
             writeStat(writer, visibleStat(path, node));
@@ -64,7 +64,7 @@ export function decodeRead(op: number, reader: Reader): Read | undefined {
       const path = reader.string();
       return ({ state, identities }) =>
         withNode(state, path, (node) => {
-          if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
+          if (!nodeAllows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
           const count = countVisibleBelow(path, node);
           return (writer) => writer.int(count);
         });
@@ -72,7 +72,7 @@ export function decodeRead(op: number, reader: Reader): Read | undefined {
     case OPS.getEphemerals: {
       const prefix = reader.string();
       return ({ state, sessionHex }) => {
-        const paths = [...(state.sessions.get(sessionOf(sessionHex))?.ephemerals ?? [])].filter((path) => path.startsWith(prefix)).sort();
+        const paths = [...(state.sessions.get(sessionNameOf(sessionHex))?.ephemerals ?? [])].filter((path) => path.startsWith(prefix)).sort();
         return (writer) => writer.vector(paths, (path) => writer.string(path));
       };
     }
@@ -81,7 +81,7 @@ export function decodeRead(op: number, reader: Reader): Read | undefined {
   }
 }
 
-function existsRead(path: string, watch: boolean): Read {
+function existsRead(path: string, watch: boolean): ReadOperation {
   return ({ state, watches }) => {
     if (isInternalPath(path)) return ERRORS.noAuth;
     const node = visibleNodeAt(state, path);
@@ -91,10 +91,10 @@ function existsRead(path: string, watch: boolean): Read {
   };
 }
 
-function dataRead(path: string, watch: boolean): Read {
+function dataRead(path: string, watch: boolean): ReadOperation {
   return ({ state, identities, watches }) =>
     withNode(state, path, (node) => {
-      if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
+      if (!nodeAllows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
       if (watch && !watches.add('data', path)) return ERRORS.quotaExceeded;
       return (writer) => {
         if (node.hasValue) writer.buffer(node.value);
@@ -104,10 +104,10 @@ function dataRead(path: string, watch: boolean): Read {
     });
 }
 
-function childrenRead(path: string, watch: boolean, withStat: boolean): Read {
+function childrenRead(path: string, watch: boolean, withStat: boolean): ReadOperation {
   return ({ state, identities, watches }) =>
     withNode(state, path, (node) => {
-      if (!allows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
+      if (!nodeAllows(node, PERMISSIONS.read, identities)) return ERRORS.noAuth;
       if (watch && !watches.add('child', path)) return ERRORS.quotaExceeded;
       return (writer) => {
         writer.vector(visibleNames(path, node), (name) => writer.string(name));
@@ -116,15 +116,15 @@ function childrenRead(path: string, watch: boolean, withStat: boolean): Read {
     });
 }
 
-function multiRead(reader: Reader): Read {
-  const parts: { op: number; look: Read }[] = [];
+function multiRead(reader: Reader): ReadOperation {
+  const parts: { op: number; look: ReadOperation }[] = [];
   for (;;) {
     const op = reader.int();
     const done = reader.bool();
     reader.int();
     if (done) break;
     const read = op === OPS.getData || op === OPS.getChildren ? decodeRead(op, reader) : undefined;
-    if (!read) throw new Malformed(`operation ${op} among several reads`);
+    if (!read) throw new MalformedPacket(`operation ${op} among several reads`);
     parts.push({ op, look: read });
   }
   return (context) => {
@@ -166,7 +166,7 @@ function withNode<T>(state: TreeState, path: string, read: (node: TreeNode) => T
  * A reconnected client, possibly from another server, sends the nodes that it watched and the last change that it saw (`setWatches`,
  * `setWatches2`). Changes since then are reported at once, and the remaining watches are set again.
  */
-export function readSetWatches(op: number, reader: Reader): Read {
+export function readSetWatches(op: number, reader: Reader): ReadOperation {
   const seenZxid = reader.long();
   const paths = (): string[] => reader.vector(() => reader.string());
   const data = paths();
@@ -176,7 +176,7 @@ export function readSetWatches(op: number, reader: Reader): Read {
   const recursive = op === OPS.setWatches2 ? paths() : [];
   return ({ state, watches }) => {
     const missed: [type: number, path: string][] = [];
-    const set = (kind: ZkWatchKind, path: string): void => {
+    const restoreWatch = (kind: ZkWatchKind, path: string): void => {
       if (parsePath(path).problem || isInternalPath(path)) return;
       if (!watches.add(kind, path)) throw new WatchesFull('a reconnected client has too many watches');
     };
@@ -184,20 +184,20 @@ export function readSetWatches(op: number, reader: Reader): Read {
       const node = visibleNodeAt(state, path);
       if (!node) missed.push([EVENTS.deleted, path]);
       else if (node.modifyRevision > seenZxid) missed.push([EVENTS.changed, path]);
-      else set('data', path);
+      else restoreWatch('data', path);
     }
     for (const path of exist) {
       if (visibleNodeAt(state, path)) missed.push([EVENTS.created, path]);
-      else set('exist', path);
+      else restoreWatch('exist', path);
     }
     for (const path of child) {
       const node = visibleNodeAt(state, path);
       if (!node) missed.push([EVENTS.deleted, path]);
       else if (node.childRevision > seenZxid) missed.push([EVENTS.children, path]);
-      else set('child', path);
+      else restoreWatch('child', path);
     }
-    for (const path of persistent) set('persistent', path);
-    for (const path of recursive) set('recursive', path);
+    for (const path of persistent) restoreWatch('persistent', path);
+    for (const path of recursive) restoreWatch('recursive', path);
     for (const [type, path] of missed) if (!isInternalPath(path)) watches.connection.notify(notificationOf(type, path));
     return () => {};
   };

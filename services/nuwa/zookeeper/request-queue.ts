@@ -1,5 +1,5 @@
 /** A ZooKeeper client's request that waits for its answer. */
-export interface Slot {
+export interface QueuedRequest {
   ready: boolean;
   /** Reads the tree when its turn comes, so later changes must wait for it. */
   readonly isRead: boolean;
@@ -13,7 +13,7 @@ export interface Slot {
 
 /** Remove answered requests from the list when there are this many. */
 const COMPACT_AT = 1_024;
-const ANSWERED: Slot = { ready: true, isRead: false, answer: () => {}, bytes: 0, atMs: 0 };
+const ANSWERED: QueuedRequest = { ready: true, isRead: false, answer: () => {}, bytes: 0, atMs: 0 };
 
 /**
  * The requests of a connection, in order. Answers are sent in this order. Changes are also submitted in this order, up to the first unanswered
@@ -24,15 +24,15 @@ const ANSWERED: Slot = { ready: true, isRead: false, answer: () => {}, bytes: 0,
 export class RequestQueue {
   /** The client does not read, so no answers are written. */
   stalled = false;
-  readonly #answered: (slot: Slot) => void;
-  #slots: Slot[] = [];
+  readonly #answered: (slot: QueuedRequest) => void;
+  #slots: QueuedRequest[] = [];
   #head = 0;
   #submitted = 0;
   #heldBytes = 0;
   #ended = false;
 
   /** `answered` is called for each request after its answer was written. */
-  constructor(answered: (slot: Slot) => void = () => {}) {
+  constructor(answered: (slot: QueuedRequest) => void = () => {}) {
     this.#answered = answered;
   }
 
@@ -44,9 +44,9 @@ export class RequestQueue {
     return this.#heldBytes;
   }
 
-  wait(from: Pick<Slot, 'isRead' | 'bytes' | 'atMs'>, answer: () => void = () => {}): Slot {
+  wait(from: Pick<QueuedRequest, 'isRead' | 'bytes' | 'atMs'>, answer: () => void = () => {}): QueuedRequest {
     // All fields are listed explicitly, so that all slots have the same hidden class. There can be a million per second.
-    const slot: Slot = { ready: false, isRead: from.isRead, submit: undefined, answer, bytes: from.bytes, atMs: from.atMs };
+    const slot: QueuedRequest = { ready: false, isRead: from.isRead, submit: undefined, answer, bytes: from.bytes, atMs: from.atMs };
     this.#slots.push(slot);
     this.#heldBytes += slot.bytes;
     return slot;

@@ -1,7 +1,7 @@
 import { type NodeStat, OPEN_ACL, PERMISSIONS } from '../contract.ts';
 import type { Change } from '../core/tree/command.ts';
 import { Directory } from '../core/tree/directory.ts';
-import { rareOf, statOf, TreeNode } from '../core/tree/node.ts';
+import { rarePropsOf, statOf, TreeNode } from '../core/tree/node.ts';
 import { nodeAt, type TreeState } from '../core/tree/state.ts';
 import { isSystemPath, SYSTEM_NAME, SYSTEM_PATH } from '../core/tree/system-path.ts';
 import { ERRORS } from './protocol.ts';
@@ -19,20 +19,20 @@ function newNode(): TreeNode {
 }
 
 const top = newNode();
-const nodes = new Map([[ROOT, top]]);
+const systemNodes = new Map([[ROOT, top]]);
 top.directory = new Directory(0);
 top.directory.childVersion = -CHILDREN.length;
 for (const name of CHILDREN) {
   const node = newNode();
   top.directory.add(name, node);
-  nodes.set(`${ROOT}/${name}`, node);
+  systemNodes.set(`${ROOT}/${name}`, node);
 }
 const CONFIG_ACL = OPEN_ACL.map((entry) => ({ ...entry, permissions: PERMISSIONS.read }));
-nodes.get(`${ROOT}/config`)!.rare = rareOf({ acl: CONFIG_ACL, aclVersion: -1 });
+systemNodes.get(`${ROOT}/config`)!.rare = rarePropsOf({ acl: CONFIG_ACL, aclVersion: -1 });
 
 /** The node that a ZooKeeper client sees at a path. */
 export function visibleNodeAt(state: TreeState, path: string): TreeNode | undefined {
-  return isSystemPath(path) ? nodes.get(path) : nodeAt(state, path);
+  return isSystemPath(path) ? systemNodes.get(path) : nodeAt(state, path);
 }
 
 /** The names of the children, in arbitrary order. */
@@ -50,7 +50,7 @@ export function visibleStat(path: string, node: TreeNode): NodeStat {
 export function countVisibleBelow(path: string, node: TreeNode): number {
   if (path !== '/') return countBelow(node);
   const hidden = node.directory?.get(NAME);
-  return countBelow(node) - (hidden ? 1 + countBelow(hidden) : 0) + nodes.size;
+  return countBelow(node) - (hidden ? 1 + countBelow(hidden) : 0) + systemNodes.size;
 }
 
 function countBelow(node: TreeNode): number {
@@ -60,13 +60,13 @@ function countBelow(node: TreeNode): number {
 }
 
 /** The error code for a change of these nodes; undefined if the change concerns the normal tree. */
-export function systemProblem({
+export function systemNodeChangeError({
   kind,
   path,
   sequential,
 }: Pick<Change, 'kind' | 'path'> & { sequential?: boolean | undefined }): number | undefined {
   if (!isSystemPath(path) || (sequential && path === ROOT)) return undefined;
-  if (kind === 'create') return nodes.has(path) && !sequential ? ERRORS.nodeExists : ERRORS.noAuth;
-  if (!nodes.has(path)) return ERRORS.noNode;
+  if (kind === 'create') return systemNodes.has(path) && !sequential ? ERRORS.nodeExists : ERRORS.noAuth;
+  if (!systemNodes.has(path)) return ERRORS.noNode;
   return kind === 'delete' ? ERRORS.badArguments : ERRORS.noAuth;
 }

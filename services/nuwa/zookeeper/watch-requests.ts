@@ -1,7 +1,7 @@
 import { parsePath } from '../core/tree/path.ts';
 import { isInternalPath } from './feitian-nodes.ts';
 import { ERRORS, OPS } from './protocol.ts';
-import { type Read, readSetWatches } from './reads.ts';
+import { type ReadOperation, readSetWatches } from './reads.ts';
 import type { ZkWatchKind } from './watches.ts';
 import type { Reader } from './wire.ts';
 
@@ -16,7 +16,7 @@ const REMOVED_KINDS: Readonly<Record<number, readonly ZkWatchKind[]>> = {
 };
 
 /** Decodes a ZooKeeper request about the connection's own watches or identities into a function that executes it; undefined for other requests. */
-export function readWatchRequest(op: number, reader: Reader): Read | undefined {
+export function readWatchRequest(op: number, reader: Reader): ReadOperation | undefined {
   switch (op) {
     case OPS.setWatches:
     case OPS.setWatches2:

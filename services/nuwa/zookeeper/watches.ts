@@ -1,5 +1,5 @@
 import { PERMISSIONS } from '../contract.ts';
-import { grants } from '../core/tree/acl.ts';
+import { aclGrants } from '../core/tree/acl.ts';
 import type { TreeEvent } from '../core/tree/event-ring.ts';
 import { parentPath } from '../core/tree/path.ts';
 import { nodeAt, type TreeState } from '../core/tree/state.ts';
@@ -13,7 +13,7 @@ import { Writer } from './wire.ts';
  * once. `persistent` combines data and child, and stays. `recursive` reports every change of the node and everything below it, and stays.
  */
 export type ZkWatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive';
-const INDEXED: Record<ZkWatchKind, readonly WatchKind[]> = {
+const INDEX_KINDS: Record<ZkWatchKind, readonly WatchKind[]> = {
   data: ['node'],
   exist: ['node'],
   child: ['children'],
@@ -44,7 +44,7 @@ export class WatchesFull extends Error {
 }
 
 /** The part of a connection that its watches use. */
-export interface Notified {
+export interface WatchingConnection {
   readonly identities: readonly string[];
   /** Sends an encoded event. It must be sent before any answer that shows the change. */
   notify(packet: Buffer): void;
@@ -78,7 +78,7 @@ export class ServerWatches {
     if (this.#count >= this.bounds.watchesAllMax || this.#pathBytes + bytes > this.bounds.pathBytesAllMax) return undefined;
     this.#count++;
     this.#pathBytes += bytes;
-    const removals = INDEXED[watcher.kind].map((kind) => this.#index.add(watcher.path, kind, watcher));
+    const removals = INDEX_KINDS[watcher.kind].map((kind) => this.#index.add(watcher.path, kind, watcher));
     return () => {
       this.#count--;
       this.#pathBytes -= bytes;
@@ -97,7 +97,7 @@ export class ServerWatches {
       const found = this.#index.matching(event);
       if (found.length === 0) continue;
       const isInternal = isInternalPath(event.path);
-      const fire = ++this.#fires;
+      const eventNumber = ++this.#fires;
       const packets = new Map<number, Buffer>();
       // First the watchers of the node, then those of its parent's children.
       for (const aboutParent of [false, true]) {
@@ -105,15 +105,15 @@ export class ServerWatches {
           if ((kind === 'children' && watcher.path !== event.path) !== aboutParent) continue;
           if (isInternal && (!aboutParent || isInternalPath(parentPath(event.path)))) continue;
           const acl = aboutParent ? nodeAt(state, parentPath(event.path))?.acl : event.acl;
-          if (acl && !grants(acl, PERMISSIONS.read, watcher.owner.connection.identities)) continue;
+          if (acl && !aclGrants(acl, PERMISSIONS.read, watcher.owner.connection.identities)) continue;
           const type = aboutParent ? EVENTS.children : EVENTS[event.kind];
           let packet = packets.get(type);
           if (!packet) packets.set(type, (packet = notificationOf(type, aboutParent ? parentPath(event.path) : event.path)));
           if (ONE_SHOT.has(watcher.kind)) watcher.owner.remove(watcher.kind, watcher.path);
           // A client that watches both a node and its children gets only one event for its deletion.
           const last = aboutParent ? 'lastParentEvent' : 'lastNodeEvent';
-          if (watcher.owner[last] === fire) continue;
-          watcher.owner[last] = fire;
+          if (watcher.owner[last] === eventNumber) continue;
+          watcher.owner[last] = eventNumber;
           watcher.owner.connection.notify(packet);
         }
       }
@@ -123,7 +123,7 @@ export class ServerWatches {
 
 /** The watches of one connection: at most one of each kind per path. */
 export class ConnectionWatches {
-  readonly connection: Notified;
+  readonly connection: WatchingConnection;
   /** Sequence number of the last change that the connection was notified of, as an event of the node and as one of its parent. */
   lastNodeEvent = 0;
   lastParentEvent = 0;
@@ -131,7 +131,7 @@ export class ConnectionWatches {
   readonly #removals = new Map<string, () => void>();
   #pathBytes = 0;
 
-  constructor(serverWatches: ServerWatches, connection: Notified) {
+  constructor(serverWatches: ServerWatches, connection: WatchingConnection) {
     this.#serverWatches = serverWatches;
     this.connection = connection;
   }

@@ -4,7 +4,7 @@
  */
 
 /** The client sent an invalid message. The rest of its connection cannot be interpreted either. */
-export class Malformed extends Error {
+export class MalformedPacket extends Error {
   override readonly name = 'Malformed';
 }
 
@@ -51,7 +51,7 @@ export class Reader {
 
   bufferOrNone(): Buffer | undefined {
     const bytes = this.int();
-    if (bytes < -1) throw new Malformed(`a length of ${bytes}`);
+    if (bytes < -1) throw new MalformedPacket(`a length of ${bytes}`);
     return bytes === -1 ? undefined : this.bytes(bytes);
   }
 
@@ -63,7 +63,7 @@ export class Reader {
   string(): string {
     const bytes = this.int();
     if (bytes <= 0) {
-      if (bytes < -1) throw new Malformed(`a length of ${bytes}`);
+      if (bytes < -1) throw new MalformedPacket(`a length of ${bytes}`);
       return '';
     }
     const at = this.#take(bytes);
@@ -73,7 +73,7 @@ export class Reader {
   vector<T>(item: () => T): T[] {
     const count = this.int();
     // Each item takes at least one byte.
-    if (count > this.left) throw new Malformed(`a vector of ${count} in ${this.left} bytes`);
+    if (count > this.left) throw new MalformedPacket(`a vector of ${count} in ${this.left} bytes`);
     const items: T[] = [];
     for (let i = 0; i < count; i++) items.push(item());
     return items;
@@ -81,7 +81,7 @@ export class Reader {
 
   #take(bytes: number): number {
     const at = this.#at;
-    if (at + bytes > this.#end) throw new Malformed('a packet ends too early');
+    if (at + bytes > this.#end) throw new MalformedPacket('a packet ends too early');
     this.#at = at + bytes;
     return at;
   }

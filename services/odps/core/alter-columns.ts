@@ -1,5 +1,5 @@
 import { SqlError } from '../contract.ts';
-import { findColumn, keyOf, type TableColumn } from './table-columns.ts';
+import { findColumn, nameInFiles, type TableColumn } from './table-columns.ts';
 
 /**
  * The effect of an `alter table` on a table's columns. Files are not rewritten: they keep a column's old name (`key`), and a missing column reads as
@@ -12,7 +12,7 @@ export const addColumn =
   (columns, past) => {
     if (findColumn(columns, name)) throw new SqlError('InvalidSql', `there is a column ${name} already`);
     const known = [...past, ...columns];
-    const keys = new Set(known.map((column) => keyOf(column).toLowerCase()));
+    const keys = new Set(known.map((column) => nameInFiles(column).toLowerCase()));
     let key = name;
     for (let i = 2; keys.has(key.toLowerCase()); i++) key = `${name}_${i}`;
     const id = 1 + Math.max(...known.map((column) => column.id));
@@ -33,7 +33,7 @@ export const renameColumn =
     const renamed = knownColumn(columns, name);
     if (columns.some((column) => column !== renamed && column.name.toLowerCase() === to.toLowerCase()))
       throw new SqlError('InvalidSql', `there is a column ${to} already`);
-    return columns.map((column) => (column === renamed ? { ...column, name: to, key: keyOf(column) } : column));
+    return columns.map((column) => (column === renamed ? { ...column, name: to, key: nameInFiles(column) } : column));
   };
 
 export function knownColumn(columns: readonly TableColumn[], name: string): TableColumn {

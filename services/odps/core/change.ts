@@ -3,21 +3,21 @@ import type { FileFormat } from './format-of-name.ts';
 import type { FileReading } from './read-file-options.ts';
 
 /** A span of the statement's text that holds a query or an expression. DuckDB's parser checks it. */
-export interface Part {
+export interface SqlSpan {
   readonly start: number;
   readonly end: number;
 }
 
 export interface ColumnDefinition {
   name: string;
-  type: Part;
+  type: SqlSpan;
   isRequired: boolean;
 }
 
 /** An entry of a `partition (…)` clause. Without a value, it is a dynamic partition, taken from the rows. */
 export interface PartitionChoice {
   column: string;
-  value?: Part;
+  value?: SqlSpan;
 }
 
 /** What `copy … to` writes. */
@@ -32,8 +32,8 @@ export interface CopyTarget {
 
 export interface FunctionDefinition {
   name: string;
-  parameters: { name: string; type: Part }[];
-  returns: Part;
+  parameters: { name: string; type: SqlSpan }[];
+  returns: SqlSpan;
   language: 'python' | 'typescript';
   code: string;
   isStrict: boolean;
@@ -42,7 +42,7 @@ export interface FunctionDefinition {
 /** A parsed DDL or DML statement. Table and function names are lowercase. `isLenient` means `if exists` or `if not exists`. */
 export type Change =
   | { kind: 'create table'; table: string; isLenient: boolean; columns: ColumnDefinition[]; partitionedBy: string[] }
-  | { kind: 'create table as'; table: string; isLenient: boolean; partitionedBy: string[]; query: Part }
+  | { kind: 'create table as'; table: string; isLenient: boolean; partitionedBy: string[]; query: SqlSpan }
   | {
       kind: 'insert';
       table: string;
@@ -50,13 +50,13 @@ export type Change =
       partition?: PartitionChoice[];
       columns?: string[];
       isByName: boolean;
-      query: Part;
+      query: SqlSpan;
       /** Set if the query is only `values (…), (…)`. */
-      rows?: Part[][];
+      rows?: SqlSpan[][];
     }
   | { kind: 'create index'; table: string }
-  | { kind: 'delete'; table: string; alias?: string; where?: Part }
-  | { kind: 'update'; table: string; alias?: string; set: { column: string; value: Part }[]; where?: Part }
+  | { kind: 'delete'; table: string; alias?: string; where?: SqlSpan }
+  | { kind: 'update'; table: string; alias?: string; set: { column: string; value: SqlSpan }[]; where?: SqlSpan }
   | { kind: 'truncate'; table: string }
   | { kind: 'drop table'; table: string; isLenient: boolean }
   | { kind: 'drop view'; table: string; isLenient: boolean }
@@ -64,8 +64,8 @@ export type Change =
   | { kind: 'drop column'; table: string; column: string; isLenient: boolean }
   | { kind: 'rename column'; table: string; column: string; to: string }
   | { kind: 'rename table'; table: string; to: string }
-  | { kind: 'create view'; table: string; isLenient: boolean; replaces: boolean; query: Part }
-  | ({ kind: 'copy to' } & ({ query: Part } | { table: string; columns?: string[] }) & CopyTarget)
+  | { kind: 'create view'; table: string; isLenient: boolean; replaces: boolean; query: SqlSpan }
+  | ({ kind: 'copy to' } & ({ query: SqlSpan } | { table: string; columns?: string[] }) & CopyTarget)
   | { kind: 'copy from'; table: string; columns?: string[]; files: FileReading }
   | { kind: 'create schema'; name: string; isLenient: boolean }
   | { kind: 'drop schema'; name: string; isLenient: boolean }

@@ -1,5 +1,5 @@
 import { SqlError } from '../contract.ts';
-import type { Part } from './change.ts';
+import type { SqlSpan } from './change.ts';
 
 /**
  * A generated query that embeds spans of the user's statement, such as the condition of `delete from t where …`. Callers wrap each span in
@@ -15,7 +15,7 @@ export class ComposedSql {
     this.#original = original;
   }
 
-  add(...pieces: (string | Part)[]): this {
+  add(...pieces: (string | SqlSpan)[]): this {
     for (const piece of pieces) {
       if (typeof piece !== 'string') this.#parts.push({ at: this.sql.length, ...piece });
       this.sql += typeof piece === 'string' ? piece : this.#original.slice(piece.start, piece.end);

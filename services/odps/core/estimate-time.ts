@@ -14,10 +14,10 @@ export function estimateTime(
   const { partitions = 1, stages = [] } = job ?? {};
   const work = read.reduce((sum, { format, bytes }) => sum + bytes / BYTES_PER_SECOND[format], 0);
   const seconds = work / partitions + stages.length * STAGE_SECONDS;
-  return `estimate from the bytes: ${roughly(seconds)}${partitions > 1 ? `, if ${quantity(partitions, 'processor')} are free` : ''}`;
+  return `estimate from the bytes: ${formatRoughly(seconds)}${partitions > 1 ? `, if ${quantity(partitions, 'processor')} are free` : ''}`;
 }
 
-function roughly(seconds: number): string {
+function formatRoughly(seconds: number): string {
   if (seconds < 1) return 'less than a second';
   const [count, unit] = seconds < 60 ? [seconds, 'second'] : seconds < 3_600 ? [seconds / 60, 'minute'] : [seconds / 3_600, 'hour'];
   return `about ${quantity(Number(count.toPrecision(1)), unit)}`;

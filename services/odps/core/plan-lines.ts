@@ -17,8 +17,8 @@ export function planLines(steps: readonly PlanStep[], depth = 0): string[] {
   return steps.flatMap((step) => {
     const { name, operator_name: operator = name ?? '', extra_info: info, children } = step;
     if (operator === 'EXPLAIN_ANALYZE') return planLines(children, depth);
-    const facts = Object.entries(info).flatMap(([key, value]) => (OMITTED_KEYS.has(key) ? [] : [`${key}: ${[value].flat().join(', ')}`]));
-    return [`${'  '.repeat(depth)}${[operator.trim(), ...facts, ...rowsOf(step)].join(' | ')}`, ...planLines(children, depth + 1)];
+    const details = Object.entries(info).flatMap(([key, value]) => (OMITTED_KEYS.has(key) ? [] : [`${key}: ${[value].flat().join(', ')}`]));
+    return [`${'  '.repeat(depth)}${[operator.trim(), ...details, ...rowsOf(step)].join(' | ')}`, ...planLines(children, depth + 1)];
   });
 }
 

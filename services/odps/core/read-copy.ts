@@ -3,7 +3,7 @@ import { type FileFormat, formatOfName } from './format-of-name.ts';
 import { isOtsName, OTS_SCHEMA } from './ots-name.ts';
 import { readCopySource, readFlag, readFormat, readPath, readText } from './read-file-options.ts';
 import type { Token } from './sql-tokens.ts';
-import { partsOf, tableName } from './table-name.ts';
+import { splitTableName, tableName } from './table-name.ts';
 import type { TokenReader } from './token-reader.ts';
 
 /** COPY options by the name that users write: DuckDB's name, the value's kind, and the formats that accept it. */
@@ -43,7 +43,7 @@ export function readCopy(reader: TokenReader): Change {
 /** Restores the original case of an OTS table's name, which is case-sensitive. @param last the name's last token */
 function withOriginalCase(table: string, last: Token): string {
   if (!isOtsName(table)) return table;
-  return `${OTS_SCHEMA}.${(last.kind === 'word' ? last.text : last.value).slice(-partsOf(table).table.length)}`;
+  return `${OTS_SCHEMA}.${(last.kind === 'word' ? last.text : last.value).slice(-splitTableName(table).table.length)}`;
 }
 
 function readTarget(reader: TokenReader): CopyTarget {

@@ -13,7 +13,7 @@ const UNSUPPORTED_OBJECTS: Readonly<Record<string, string>> = {
   temporary: 'there are no temporary tables: use with, or drop the table afterwards',
 };
 
-const CONSTRAINTS: Readonly<Record<string, string>> = {
+const UNSUPPORTED_CONSTRAINTS: Readonly<Record<string, string>> = {
   default: 'columns have no defaults: name the value in each insert',
   primary: 'tables have no keys: rows are not compared with each other',
   unique: 'tables have no keys: rows are not compared with each other',
@@ -57,12 +57,12 @@ function readIndex(reader: TokenReader): Change {
 }
 
 function readColumn(reader: TokenReader): ColumnDefinition {
-  refuseWord(reader, CONSTRAINTS);
+  refuseWord(reader, UNSUPPORTED_CONSTRAINTS);
   const name = reader.columnName();
-  const type = reader.part('a type', ',', 'not', 'null', ...Object.keys(CONSTRAINTS));
+  const type = reader.part('a type', ',', 'not', 'null', ...Object.keys(UNSUPPORTED_CONSTRAINTS));
   const isRequired = reader.accept('not', 'null');
   if (!isRequired) reader.accept('null');
-  refuseWord(reader, CONSTRAINTS);
+  refuseWord(reader, UNSUPPORTED_CONSTRAINTS);
   return { name, type, isRequired };
 }
 

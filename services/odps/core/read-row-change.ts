@@ -1,5 +1,5 @@
-import type { Change, Part, PartitionChoice } from './change.ts';
-import { closing } from './rename-tables.ts';
+import type { Change, SqlSpan, PartitionChoice } from './change.ts';
+import { closingParenthesis } from './rename-tables.ts';
 import type { Token } from './sql-tokens.ts';
 import { tableName } from './table-name.ts';
 import { is, TokenReader } from './token-reader.ts';
@@ -34,17 +34,17 @@ export function readInsert(reader: TokenReader): Change {
 }
 
 /** The values of each row. @returns undefined unless these tokens are only `values (…), (…)` */
-function rowsIn(tokens: readonly Token[]): Part[][] | undefined {
-  if (is(tokens[0], '(') && closing(tokens, 0) === tokens.length - 1) return rowsIn(tokens.slice(1, -1));
+function rowsIn(tokens: readonly Token[]): SqlSpan[][] | undefined {
+  if (is(tokens[0], '(') && closingParenthesis(tokens, 0) === tokens.length - 1) return rowsIn(tokens.slice(1, -1));
   const reader = new TokenReader(tokens, (message) => {
     throw new SyntaxError(message);
   });
   if (!reader.accept('values')) return undefined;
   try {
-    const rows: Part[][] = [];
+    const rows: SqlSpan[][] = [];
     // DuckDB allows a trailing comma in each list.
     do {
-      const row: Part[] = [];
+      const row: SqlSpan[] = [];
       reader.expect('(');
       do row.push(reader.part('a value', ','));
       while (reader.accept(',') && !reader.sees(')'));
@@ -65,7 +65,7 @@ function readPartition(reader: TokenReader): PartitionChoice {
 export function readUpdate(reader: TokenReader): Change {
   const named = readTarget(reader, 'set');
   reader.expect('set');
-  const set: { column: string; value: Part }[] = [];
+  const set: { column: string; value: SqlSpan }[] = [];
   do {
     const column = reader.columnName();
     reader.expect('=');
@@ -94,7 +94,7 @@ function readTarget(reader: TokenReader, ...ends: string[]): { table: string; al
   return hasAlias ? { table, alias: reader.name() } : { table };
 }
 
-function readWhere(reader: TokenReader): { where?: Part } {
+function readWhere(reader: TokenReader): { where?: SqlSpan } {
   const where = reader.accept('where') ? reader.part('a condition', 'returning') : undefined;
   if (reader.sees('returning')) reader.refuse('changes return no rows');
   return where ? { where } : {};

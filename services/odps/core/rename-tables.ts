@@ -5,7 +5,7 @@
 import { quotedName } from '../../base/sql-quote.ts';
 import type { Edit } from './edited-sql.ts';
 import type { Token } from './sql-tokens.ts';
-import { catalogueName, partsOf } from './table-name.ts';
+import { catalogueName, splitTableName } from './table-name.ts';
 import { is, type Refuse } from './token-reader.ts';
 
 export interface TableReference {
@@ -22,10 +22,10 @@ export interface TableReference {
 /** After these keywords, a table can't take an alias. */
 const WITHOUT_ALIAS = ['table', 'describe', 'desc', 'show', 'summarize'];
 
-export const replace = (first: Token, last: Token, name: string): Edit => ({ start: first.start, end: last.end, text: quotedName(name) });
+export const replaceWithName = (first: Token, last: Token, name: string): Edit => ({ start: first.start, end: last.end, text: quotedName(name) });
 
 /** Index of the parenthesis that closes the one at `open`, or -1. */
-export function closing(tokens: readonly Token[], open: number): number {
+export function closingParenthesis(tokens: readonly Token[], open: number): number {
   for (let at = open, depth = 0; at < tokens.length; at++) {
     depth += Number(is(tokens[at], '(')) - Number(is(tokens[at], ')'));
     if (depth === 0) return at;
@@ -44,30 +44,30 @@ export function renameTables(
   aliases: ReadonlySet<string>,
   refuse: Refuse,
 ): Edit[] {
-  const plain = tables.filter(({ hasAlias }) => !hasAlias);
-  const columns = columnsIn(tokens, tables).filter(({ name }) => plain.some(({ table }) => shortName(table) === name));
+  const unaliased = tables.filter(({ hasAlias }) => !hasAlias);
+  const columns = qualifiersIn(tokens, tables).filter(({ name }) => unaliased.some(({ table }) => shortName(table) === name));
   const aliasOf = (table: string): string => {
     const name = shortName(table);
-    if (!aliases.has(name) && plain.every((other) => other.table === table || shortName(other.table) !== name)) return name;
-    const own = columns.filter((column) => column.name === name);
-    const short = own.find((column) => column.table === undefined);
-    if (!short) return `${partsOf(table).schema}.${name}`;
-    if (own.every((column) => column.table === undefined)) return name;
-    return refuse(`several tables are called ${name} here: give each of them an alias`, tokens[short.last]);
+    if (!aliases.has(name) && unaliased.every((other) => other.table === table || shortName(other.table) !== name)) return name;
+    const qualifiers = columns.filter((column) => column.name === name);
+    const withoutSchema = qualifiers.find((column) => column.table === undefined);
+    if (!withoutSchema) return `${splitTableName(table).schema}.${name}`;
+    if (qualifiers.every((column) => column.table === undefined)) return name;
+    return refuse(`several tables are called ${name} here: give each of them an alias`, tokens[withoutSchema.last]);
   };
   const tableEdits = tables.flatMap(({ first, last, table, view, hasAlias }): Edit[] => {
     const alias = hasAlias || WITHOUT_ALIAS.some((word) => is(tokens[first - 1], word)) ? view : aliasOf(table);
     if (first === last && alias === view && tokens[first]!.value.toLowerCase() === view) return [];
-    const edit = replace(tokens[first]!, tokens[last]!, view);
+    const edit = replaceWithName(tokens[first]!, tokens[last]!, view);
     return [alias === view ? edit : { ...edit, text: `${edit.text} ${quotedName(alias)}` }];
   });
   const columnEdits = columns.flatMap(({ first, last, table }) =>
-    table !== undefined && plain.some((each) => each.table === table) ? [replace(tokens[first]!, tokens[last]!, aliasOf(table))] : [],
+    table !== undefined && unaliased.some((each) => each.table === table) ? [replaceWithName(tokens[first]!, tokens[last]!, aliasOf(table))] : [],
   );
   return [...tableEdits, ...columnEdits];
 }
 
-const shortName = (table: string): string => partsOf(table).table;
+const shortName = (table: string): string => splitTableName(table).table;
 
 /** A possible table qualifier in front of a column. */
 interface Qualifier {
@@ -78,7 +78,7 @@ interface Qualifier {
   table?: string;
 }
 
-function columnsIn(tokens: readonly Token[], tables: readonly TableReference[]): Qualifier[] {
+function qualifiersIn(tokens: readonly Token[], tables: readonly TableReference[]): Qualifier[] {
   return tokens.flatMap((token, last): Qualifier[] => {
     if (!is(tokens[last + 1], '.') || tables.some((table) => table.first <= last && last <= table.last)) return [];
     const name = token.value.toLowerCase();

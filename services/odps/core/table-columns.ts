@@ -12,7 +12,7 @@ export interface TableColumn {
   comment?: string;
 }
 
-export const keyOf = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): string => key ?? name;
+export const nameInFiles = ({ key, name }: Pick<TableColumn, 'key' | 'name'>): string => key ?? name;
 
 /** Column names are case-insensitive, as in DuckDB. */
 export const findColumn = <Column extends { name: string }>(columns: readonly Column[], name: string): Column | undefined =>

@@ -10,14 +10,14 @@ const SYSTEM_SCHEMAS: readonly string[] = ['information_schema', 'main', 'memory
 export const isDefaultSchema = (schema: string): boolean => schema === DEFAULT_SCHEMA || schema === DEFAULT_NAMESPACE;
 export const isSystemSchema = (schema: string): boolean => SYSTEM_SCHEMAS.includes(schema);
 
-export function partsOf(name: string): { schema: string; table: string } {
+export function splitTableName(name: string): { schema: string; table: string } {
   const dot = name.indexOf('.');
   return dot < 0 ? { schema: DEFAULT_SCHEMA, table: name } : { schema: name.slice(0, dot), table: name.slice(dot + 1) };
 }
 
 /** The catalogue name of a lowercase name that may have a schema: the default schema is dropped. */
 export function catalogueName(written: string): string {
-  const { schema, table } = partsOf(written);
+  const { schema, table } = splitTableName(written);
   return isDefaultSchema(schema) ? table : written;
 }
 

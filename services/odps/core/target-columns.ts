@@ -3,7 +3,7 @@ import type { ChangeOf } from './change.ts';
 import { UNDEFINED_COLUMN } from './sql-states.ts';
 import { findColumn, type TableColumn } from './table-columns.ts';
 
-interface Shape {
+interface TargetTable {
   name: string;
   columns: TableColumn[];
   partitionedBy: number[];
@@ -11,17 +11,17 @@ interface Shape {
 
 /** The target columns of an insert, in the order of the query's columns. @param query the query's column names. Errors: InvalidSql. */
 export function targetColumns(
-  table: Shape,
+  table: TargetTable,
   { columns, partition = [], isByName }: Pick<ChangeOf<'insert'>, 'columns' | 'partition' | 'isByName'>,
   query: readonly string[],
 ): TableColumn[] {
-  const named = (name: string): TableColumn => namedColumn(table, name);
-  const other = partition.find(({ column }) => !table.partitionedBy.includes(named(column).id));
-  if (other) refuse(`the table ${table.name} is not partitioned by ${other.column}`);
-  const inClause = partition.map(({ column }) => named(column));
+  const columnNamed = (name: string): TableColumn => namedColumn(table, name);
+  const notPartitioning = partition.find(({ column }) => !table.partitionedBy.includes(columnNamed(column).id));
+  if (notPartitioning) refuse(`the table ${table.name} is not partitioned by ${notPartitioning.column}`);
+  const inClause = partition.map(({ column }) => columnNamed(column));
   refuseDuplicates(inClause);
-  const fixed = partition.filter(({ value }) => value).map(({ column }) => named(column));
-  const given = (isByName ? query : columns)?.map(named) ?? expectedColumns(table, inClause, fixed);
+  const fixed = partition.filter(({ value }) => value).map(({ column }) => columnNamed(column));
+  const given = (isByName ? query : columns)?.map(columnNamed) ?? expectedColumns(table, inClause, fixed);
   refuseDuplicates([...fixed, ...given]);
   if (given.length !== query.length)
     refuse(
@@ -31,7 +31,7 @@ export function targetColumns(
 }
 
 /** Errors: InvalidSql if the table has no such column. */
-export const namedColumn = ({ name: table, columns }: Pick<Shape, 'name' | 'columns'>, name: string): TableColumn =>
+export const namedColumn = ({ name: table, columns }: Pick<TargetTable, 'name' | 'columns'>, name: string): TableColumn =>
   findColumn(columns, name) ?? refuse(`the table ${table} has no column ${name}`, UNDEFINED_COLUMN);
 
 /** @param columns the assigned columns. Errors: InvalidSql if one appears twice. */
@@ -42,17 +42,17 @@ export function refuseDuplicates(columns: readonly TableColumn[]): void {
 
 /** The targets without a column list. After a `partition` clause, partition columns come last, as in Hive; those that it names, in its order. */
 function expectedColumns(
-  { columns, partitionedBy }: Shape,
+  { columns, partitionedBy }: TargetTable,
   inClause: readonly TableColumn[],
   fixed: readonly TableColumn[],
 ): TableColumn[] {
-  const open = columns.filter((column) => !fixed.includes(column));
-  if (inClause.length === 0) return open;
+  const unfixed = columns.filter((column) => !fixed.includes(column));
+  if (inClause.length === 0) return unfixed;
   const isPartition = ({ id }: TableColumn): boolean => partitionedBy.includes(id);
-  const inOrder = partitionedBy.flatMap((id) => open.filter((column) => column.id === id));
-  const written = inClause.filter((column) => open.includes(column));
+  const inOrder = partitionedBy.flatMap((id) => unfixed.filter((column) => column.id === id));
+  const written = inClause.filter((column) => unfixed.includes(column));
   return [
-    ...open.filter((column) => !isPartition(column)),
+    ...unfixed.filter((column) => !isPartition(column)),
     ...inOrder.map((column) => (inClause.includes(column) ? written.shift()! : column)),
   ];
 }

@@ -1,5 +1,5 @@
 import { SqlError } from '../contract.ts';
-import type { Part } from './change.ts';
+import type { SqlSpan } from './change.ts';
 import type { Token } from './sql-tokens.ts';
 
 /** Aborts parsing with an error. @param at the offending token; undefined for the end of the statement */
@@ -63,7 +63,7 @@ export class TokenReader {
   }
 
   /** Consumes tokens up to one of `ends` outside brackets, or to the end, and returns their span. @param what names it in error messages */
-  part(what: string, ...ends: string[]): Part {
+  part(what: string, ...ends: string[]): SqlSpan {
     const first = this.next;
     let last: Token | undefined;
     // The `from` of `is distinct from` does not end the span.

@@ -3,11 +3,11 @@
  * 9007199254740993 next to 1.5, or a time next to a date. Instead, each scalar is converted to text on its own, then checked and cast to its column.
  */
 import { quoted } from '../../base/sql-quote.ts';
-import type { Part } from './change.ts';
+import type { SqlSpan } from './change.ts';
 import { ComposedSql } from './composed-sql.ts';
 import type { TableColumn } from './table-columns.ts';
 
-type Pieces = (string | Part)[];
+type SqlPieces = (string | SqlSpan)[];
 
 const NUMBER_TYPE = /^(U?(TINY|SMALL|BIG)INT|U?INTEGER|DECIMAL\([\d,]*\)|FLOAT|DOUBLE)$/;
 /** Non-numeric types that can be parsed from the text of any compatible value. */
@@ -19,8 +19,8 @@ const PARAMETER = /^\$(\d+)$/;
 const isReadFromText = (type: string): boolean => NUMBER_TYPE.test(type) || TEXT_TYPE.test(type);
 const isScalarList = (type: string): boolean => type.endsWith('[]') && isReadFromText(type.slice(0, -2));
 
-export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], columns: readonly TableColumn[]): ComposedSql {
-  const isTextOrNull = (value: Part | undefined): boolean => !value || TEXT_OR_NULL.test(sql.slice(value.start, value.end));
+export function valuesQuery(sql: string, rows: readonly (readonly SqlSpan[])[], columns: readonly TableColumn[]): ComposedSql {
+  const isTextOrNull = (value: SqlSpan | undefined): boolean => !value || TEXT_OR_NULL.test(sql.slice(value.start, value.end));
   const isTyped = columns.map((_, position) => !rows.every((row) => isTextOrNull(row[position])));
   const query = new ComposedSql(sql).add('values ');
   for (const [i, row] of rows.entries()) {
@@ -30,7 +30,7 @@ export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], col
       if (column && isReadFromText(column.type)) query.add(...asText(value, written, column));
       else
         query.add(
-          ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type)) ? asOneType(value, written, column) : [value]),
+          ...(column && isTyped[position] && (rows.length > 1 || isScalarList(column.type)) ? castToColumn(value, written, column) : [value]),
         );
     }
     query.add(')');
@@ -38,13 +38,13 @@ export function valuesQuery(sql: string, rows: readonly (readonly Part[])[], col
   return query;
 }
 
-function asText(value: Part, written: string, column: TableColumn): Pieces {
+function asText(value: SqlSpan, written: string, column: TableColumn): SqlPieces {
   if (TEXT_OR_NULL.test(written)) return [value];
   return isNumberFor(column, written) ? [`'${written}'`] : ['(', value, ')::varchar'];
 }
 
 /** Casts blobs, JSON and nested values directly, since their text does not show whether they fit. */
-function asOneType(value: Part, written: string, column: TableColumn): Pieces {
+function castToColumn(value: SqlSpan, written: string, column: TableColumn): SqlPieces {
   const { type } = column;
   if (isScalarList(type)) return ['(', value, ')::varchar[]'];
   const hasOwnType = !TEXT_OR_NULL.test(written) && !PARAMETER.test(written);
@@ -52,7 +52,7 @@ function asOneType(value: Part, written: string, column: TableColumn): Pieces {
 }
 
 /** SQL for the value assigned to a column in `update … set`. */
-export function assignedValue(sql: string, value: Part, column: TableColumn): Pieces {
+export function assignedValue(sql: string, value: SqlSpan, column: TableColumn): SqlPieces {
   const written = sql.slice(value.start, value.end);
   if (isNumberFor(column, written)) return [`'${written}'`];
   if (PARAMETER.test(written) && isReadFromText(column.type)) return ['(', value, ')::varchar'];
@@ -63,7 +63,7 @@ export function assignedValue(sql: string, value: Part, column: TableColumn): Pi
 const isNumberFor = ({ type }: TableColumn, written: string): boolean => NUMBER_TYPE.test(type) && NUMBER.test(written);
 
 /** Casts a nested value to its column's type, and fails if the cast is lossy. The lambda evaluates the value only once. */
-function checkedCast(value: Part, { name, type }: TableColumn): Pieces {
+function checkedCast(value: SqlSpan, { name, type }: TableColumn): SqlPieces {
   const changes = `typeof(v) <> 'VARCHAR' and cast_to_type(try_cast(v as ${type}), v) is distinct from v`;
   const reason = quoted(` does not fit into the column ${name}, which is ${type}`);
   return ['list_transform([', value, `], lambda v: if(${changes}, error(v::varchar || ${reason}), cast(v as ${type})))[1]`];
@@ -72,7 +72,7 @@ function checkedCast(value: Part, { name, type }: TableColumn): Pieces {
 /** Maps each parameter that is a whole value to its target column, by parameter index. */
 export function columnsOfParameters(
   sql: string,
-  rows: readonly (readonly Part[])[],
+  rows: readonly (readonly SqlSpan[])[],
   columns: readonly TableColumn[],
 ): Map<number, TableColumn> {
   const found = new Map<number, TableColumn>();

@@ -10,7 +10,7 @@ import { pathResource } from '../../pangu/client.ts';
 import { coveringCapability } from '../../zhongkui/client.ts';
 import { ODPS_SERVICE, SqlError } from '../contract.ts';
 import { isLent } from '../core/lent-path.ts';
-import { partsOf } from '../core/table-name.ts';
+import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { NamedFiles } from './name-tables.ts';
 
@@ -37,19 +37,19 @@ const functionResource = (name: string, cluster: string): string => resourceOf(O
 const schemaResource = (name: string, cluster: string): string => resourceOf(ODPS_SERVICE, cluster, 'schemas', name);
 
 /** A right on a schema applies to all its tables. */
-export const mayUse = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
-  may(user, operation, tableResource(table, cluster)) || may(user, operation, schemaResource(partsOf(table).schema, cluster));
+export const mayUseTable = (user: SqlUser, operation: TableOperation, table: string, cluster: string): boolean =>
+  may(user, operation, tableResource(table, cluster)) || may(user, operation, schemaResource(splitTableName(table).schema, cluster));
 
 /** Throws PermissionDenied unless the user may create and drop this schema. */
-export function checkSchema(user: SqlUser, name: string, cluster: string): void {
+export function checkSchemaRight(user: SqlUser, name: string, cluster: string): void {
   const resource = schemaResource(name, cluster);
   if (!may(user, 'write', resource))
     throw new SqlError('PermissionDenied', `${user.name} may not write the schema ${name}`, { details: { resource } });
 }
 
-export function checkTable(user: SqlUser, operation: TableOperation, table: string, cluster: string): void {
+export function checkTableRight(user: SqlUser, operation: TableOperation, table: string, cluster: string): void {
   const resource = tableResource(table, cluster);
-  if (!mayUse(user, operation, table, cluster))
+  if (!mayUseTable(user, operation, table, cluster))
     throw new SqlError('PermissionDenied', `${user.name} may not ${operation} the table ${table}`, { details: { resource } });
 }
 
@@ -65,7 +65,7 @@ export function checkOtsTable(user: SqlUser, table: string, cluster: string): vo
 }
 
 /** The quota group that the user has chosen. Throws PermissionDenied. */
-export function checkGroup(user: SqlUser, cluster: string): string {
+export function checkQuotaGroup(user: SqlUser, cluster: string): string {
   const group = user.quotaGroup?.() ?? DEFAULT_GROUP;
   const resource = quotaResource(group, cluster);
   if (group !== DEFAULT_GROUP && !may(user, 'run', resource))
@@ -76,7 +76,7 @@ export function checkGroup(user: SqlUser, cluster: string): string {
 export const mayCall = (user: SqlUser, name: string, cluster: string): boolean => may(user, 'read', functionResource(name, cluster));
 
 /** Calling a function needs the `read` right. Throws PermissionDenied. */
-export function checkFunction(user: SqlUser, operation: TableOperation, name: string, cluster: string): void {
+export function checkFunctionRight(user: SqlUser, operation: TableOperation, name: string, cluster: string): void {
   const resource = functionResource(name, cluster);
   if (!may(user, operation, resource))
     throw new SqlError('PermissionDenied', `${user.name} may not ${operation} the function ${name}`, { details: { resource } });

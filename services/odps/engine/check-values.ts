@@ -15,10 +15,10 @@ export interface AssignedColumn {
 export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);
-    const changed = isLossless(type, to.type)
+    const lossChecks = isLossless(type, to.type)
       ? []
-      : [{ to, isNull: false, sql: `first(cast(${value} as varchar)) filter (where ${changes(value, type, to.type)})` }];
-    return to.isRequired ? [...changed, { to, isNull: true, sql: `first('null') filter (where ${value} is null)` }] : changed;
+      : [{ to, isNull: false, sql: `first(cast(${value} as varchar)) filter (where ${isLossySql(value, type, to.type)})` }];
+    return to.isRequired ? [...lossChecks, { to, isNull: true, sql: `first('null') filter (where ${value} is null)` }] : lossChecks;
   });
   await checkIntervals(
     connection,
@@ -45,8 +45,8 @@ export async function checkIntervals(
   for (const { name } of columns.filter(({ type }) => type === 'INTERVAL')) {
     const value = `try_cast(${quotedName(name)} as interval)`;
     const isNegative = ['year', 'month', 'day', 'hour', 'minute', 'microsecond'].map((part) => `${part}(${value}) < 0`).join(' or ');
-    const changes = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
-    for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${changes} limit 1`)).getRows())
+    const isLossySql = `microsecond(${value}) % 1000 <> 0 or hour(${value}) >= ${INTERVAL_HOURS_MAX} or ${isNegative}`;
+    for (const [found] of (await connection.runAndReadAll(`select ${value}::varchar from ${rows} where ${isLossySql} limit 1`)).getRows())
       throw new SqlError('InvalidSql', `the interval ${found} can't be stored in Parquet`, {
         details: { sqlState: DATA_EXCEPTION, hint: INTERVAL_HINT },
       });
@@ -62,23 +62,23 @@ const typeOf = ({ type, isRequired }: TableColumn): string => (isRequired ? `${t
 const isLossless = (from: string, to: string): boolean => from === to || to === 'VARCHAR';
 
 /** Builds a SQL condition that is true if casting the value from type `from` to type `to` is lossy. */
-function changes(value: string, from: string, to: string): string {
-  if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${textChanges(value, to)})`;
-  if (from === 'VARCHAR[]' && to.endsWith('[]')) return itemChanges(value, to);
+function isLossySql(value: string, from: string, to: string): string {
+  if (from === 'VARCHAR') return `${value} is not null and (try_cast(${value} as ${to}) is null or ${isLossyTextSql(value, to)})`;
+  if (from === 'VARCHAR[]' && to.endsWith('[]')) return isLossyListSql(value, to);
   const differs = (stored: string): string => `cast(${stored} as ${from}) is distinct from ${value}`;
   const cast = `try_cast(${value} as ${to})`;
   // The double 0.1 has no exact float, but the float prints as 0.1 again, so it is accepted.
   return from === 'DOUBLE' && to === 'FLOAT' ? `${differs(cast)} and ${differs(`${cast}::varchar`)}` : differs(cast);
 }
 
-const itemChanges = (texts: string, to: string): string =>
-  `list_bool_or(list_transform(${texts}, lambda item: ${changes('item', 'VARCHAR', to.slice(0, -2))}))`;
+const isLossyListSql = (texts: string, to: string): string =>
+  `list_bool_or(list_transform(${texts}, lambda item: ${isLossySql('item', 'VARCHAR', to.slice(0, -2))}))`;
 
 /** The same condition for a castable string. Formatting doesn't matter, so 7.5 fits two decimals, but leading zeros (007) are refused. */
-function textChanges(text: string, to: string): string {
+function isLossyTextSql(text: string, to: string): string {
   const cast = `try_cast(${text} as ${to})`;
   const matches = (pattern: string): string => `regexp_matches(${text}, '${pattern}', 'i')`;
-  if (to.endsWith('[]')) return itemChanges(`try_cast(${text} as varchar[])`, to);
+  if (to.endsWith('[]')) return isLossyListSql(`try_cast(${text} as varchar[])`, to);
   if (to === 'FLOAT' || to === 'DOUBLE') {
     const isRounded = `${matches('^-?[0-9]+$')} and try_cast(${cast} as hugeint) <> try_cast(${text} as hugeint)`;
     return `(${isRounded}) or (isinf(${cast}) and not ${matches('inf')}) or (${cast} = 0 and ${matches('^[^e]*[1-9]')})`;

@@ -40,11 +40,11 @@ export async function binderError(connection: DuckDBConnection, sql: string, pro
 }
 
 /** Adds why a column is text (`cause`) to a type error. It comes first in the message, since it explains more than DuckDB's list of overloads. */
-export function withCauses(mistake: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
-  const { hint: own, ...details } = mistake.details;
-  const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : own].filter(Boolean).join(' ');
-  const reason = cause ? `${cause}. ${mistake.reason}` : mistake.reason;
-  return new SqlError(mistake.code, reason, { details: { ...details, ...(hint === '' ? {} : { hint }) } });
+export function withCauses(error: SqlError, { cause, reasons }: QueryMismatch, notes: readonly string[]): SqlError {
+  const { hint: duckDbHint, ...details } = error.details;
+  const hint = [...[...reasons, ...notes].map((note) => `${note}.`), cause ? '' : duckDbHint].filter(Boolean).join(' ');
+  const reason = cause ? `${cause}. ${error.reason}` : error.reason;
+  return new SqlError(error.code, reason, { details: { ...details, ...(hint === '' ? {} : { hint }) } });
 }
 
 const withoutType = (message: string): string => withoutSql(message).replace(/^[A-Z][A-Za-z -]* Error: /, '');

@@ -11,7 +11,7 @@ import { describeStages } from '../stages/describe-stages.ts';
 import { bytesRead, type NeededByTable } from './fill-tables.ts';
 import type { OpenQuery, QueryServices } from './open-query.ts';
 import { bytesOf, type QueryTable } from './open-source.ts';
-import { interruptibly, RESULT } from './run-query.ts';
+import { interruptibly, RESULT_TABLE } from './run-query.ts';
 import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
@@ -30,19 +30,19 @@ export async function explainQuery(
 ): Promise<void> {
   const { connection, sql, tables } = query;
   const lines = await interruptibly(query, signal, async () => {
-    const refused = await query.overLimit();
+    const quotaError = await query.overLimit();
     const runsInService = query.functions.length === 0 && (await query.size()) === 'small';
-    if (refused && isAnalyzed) throw refused;
+    if (quotaError && isAnalyzed) throw quotaError;
     if (!runsInService && isAnalyzed)
-      throw new SqlError('TooLarge', `"explain analyze" runs a query in this service, but ${await reasonOf(query)}`, HINT);
+      throw new SqlError('TooLarge', `"explain analyze" runs a query in this service, but ${await whyJob(query)}`, HINT);
     const needed = await query.needed();
-    const facts = tables.map((table) => `reads ${table.name}: ${partOf(table, needed)}`);
-    if (refused) facts.push(`may not run: ${refused.reason}`);
-    else if (runsInService) facts.push('runs in this service', ...(isAnalyzed ? [] : [estimateOf(query, needed)]));
+    const summary = tables.map((table) => `reads ${table.name}: ${describeRead(table, needed)}`);
+    if (quotaError) summary.push(`may not run: ${quotaError.reason}`);
+    else if (runsInService) summary.push('runs in this service', ...(isAnalyzed ? [] : [estimateOf(query, needed)]));
     else {
       const { plan, notes } = await stages.describe(query);
       const where = plan.partitions === 1 ? 'one task beside the data' : 'a job on many nodes';
-      facts.push(`runs as ${where}: ${await reasonOf(query)}`, ...describeStages(plan), ...notes, estimateOf(query, needed, plan));
+      summary.push(`runs as ${where}: ${await whyJob(query)}`, ...describeStages(plan), ...notes, estimateOf(query, needed, plan));
     }
     const startedMs = performance.now();
     await (isAnalyzed ? query.fill() : query.plan());
@@ -51,14 +51,14 @@ export async function explainQuery(
     const options = isAnalyzed ? 'analyze, format json' : 'format json';
     const answer = await takeTurn(signal, () => connection.runAndReadAll(`explain (${options}) ${sql}`, [...values], types));
     const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
-    if (isAnalyzed) facts.push(`took ${seconds(filledMs - startedMs)} to get the rows, and then ${seconds(performance.now() - filledMs)}`);
+    if (isAnalyzed) summary.push(`took ${seconds(filledMs - startedMs)} to get the rows, and then ${seconds(performance.now() - filledMs)}`);
     const plan = JSON.parse(String(answer.getRows()[0]![1])) as PlanStep | PlanStep[];
-    return [...facts, '', ...planLines(Array.isArray(plan) ? plan : plan.children)];
+    return [...summary, '', ...planLines(Array.isArray(plan) ? plan : plan.children)];
   });
-  await connection.run(`create temp table ${RESULT} as select unnest(string_split($1, chr(10))) as "QUERY PLAN"`, [lines.join('\n')]);
+  await connection.run(`create temp table ${RESULT_TABLE} as select unnest(string_split($1, chr(10))) as "QUERY PLAN"`, [lines.join('\n')]);
 }
 
-const reasonOf = async (query: OpenQuery): Promise<string> =>
+const whyJob = async (query: OpenQuery): Promise<string> =>
   query.functions.length > 0
     ? 'it calls user-defined functions'
     : `it reads ${formatBytes(await query.bytes())}, which is too much for this service`;
@@ -70,7 +70,7 @@ function estimateOf({ tables }: OpenQuery, needed: NeededByTable, plan?: QueryPl
 
 const HINT = { details: { hint: 'Use "explain" alone. The Temporal Web UI shows how long each stage of a large query took.' } };
 
-function partOf(table: QueryTable, needed: NeededByTable): string {
+function describeRead(table: QueryTable, needed: NeededByTable): string {
   if (table.otsItems !== undefined) return `${formatBytes(bytesOf(table))} in ${quantity(table.otsItems, 'item')}`;
   const { files, sizes, skipped } = table.source;
   const parts = needed.get(table.name);

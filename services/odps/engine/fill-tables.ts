@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { formatBytes } from '../../base/units.ts';
-import { createStub, inPartition, type NeededParts, quotedName, readsOf } from '../../datasets/client.ts';
+import { createStub, inPartition, type NeededParts, quotedName, derivePushdown } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import type { OpenQuery } from './open-query.ts';
@@ -10,7 +10,7 @@ import { bytesOf } from './open-source.ts';
 export type NeededByTable = ReadonlyMap<string, NeededParts>;
 
 /** Prunes a query's input before anything is fetched: marks the files of unneeded partitions as skipped, and selects columns and row groups. */
-export async function chooseParts({
+export async function pruneInput({
   connection,
   sql,
   tables,
@@ -23,12 +23,12 @@ export async function chooseParts({
     columns,
     ...(partitioned ? { partitions: partitioned.partitions } : {}),
   }));
-  const reads = await readsOf(await planner(), connection, sql, [...planned, ...views.map((view) => ({ ...view, columns: [] }))]);
+  const reads = await derivePushdown(await planner(), connection, sql, [...planned, ...views.map((view) => ({ ...view, columns: [] }))]);
   for (const { name, source, partitioned } of tables)
     for (const [i, partition] of partitioned?.partitionIndexes.entries() ?? [])
       if (inPartition(reads.get(name)!, partition).filters.length === 0) source.skipped.add(i);
-  const sparse = tables.filter((table) => 'choose' in table);
-  return new Map(await Promise.all(sparse.map(async (table) => [table.name, await table.choose(reads.get(table.name)!)] as const)));
+  const parquetTables = tables.filter((table) => 'choose' in table);
+  return new Map(await Promise.all(parquetTables.map(async (table) => [table.name, await table.choose(reads.get(table.name)!)] as const)));
 }
 
 /** Bytes that a query reads: whole text files, but only the needed parts of Parquet files. */
@@ -54,7 +54,7 @@ export async function fillTables(
 }
 
 /** Creates the tables without rows, for planning. @param directory where their stubs (empty files) are written */
-export async function planTables(
+export async function createEmptyTables(
   { connection, tables, views }: Pick<OpenQuery, 'connection' | 'tables' | 'views'>,
   needed: NeededByTable,
   directory: string,

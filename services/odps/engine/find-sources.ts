@@ -3,18 +3,18 @@ import { SqlError } from '../contract.ts';
 import { isOtsName, type OtsName } from '../core/ots-name.ts';
 import { catalogueName } from '../core/table-name.ts';
 import { findOtsTables, type OtsSource, shadowedOtsNotes } from '../ots/find-tables.ts';
-import { hasNoStates } from '../ots/refusals.ts';
+import { hasNoVersions } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 import type { StoredTable } from '../store/stored-table.ts';
-import { checkFunction, checkMayRead, checkTable } from './check-rights.ts';
+import { checkFunctionRight, checkMayRead, checkTableRight } from './check-rights.ts';
 import { findFiles } from './find-files.ts';
 import type { NamedFiles } from './name-tables.ts';
-import { chooseState, type NamedState } from './named-states.ts';
+import { evaluateAtClause, type NamedState } from './named-states.ts';
 import type { QueryServices } from './open-query.ts';
 import type { Source } from './open-source.ts';
 import { readStatement, type Statement } from './read-statement.ts';
-import { ROW_ID_COLUMNS, TARGET } from './target.ts';
+import { ROW_ID_COLUMNS, TARGET_TABLE } from './target.ts';
 
 export interface View {
   name: string;
@@ -50,10 +50,10 @@ export async function findSources(services: Services, user: SqlUser, sql: string
   const sources: Source[][] = await Promise.all([
     Promise.all([...found.files.values()].map(async (named) => ({ ...named, files: await findFiles(files, named) }))),
     read,
-    changed.map((table) => ({ ...table, name: TARGET, columns: [...table.columns, ...ROW_ID_COLUMNS] })),
+    changed.map((table) => ({ ...table, name: TARGET_TABLE, columns: [...table.columns, ...ROW_ID_COLUMNS] })),
     Promise.all(
       found.states.map(async (state) => ({
-        ...(await store.readAt(state.table, await chooseState(database.connection, state))),
+        ...(await store.readAt(state.table, await evaluateAtClause(database.connection, state))),
         name: state.as,
       })),
     ),
@@ -109,13 +109,13 @@ class Finder {
       this.files.set(named.name.toLowerCase(), named);
     }
     for (const { table } of states) {
-      if (isOtsName(table) && (await this.#services.store.read([table])).length === 0) throw hasNoStates(table);
-      checkTable(this.#user, 'read', table, cluster);
+      if (isOtsName(table) && (await this.#services.store.read([table])).length === 0) throw hasNoVersions(table);
+      checkTableRight(this.#user, 'read', table, cluster);
     }
     this.otsNames.push(...otsNames);
     this.states.push(...states);
     for (const udf of await this.#services.store.functions.read(calls)) {
-      checkFunction(this.#user, 'read', udf.name, cluster);
+      checkFunctionRight(this.#user, 'read', udf.name, cluster);
       this.functions.set(udf.name, udf);
     }
     await this.load(names.map(catalogueName));
@@ -129,7 +129,7 @@ class Finder {
   async load(names: readonly string[]): Promise<void> {
     const missing = names.filter((name) => !this.stored.has(name));
     for (const table of missing.length > 0 ? await this.#services.store.read(missing) : []) {
-      checkTable(this.#user, 'read', table.name, this.#services.cluster);
+      checkTableRight(this.#user, 'read', table.name, this.#services.cluster);
       this.stored.set(table.name, table);
     }
   }

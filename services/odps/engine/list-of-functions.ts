@@ -2,7 +2,7 @@ import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredFunction } from '../store/function-store.ts';
-import { checkFunction, mayCall } from './check-rights.ts';
+import { checkFunctionRight, mayCall } from './check-rights.ts';
 import type { Cell } from './listings.ts';
 import type { QueryServices } from './open-query.ts';
 
@@ -19,7 +19,7 @@ export const listFunctions = async ({ store, cluster }: Services, user: SqlUser)
 
 /** Builds the statement that would recreate the function. */
 export async function definitionOfFunction({ store, cluster }: Services, user: SqlUser, name: string): Promise<string> {
-  checkFunction(user, 'read', name, cluster);
+  checkFunctionRight(user, 'read', name, cluster);
   const [found] = await store.functions.read([name]);
   if (!found) throw new SqlError('InvalidSql', `there is no function ${name}`);
   const { returns, language, isStrict, code } = found;

@@ -3,33 +3,33 @@ import { OTS_SCHEMA } from '../core/ots-name.ts';
 import { listOtsTables } from '../ots/find-tables.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { TableSummary } from '../store/list-tables.ts';
-import { mayUse } from './check-rights.ts';
+import { mayUseTable } from './check-rights.ts';
 import type { QueryServices } from './open-query.ts';
 
 type Listed = TableSummary & { isWritable: boolean; isOfOts?: true };
 
 /** The columns of a listing, each with a function that renders its value as SQL. */
-type Shown = Readonly<Record<string, (table: Listed) => string>>;
+type ListingColumns = Readonly<Record<string, (table: Listed) => string>>;
 
-const text = (value: string | null | undefined): string => (value == null ? 'null::varchar' : quoted(value));
-const texts = (values: readonly (string | undefined)[]): string => `[${values.map(text).join(', ')}]::varchar[]`;
+const textSql = (value: string | null | undefined): string => (value == null ? 'null::varchar' : quoted(value));
+const textListSql = (values: readonly (string | undefined)[]): string => `[${values.map(textSql).join(', ')}]::varchar[]`;
 
-const SHORT: Shown = {
+const SHOW_TABLES: ListingColumns = {
   name: ({ name }) => quoted(name),
   rows: ({ rows }) => `${rows}::bigint`,
   bytes: ({ bytes }) => `${bytes}::bigint`,
   owner: ({ owner }) => quoted(owner),
   type: ({ isView, isOfOts }) => quoted(isOfOts ? 'ots' : isView ? 'view' : 'table'),
-  comment: ({ comment }) => text(comment),
+  comment: ({ comment }) => textSql(comment),
 };
 /** `column_names` and `column_types` are named as in DuckDB. */
-const LONG: Shown = {
-  ...SHORT,
+const SHOW_ALL_TABLES: ListingColumns = {
+  ...SHOW_TABLES,
   is_view: ({ isView }) => String(isView),
   is_writable: ({ isWritable }) => String(isWritable),
-  column_names: ({ columns }) => texts(columns.map(({ name }) => name)),
-  column_types: ({ columns }) => texts(columns.map(({ type }) => type)),
-  column_comments: ({ columns }) => texts(columns.map(({ comment }) => comment)),
+  column_names: ({ columns }) => textListSql(columns.map(({ name }) => name)),
+  column_types: ({ columns }) => textListSql(columns.map(({ type }) => type)),
+  column_comments: ({ columns }) => textListSql(columns.map(({ comment }) => comment)),
 };
 
 /**
@@ -40,21 +40,21 @@ export async function listOfTables(
   services: Pick<QueryServices, 'store' | 'cluster' | 'ots'>,
   user: SqlUser,
   withColumns: boolean,
-  note: (text: string) => void,
+  note: (textSql: string) => void,
 ): Promise<string> {
-  const shown = withColumns ? LONG : SHORT;
+  const shown = withColumns ? SHOW_ALL_TABLES : SHOW_TABLES;
   const { store, cluster } = services;
   const [stored, otsTables] = await Promise.all([store.list(), withColumns ? [] : listOtsTables(services, user)]);
   if (!otsTables) note('OTS does not answer, so its tables are missing here');
   const tables = stored
-    .filter(({ name }) => mayUse(user, 'read', name, cluster))
-    .map((table) => ({ ...table, isWritable: !table.isView && mayUse(user, 'write', table.name, cluster) }));
+    .filter(({ name }) => mayUseTable(user, 'read', name, cluster))
+    .map((table) => ({ ...table, isWritable: !table.isView && mayUseTable(user, 'write', table.name, cluster) }));
   const row = (table: Listed): string => `(${Object.values(shown).map((write) => write(table))})`;
   // A dummy row that fixes the column types when there are no tables.
   const none = { name: '', owner: '', rows: 0, bytes: 0, comment: null, isView: false, isWritable: false, columns: [] };
-  const others = (otsTables ?? [])
+  const otsRows = (otsTables ?? [])
     .map(({ name, items, bytes }): Listed => ({ ...none, name: `${OTS_SCHEMA}.${name}`, rows: items, bytes, isOfOts: true }))
     .filter(({ name }) => !stored.some((table) => table.name === name.toLowerCase()));
   const names = Object.keys(shown).map((name) => `"${name}"`);
-  return `from (values ${[...tables, ...others, none].map(row).join(', ')}) as tables(${names}) where name <> ''`;
+  return `from (values ${[...tables, ...otsRows, none].map(row).join(', ')}) as tables(${names}) where name <> ''`;
 }

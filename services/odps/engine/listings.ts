@@ -2,10 +2,10 @@
 import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { readListing } from '../core/read-listing.ts';
-import { partsOf } from '../core/table-name.ts';
+import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import { checkTable } from './check-rights.ts';
+import { checkTableRight } from './check-rights.ts';
 import { definitionOfFunction, listFunctions } from './list-of-functions.ts';
 import { listOfTables } from './list-of-tables.ts';
 import type { QueryServices } from './open-query.ts';
@@ -21,7 +21,7 @@ type TableListing = 'columns' | 'partitions' | 'versions' | 'definition';
 
 const LISTS: Readonly<Record<TableListing, List>> = {
   columns: ({ columns, partitionedBy }) =>
-    listQuery(
+    literalRowsQuery(
       {
         column_name: 'varchar',
         column_type: 'varchar',
@@ -37,17 +37,17 @@ const LISTS: Readonly<Record<TableListing, List>> = {
     ),
   partitions: listPartitions,
   versions: async ({ id }, { store }) =>
-    listQuery(
+    literalRowsQuery(
       { version: 'bigint', time: 'timestamptz', change: 'varchar' },
       (await store.states(id))
         .filter(({ isKept }) => isKept)
         .map(({ version, atMs, change }) => [version, new Date(atMs).toISOString(), change]),
     ),
-  definition: (table) => listQuery(DEFINITION_COLUMNS, [[table.name, definitionOf(table)]]),
+  definition: (table) => literalRowsQuery(DEFINITION_COLUMNS, [[table.name, definitionOf(table)]]),
 };
 
 /** The query that answers a `show` or `describe`. @returns undefined for other statements, or if the name is not in the catalogue */
-export async function listingFor(
+export async function listingQueryFor(
   services: Services,
   user: SqlUser,
   sql: string,
@@ -57,17 +57,17 @@ export async function listingFor(
   if (!listing) return undefined;
   if (listing.kind === 'tables' || listing.kind === 'all tables') return listOfTables(services, user, listing.kind === 'all tables', note);
   if (listing.kind === 'schemas')
-    return listQuery(
+    return literalRowsQuery(
       SCHEMA_COLUMNS,
       (await services.store.schemas.list()).map(({ name, owner }) => [name, owner]),
     );
-  if (listing.kind === 'functions') return listQuery(FUNCTION_COLUMNS, await listFunctions(services, user));
+  if (listing.kind === 'functions') return literalRowsQuery(FUNCTION_COLUMNS, await listFunctions(services, user));
   if (listing.kind === 'function definition')
-    return listQuery(DEFINITION_COLUMNS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
+    return literalRowsQuery(DEFINITION_COLUMNS, [[listing.name, await definitionOfFunction(services, user, listing.name)]]);
   const [table] = await services.store.read([listing.name]);
   // Views are left to DuckDB to describe, because their underlying tables can change.
   if (!table || (listing.kind === 'columns' && table.query !== null)) return undefined;
-  checkTable(user, 'read', table.name, services.cluster);
+  checkTableRight(user, 'read', table.name, services.cluster);
   return LISTS[listing.kind](table, services);
 }
 
@@ -80,7 +80,7 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
   }
   const keys = partitionedBy.map((id) => columns.find((column) => column.id === id)!);
   const sum = (of: TableFile[], what: 'rows' | 'size'): number => of.reduce((sum, file) => sum + file[what], 0);
-  const listed = listQuery(
+  const listed = literalRowsQuery(
     { ...Object.fromEntries(keys.map((column) => [column.name, column.type])), files: 'bigint', rows: 'bigint', bytes: 'bigint' },
     [...partitions.values()].map((each) => [...each[0]!.partition, each.length, sum(each, 'rows'), sum(each, 'size')]),
   );
@@ -89,7 +89,7 @@ function listPartitions({ name, columns, partitionedBy, files }: StoredTable): s
 
 /** Builds the statements that would recreate the table or view. */
 function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTable): string {
-  const { schema, table } = partsOf(name);
+  const { schema, table } = splitTableName(name);
   const named = table === name ? quotedName(name) : `${quotedName(schema)}.${quotedName(table)}`;
   const partitions = partitionedBy.map((id) => quotedName(columns.find((column) => column.id === id)!.name));
   const defined = columns.map((column) => `  ${quotedName(column.name)} ${column.type}${column.isRequired ? ' not null' : ''}`);
@@ -107,7 +107,7 @@ function definitionOf({ name, columns, partitionedBy, comment, query }: StoredTa
 }
 
 /** @param columns column types by name */
-function listQuery(columns: Readonly<Record<string, string>>, rows: readonly Cell[][]): string {
+function literalRowsQuery(columns: Readonly<Record<string, string>>, rows: readonly Cell[][]): string {
   const [names, types] = [Object.keys(columns).map(quotedName), Object.values(columns)];
   const cellText = (cell: Cell, i: number): string => `cast(${cell === null ? 'null' : quoted(String(cell))} as ${types[i]})`;
   if (rows.length === 0) return `select ${names.map((name, i) => `${cellText(null, i)} as ${name}`).join(', ')} where false`;

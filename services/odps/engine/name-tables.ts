@@ -5,14 +5,14 @@ import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { isOtsName, type OtsName, otsName } from '../core/ots-name.ts';
 import { type FileReading, READERS, readFileCall } from '../core/read-file-options.ts';
-import { closing, renameTables, replace, type TableReference } from '../core/rename-tables.ts';
+import { closingParenthesis, renameTables, replaceWithName, type TableReference } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
-import { catalogueName, isSystemSchema, partsOf } from '../core/table-name.ts';
+import { catalogueName, isSystemSchema, splitTableName } from '../core/table-name.ts';
 import { refuseIn, TokenReader } from '../core/token-reader.ts';
 import { cteReferences } from './cte-references.ts';
 import { characterPosition } from './errors.ts';
-import { cutState, type NamedState } from './named-states.ts';
-import { TARGET } from './target.ts';
+import { removeAtClause, type NamedState } from './named-states.ts';
+import { TARGET_TABLE } from './target.ts';
 
 export interface NamedFiles extends FileReading {
   /** The name of their table in the query. */
@@ -38,72 +38,72 @@ export interface NamingOptions {
   scope?: string;
 }
 
-const FILES = /^(pangu|oss|file):\/\//;
+const CLUSTER_PATH = /^(pangu|oss|file):\/\//;
 
-export const isReader = (part: Node): boolean =>
-  part.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((part.function as Node).function_name).toLowerCase());
+export const isFileReaderCall = (node: Node): boolean =>
+  node.type === 'TABLE_FUNCTION' && Object.hasOwn(READERS, String((node.function as Node).function_name).toLowerCase());
 
 /** @param nodes all nodes of DuckDB's syntax tree, root first */
-export function nameTables(sql: string, parts: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
+export function nameTables(sql: string, nodes: readonly Node[], { target, scope = '' }: NamingOptions): NamedTables {
   const found: NamedTables = { files: [], names: [], otsNames: [], states: [], edits: [] };
   const bytes = Buffer.from(sql);
-  let known: Token[] | undefined;
+  let lexed: Token[] | undefined;
   // Tokenise lazily: most statements need no edit, and a long one has many tokens.
-  const tokens = (): Token[] => (known ??= sqlTokens(sql));
-  const tables = parts.filter((part) => isReader(part) || part.type === 'BASE_TABLE' || part.type === 'SHOW_REF');
+  const tokens = (): Token[] => (lexed ??= sqlTokens(sql));
+  const tables = nodes.filter((node) => isFileReaderCall(node) || node.type === 'BASE_TABLE' || node.type === 'SHOW_REF');
   const references: (() => TableReference)[] = [];
-  const aliased = parts.filter((part) => part.class === undefined && part.alias && part.table_name !== TARGET);
+  const aliased = nodes.filter((node) => node.class === undefined && node.alias && node.table_name !== TARGET_TABLE);
   const aliases = new Set(aliased.map(({ alias }) => String(alias).toLowerCase()));
-  const cteNodes = new Set(cteReferences(parts[0]));
+  const cteNodes = new Set(cteReferences(nodes[0]));
   // Deduplicate, because the parser copies some subqueries.
-  for (const part of new Map(tables.map((part) => [`${part.query_location} ${part.table_name}`, part])).values()) {
-    const before = Number(part.query_location ?? 0);
+  for (const node of new Map(tables.map((node) => [`${node.query_location} ${node.table_name}`, node])).values()) {
+    const byteOffset = Number(node.query_location ?? 0);
     const first = (): number => {
-      const start = String(bytes.subarray(0, before)).length;
+      const start = String(bytes.subarray(0, byteOffset)).length;
       return tokens().findIndex((token) => token.start === start);
     };
-    if (isReader(part)) {
-      const call = tokens().slice(first(), closing(tokens(), first() + 1) + 1);
+    if (isFileReaderCall(node)) {
+      const call = tokens().slice(first(), closingParenthesis(tokens(), first() + 1) + 1);
       const files = readFileCall(new TokenReader(call, refuseIn(sql)));
       const name = `${files.path} (${createHash('sha256').update(JSON.stringify(files)).digest('hex').slice(0, 12)})`;
-      if (!FILES.test(files.path)) throw noFiles(files.path, characterPosition(sql, before));
-      found.files.push({ ...files, name, position: characterPosition(sql, before) });
-      found.edits.push(replace(call[0]!, call.at(-1)!, name));
+      if (!CLUSTER_PATH.test(files.path)) throw noFiles(files.path, characterPosition(sql, byteOffset));
+      found.files.push({ ...files, name, position: characterPosition(sql, byteOffset) });
+      found.edits.push(replaceWithName(call[0]!, call.at(-1)!, name));
       continue;
     }
-    if (target !== undefined && part.table_name === TARGET) {
+    if (target !== undefined && node.table_name === TARGET_TABLE) {
       // The generated query uses the table's own name as the alias, unless the user chose one.
-      const hasAlias = part.alias !== partsOf(target).table;
-      if (hasAlias) aliases.add(String(part.alias).toLowerCase());
-      else references.push(() => ({ first: first(), last: first() + 2, table: target, view: TARGET, hasAlias }));
+      const hasAlias = node.alias !== splitTableName(target).table;
+      if (hasAlias) aliases.add(String(node.alias).toLowerCase());
+      else references.push(() => ({ first: first(), last: first() + 2, table: target, view: TARGET_TABLE, hasAlias }));
       continue;
     }
-    const written = [part.catalog_name, part.schema_name, part.table_name].filter(Boolean).map(String);
+    const written = [node.catalog_name, node.schema_name, node.table_name].filter(Boolean).map(String);
     const path = written.join('.');
     // DuckDB treats any name with a slash as a file.
     if (/[/\\]/.test(path)) {
-      const position = characterPosition(sql, before);
-      if (!FILES.test(path) || written.length > 1) throw noFiles(path, position);
-      if (part.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
+      const position = characterPosition(sql, byteOffset);
+      if (!CLUSTER_PATH.test(path) || written.length > 1) throw noFiles(path, position);
+      if (node.at_clause) throw new SqlError('InvalidSql', 'only tables have versions', { details: { position } });
       found.files.push({ path, name: path, position });
       continue;
     }
-    if (part.type === 'SHOW_REF' || isSystemSchema(String(part.schema_name).toLowerCase())) continue;
+    if (node.type === 'SHOW_REF' || isSystemSchema(String(node.schema_name).toLowerCase())) continue;
     const name = written.slice(-2).join('.').toLowerCase();
-    const view = part.at_clause ? `/${scope}${found.states.length}` : name;
+    const view = node.at_clause ? `/${scope}${found.states.length}` : name;
     const table = catalogueName(name);
-    references.push(() => ({ first: first(), last: first() + 2 * (written.length - 1), table, view, hasAlias: part.alias !== '' }));
-    if (part.at_clause) {
-      const { unit } = part.at_clause as NamedState;
-      const { wanted, edit } = cutState(sql, tokens(), first(), unit);
+    references.push(() => ({ first: first(), last: first() + 2 * (written.length - 1), table, view, hasAlias: node.alias !== '' }));
+    if (node.at_clause) {
+      const { unit } = node.at_clause as NamedState;
+      const { wanted, edit } = removeAtClause(sql, tokens(), first(), unit);
       found.states.push({ table, as: view, unit, wanted });
       found.edits.push(edit);
-    } else if (!cteNodes.has(part)) {
+    } else if (!cteNodes.has(node)) {
       found.names.push(name);
       if (isOtsName(name)) found.otsNames.push(otsName(written.slice(-2).join('.')));
     }
   }
-  const hasSchemas = parts.some(({ type, schema_name: schema, column_names: names }) =>
+  const hasSchemas = nodes.some(({ type, schema_name: schema, column_names: names }) =>
     type === 'BASE_TABLE' ? schema !== '' : Array.isArray(names) && names.length > 2,
   );
   if (hasSchemas || found.states.length > 0)

@@ -2,10 +2,10 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
-import { closing } from '../core/rename-tables.ts';
+import { closingParenthesis } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
-import type { StateChoice } from '../store/stored-table.ts';
+import type { VersionChoice } from '../store/stored-table.ts';
 
 export interface NamedState {
   table: string;
@@ -17,16 +17,16 @@ export interface NamedState {
 }
 
 /** Builds the edit that removes `at (version => 3)` from a query. @param table index of the table's first token */
-export function cutState(sql: string, tokens: readonly Token[], table: number, unit: NamedState['unit']): { wanted: string; edit: Edit } {
+export function removeAtClause(sql: string, tokens: readonly Token[], table: number, unit: NamedState['unit']): { wanted: string; edit: Edit } {
   const at = tokens.findIndex(
     (token, i) => i > table && is(token, 'at') && is(tokens[i + 1], '(') && is(tokens[i + 2], unit.toLowerCase()),
   );
-  const [arrow, close] = [tokens[at + 4]!, tokens[closing(tokens, at + 1)]!];
+  const [arrow, close] = [tokens[at + 4]!, tokens[closingParenthesis(tokens, at + 1)]!];
   return { wanted: sql.slice(arrow.end, close.start), edit: { start: tokens[at]!.start, end: close.end, text: '' } };
 }
 
 /** Evaluates the expression for the version or timestamp. Errors: InvalidSql. */
-export async function chooseState(connection: DuckDBConnection, { table, unit, wanted }: NamedState): Promise<StateChoice> {
+export async function evaluateAtClause(connection: DuckDBConnection, { table, unit, wanted }: NamedState): Promise<VersionChoice> {
   const isVersion = unit === 'VERSION';
   const value = isVersion ? `cast((${wanted}\n) as bigint)` : `epoch_ms(cast((${wanted}\n) as timestamptz))`;
   const chosen = (await connection.runAndReadAll(`select ${value}`)).getRows()[0]![0];

@@ -10,8 +10,8 @@ export async function storableColumns<Column extends Pick<TableColumn, 'name' | 
   columns: readonly Column[],
 ): Promise<Column[]> {
   // Intervals inside lists and structs would silently lose their microseconds.
-  const other = columns.find(({ type }) => type !== 'INTERVAL' && /\bUNION\(|\bINTERVAL\b/.test(type.replace(/"[^"]*"/g, '')));
-  if (other) throw new SqlError('InvalidSql', `the column ${other.name} has a type that tables can't store: ${other.type}`);
+  const unstorable = columns.find(({ type }) => type !== 'INTERVAL' && /\bUNION\(|\bINTERVAL\b/.test(type.replace(/"[^"]*"/g, '')));
+  if (unstorable) throw new SqlError('InvalidSql', `the column ${unstorable.name} has a type that tables can't store: ${unstorable.type}`);
   const path = join(directory, 'columns.parquet');
   const nulls = columns.map(({ name, type }) => `cast(null as ${exactInParquet(type)}) as ${quotedName(name)}`);
   await connection.run(`copy (select ${nulls.join(', ')} where false) to ${quoted(path)} (format parquet)`);

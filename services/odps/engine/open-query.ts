@@ -6,20 +6,20 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
-  chooseTypes,
+  chooseColumnTypes,
   type Database,
   type LocalFiles,
   type Planner,
-  type QueryFacts,
-  queryFacts,
+  type QueryAnalysis,
+  analyzeQuery,
   type Storage,
   type SuggestedTypes,
-  sortedAsNumbers,
+  rewriteNumericSorts,
 } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
 import { type QuerySize, sizeOf } from '../core/query-size.ts';
-import { type OtsServices, reachOts } from '../ots/find-tables.ts';
+import { type OtsServices, requireOts } from '../ots/find-tables.ts';
 import { readOtsTables } from '../ots/read-tables.ts';
 import { cannotBeJob } from '../ots/refusals.ts';
 import type { SqlUser } from '../session-contract.ts';
@@ -27,14 +27,14 @@ import type { StageRunner } from '../stages/run-stages.ts';
 import type { StoredFunction } from '../store/function-store.ts';
 import type { StoredTable } from '../store/stored-table.ts';
 import type { TableStore } from '../store/table-store.ts';
-import { checkGroup } from './check-rights.ts';
+import { checkQuotaGroup } from './check-rights.ts';
 import { describeQuery, type QueryDescription } from './describe-query.ts';
 import { binderError, withCauses } from './errors.ts';
-import { bytesRead, chooseParts, fillTables, limitProblem, type NeededByTable, planTables } from './fill-tables.ts';
+import { bytesRead, pruneInput, fillTables, limitProblem, type NeededByTable, createEmptyTables } from './fill-tables.ts';
 import type { FileServices } from './find-files.ts';
 import { findSources, type View } from './find-sources.ts';
-import { listingFor } from './listings.ts';
-import { type Fetching, isOtsTable, openSource, type QueryTable, type Source } from './open-source.ts';
+import { listingQueryFor } from './listings.ts';
+import { type FetchSignal, isOtsTable, openSource, type QueryTable, type Source } from './open-source.ts';
 import { openWithFunctions } from './open-with-functions.ts';
 import type { ResultCache } from './result-cache.ts';
 import { inMiB, tooLarge } from './too-large.ts';
@@ -76,7 +76,7 @@ export interface OpenQuery extends QueryDescription {
   /** User-defined functions that the query calls. They run only in containers, so the query then does too. */
   functions: StoredFunction[];
   planner(): Promise<Planner>;
-  fetching: Fetching;
+  fetching: FetchSignal;
   /** Notices for the user about how the query ran. */
   notes: string[];
   quotaGroup: string;
@@ -103,13 +103,13 @@ export async function openQuery(
   services: QueryServices,
   user: SqlUser,
   originalSql: string,
-  given: SuggestedTypes,
+  suggestedTypes: SuggestedTypes,
   signal: AbortSignal,
   { target, files, isJob }: QueryOptions = {},
 ): Promise<OpenQuery> {
-  const quotaGroup = checkGroup(user, services.cluster);
+  const quotaGroup = checkQuotaGroup(user, services.cluster);
   const notes: string[] = [];
-  const sql = (await listingFor(services, user, originalSql, (note) => notes.push(note))) ?? originalSql;
+  const sql = (await listingQueryFor(services, user, originalSql, (note) => notes.push(note))) ?? originalSql;
   const found = await findSources(services, user, sql, target);
   const { statement, sources, otsSources, views, stored, functions } = found;
   notes.push(...found.notes);
@@ -126,8 +126,8 @@ export async function openQuery(
     await Promise.all([used.end(), rm(directory, { recursive: true, force: true })]);
   };
   try {
-    const facts = mergeFacts(
-      await Promise.all([statement.edited.sql, ...views.map(({ query }) => query)].map((each) => queryFacts(connection, each))),
+    const facts = mergeAnalyses(
+      await Promise.all([statement.edited.sql, ...views.map(({ query }) => query)].map((each) => analyzeQuery(connection, each))),
     );
     const tables: QueryTable[] = [];
     const fetching = { signal };
@@ -139,22 +139,22 @@ export async function openQuery(
           services,
           connection,
           { ...source, ...files },
-          { facts, types: given[source.name], directory: own, fetching, used },
+          { facts, types: suggestedTypes[source.name], directory: own, fetching, used },
         ),
       );
     }
     if (otsSources.length > 0) {
       const options = { connection, facts, directory, bytesMax: services.inputBytesMax, limit: await services.limitOf(quotaGroup), signal };
-      tables.push(...(await readOtsTables(await reachOts(services), otsSources, options)));
+      tables.push(...(await readOtsTables(await requireOts(services), otsSources, options)));
     }
     const otsNotes = tables.filter(isOtsTable).flatMap((table) => table.notes ?? []);
     if (statement.isDescription) notes.push(...otsNotes);
-    const mismatch = await chooseTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
+    const mismatch = await chooseColumnTypes(connection, statement.query, [...tables, ...views.map((view) => ({ ...view, columns: [] }))], false);
     if (mismatch) {
-      const mistake = statement.edited.relocated(await binderError(connection, statement.edited.sql, mismatch.problem));
-      throw withCauses(mistake, mismatch, otsNotes);
+      const error = statement.edited.relocated(await binderError(connection, statement.edited.sql, mismatch.problem));
+      throw withCauses(error, mismatch, otsNotes);
     }
-    const query = await sortedAsNumbers(connection, statement.query, tables);
+    const query = await rewriteNumericSorts(connection, statement.query, tables);
     const described = await describeQuery(connection, query);
     const opened = {
       ...described,
@@ -166,8 +166,8 @@ export async function openQuery(
       views,
       tables: statement.isDescription ? [] : tables,
     };
-    let choosing: Promise<NeededByTable> | undefined;
-    const needed = (): Promise<NeededByTable> => (choosing ??= chooseParts(opened));
+    let pruning: Promise<NeededByTable> | undefined;
+    const needed = (): Promise<NeededByTable> => (pruning ??= pruneInput(opened));
     const bytes = async (): Promise<number> => bytesRead(opened.tables, await needed());
     // Updates and deletes always run here, because other nodes would number the files and rows differently.
     const size = async (): Promise<QuerySize> => (target === undefined ? sizeOf(await bytes(), services.inputBytesMax) : 'small');
@@ -178,7 +178,7 @@ export async function openQuery(
       if ((await size()) !== 'small') throw tooLarge(`this query reads ${inMiB(await bytes())}`, services.inputBytesMax);
       await fillTables(opened, await needed());
     };
-    const plan = async (): Promise<void> => planTables(opened, await needed(), directory);
+    const plan = async (): Promise<void> => createEmptyTables(opened, await needed(), directory);
     return { ...opened, quotaGroup, needed, bytes, size, overLimit, fill, plan, fetching, notes, directory, close };
   } catch (error) {
     await close();
@@ -191,7 +191,7 @@ const cannotChangeRows = ([called]: readonly StoredFunction[]): SqlError =>
     details: { hint: 'Functions run on other nodes. Make a table with the new rows, or use insert overwrite.' },
   });
 
-const mergeFacts = (all: readonly QueryFacts[]): QueryFacts => ({
+const mergeAnalyses = (all: readonly QueryAnalysis[]): QueryAnalysis => ({
   columns: new Set(all.flatMap(({ columns }) => [...columns])),
   isRowByRow: all.every(({ isRowByRow }) => isRowByRow),
   isStar: all.some(({ isStar }) => isStar),

@@ -2,10 +2,10 @@
 import type { DuckDBConnection } from '@duckdb/node-api';
 import {
   FileInput,
-  filesOf,
+  asTableFiles,
   openTable,
-  type Piece,
-  type queryFacts,
+  type InputSlice,
+  type analyzeQuery,
   type SourceTable,
   type SparseTable,
   sparseTable,
@@ -55,7 +55,7 @@ export const bytesOf = ({ source: { sizes, skipped } }: QueryTable): number =>
   sizes.reduce((sum, size, i) => (skipped.has(i) ? sum : sum + size), 0);
 
 /** Holds the signal that aborts file fetches. Each run sets its own. */
-export interface Fetching {
+export interface FetchSignal {
   signal: AbortSignal;
 }
 
@@ -80,10 +80,10 @@ export interface SourceServices extends Pick<QueryServices, 'storage' | 'inputBy
 }
 
 interface SourceOptions {
-  facts: Awaited<ReturnType<typeof queryFacts>>;
+  facts: Awaited<ReturnType<typeof analyzeQuery>>;
   types: Readonly<Record<string, string>> | undefined;
   directory: string;
-  fetching: Fetching;
+  fetching: FetchSignal;
   used: UsedFiles;
 }
 
@@ -100,7 +100,7 @@ export async function openSource(
   const files = found.map((file) => file.path);
   const versions = found.map(({ version = '' }) => version);
   const sizes = found.map(({ size }) => size);
-  const tableFiles = filesOf(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
+  const tableFiles = asTableFiles(input, { files, versions, sizes }, () => fetching.signal.throwIfAborted());
   const parquet = tableFiles.map((file, i) => {
     const { version, isFixed, size } = found[i]!;
     // A catalogue table's files are immutable.
@@ -126,16 +126,16 @@ export async function openSource(
   }
   const ranges = sizes.map((size, i): [number, number, number] => [i, 0, size]);
   const plan = { files, versions, table, instances: [ranges] };
-  async function* needed(): AsyncGenerator<Piece> {
+  async function* neededBlocks(): AsyncGenerator<InputSlice> {
     yield* input.pieces({ ...plan, instances: [ranges.filter(([i]) => !skipped.has(i))] }, 0);
   }
-  const pieces = withLimits(needed(), inputBytesMax, fetching);
+  const pieces = withLimits(neededBlocks(), inputBytesMax, fetching);
   const opened = await openTable(connection, name, { kind: 'files', format: { kind: format }, pieces }, plan, facts, directory);
   return { ...opened!, source, partitioned, notes };
 }
 
 /** Enforces cancellation and the size limit while reading, because compressed files expand. */
-async function* withLimits(pieces: AsyncIterable<Piece>, bytesMax: number, fetching: Fetching): AsyncGenerator<Piece> {
+async function* withLimits(pieces: AsyncIterable<InputSlice>, bytesMax: number, fetching: FetchSignal): AsyncGenerator<InputSlice> {
   let bytes = 0;
   for await (const piece of pieces) {
     fetching.signal.throwIfAborted();

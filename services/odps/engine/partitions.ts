@@ -1,7 +1,7 @@
 /** Partitioned files: of catalogue tables, or in directories such as `year=2026`. A query prunes partitions before it fetches anything. */
 import { type KnownRanges, type Partitions, pathValue } from '../../datasets/client.ts';
 import type { TableReading } from '../../datasets/contract.ts';
-import { keyOf } from '../core/table-columns.ts';
+import { nameInFiles } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { Source } from './open-source.ts';
 
@@ -34,7 +34,7 @@ export function findPartitions(
 export function knownRanges({ ranges }: Partial<Pick<TableFile, 'ranges'>>, columns: StoredTable['columns']): KnownRanges {
   const known = columns.flatMap((column) => {
     const { min, max } = ranges?.[column.id] ?? {};
-    return min === undefined || max === undefined ? [] : [[keyOf(column), { type: column.type, min, max }] as const];
+    return min === undefined || max === undefined ? [] : [[nameInFiles(column), { type: column.type, min, max }] as const];
   });
   return new Map(known);
 }

@@ -1,6 +1,6 @@
 /** Infers how to read the files under a query's path: the schema and dialect, plus the columns that directories such as `year=2026` give. */
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { endOf, pathColumns, planParquet, planTable, type UsedFiles } from '../../datasets/client.ts';
+import { cachedFooterBytes, pathColumns, inferParquetSchema, inferTable, type UsedFiles } from '../../datasets/client.ts';
 import { type TableReading, tableOptionsSchema } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
@@ -9,7 +9,7 @@ import type { Source } from './open-source.ts';
 
 interface ReadingOptions {
   format: FileFormat;
-  files: Parameters<typeof endOf>[1][];
+  files: Parameters<typeof cachedFooterBytes>[1][];
   /** The columns that the query references, in lowercase. */
   named: ReadonlySet<string>;
   /** Column types that override inference, because an earlier run failed on a value that the samples lacked. */
@@ -32,8 +32,8 @@ export async function planReading(
   if (error) throw new SqlError('InvalidSql', `the option ${String(error.issues[0]!.path[0]).toLowerCase()} ${error.issues[0]!.message}`);
   const table =
     format === 'parquet'
-      ? await planParquet(connection, files, directory, (file) => endOf(used, file))
-      : await planTable(files, format, named, { ...given, types: { ...types, ...given.types } });
+      ? await inferParquetSchema(connection, files, directory, (file) => cachedFooterBytes(used, file))
+      : await inferTable(files, format, named, { ...given, types: { ...types, ...given.types } });
   if (table.columns.length === 0) return { ...table, notes: [`${name} is empty`] };
   // A column in the files takes precedence over one from their paths.
   const ofPaths = pathColumns(files.map(({ path }) => path)).filter(({ name }) => !findColumn(table.columns, name));

@@ -10,7 +10,7 @@ import { withoutStars } from '../core/rename-tables.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 import { characterPosition, convertDuckDbError } from './errors.ts';
-import { isReader, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
+import { isFileReaderCall, type NamedTables, type NamingOptions, nameTables } from './name-tables.ts';
 
 export interface Statement extends Omit<NamedTables, 'edits'> {
   /** Names of the called functions, in lowercase. */
@@ -30,14 +30,14 @@ const REFUSED_FUNCTIONS = new Set(['json_serialize_plan']);
 export async function readStatement(connection: DuckDBConnection, sql: string, options: NamingOptions = {}): Promise<Statement> {
   const parsed = /\.\s*\*/.test(sql) ? withoutStars(sql, sqlTokens(sql)) : sql;
   const node = await parse(connection, parsed);
-  const parts = nodesIn(node);
-  for (const part of parts) if (!isReader(part)) checkFunction(part, sql);
-  const { edits, ...named } = nameTables(sql, parts, options);
+  const nodes = nodesIn(node);
+  for (const each of nodes) if (!isFileReaderCall(each)) checkAllowedFunction(each, sql);
+  const { edits, ...named } = nameTables(sql, nodes, options);
   const edited = new EditedSql(sql, 0, sql.length, edits);
   // Parse again: only the parser can confirm that the edits left no function that reads files.
-  if (parts.some(isReader) || parsed !== sql)
-    for (const part of nodesIn(await parse(connection, edited.sql))) checkFunction(part, edited.sql);
-  const calls = parts.flatMap((part) => (part.class === 'FUNCTION' && !part.is_operator ? [String(part.function_name).toLowerCase()] : []));
+  if (nodes.some(isFileReaderCall) || parsed !== sql)
+    for (const each of nodesIn(await parse(connection, edited.sql))) checkAllowedFunction(each, edited.sql);
+  const calls = nodes.flatMap((each) => (each.class === 'FUNCTION' && !each.is_operator ? [String(each.function_name).toLowerCase()] : []));
   const { type, show_type: show } = (node.from_table ?? {}) as Node;
   const isShown = type === 'SHOW_REF';
   return {
@@ -68,12 +68,12 @@ const ONLY_QUERIES = 'only queries and changes of tables are answered here';
 /** The columns of a result must be known before the query runs. */
 const PIVOT_VALUES = "a pivot must list the values that become columns, as in: pivot sales on city in ('Paris', 'Rome') using sum(amount)";
 
-function checkFunction(part: Node, sql: string): void {
-  const called = part.type === 'TABLE_FUNCTION' ? (part.function as Node) : part.class === 'FUNCTION' ? part : undefined;
+function checkAllowedFunction(each: Node, sql: string): void {
+  const called = each.type === 'TABLE_FUNCTION' ? (each.function as Node) : each.class === 'FUNCTION' ? each : undefined;
   if (!called) return;
   const name = String(called.function_name).toLowerCase();
-  if (part.type === 'TABLE_FUNCTION' ? TABLE_FUNCTIONS.has(name) : !REFUSED_FUNCTIONS.has(name)) return;
+  if (each.type === 'TABLE_FUNCTION' ? TABLE_FUNCTIONS.has(name) : !REFUSED_FUNCTIONS.has(name)) return;
   const hint = "Name files by their paths, as in: from 'pangu://local/sales.csv'";
-  const position = characterPosition(sql, Number(part.query_location ?? 0));
+  const position = characterPosition(sql, Number(each.query_location ?? 0));
   throw new SqlError('InvalidSql', `the function ${name} can't be used here`, { details: { position, hint } });
 }

@@ -9,11 +9,11 @@ import { newId } from '../../base/ids.ts';
 import { quoted } from '../../datasets/client.ts';
 import { isRepeatable } from './is-repeatable.ts';
 import type { OpenQuery } from './open-query.ts';
-import { RESULT } from './run-query.ts';
+import { RESULT_TABLE } from './run-query.ts';
 
 const RESULTS_MAX = 100;
 const ROWS_MAX = 10_000;
-const MS_MIN = 100;
+const CACHED_RUN_MS_MIN = 100;
 
 type CacheableQuery = Pick<OpenQuery, 'connection' | 'sql' | 'tables' | 'views'>;
 
@@ -41,7 +41,7 @@ export class ResultCache {
     }
     const startedMs = performance.now();
     await run();
-    if (performance.now() - startedMs >= MS_MIN && !this.#files.has(key)) await this.#keep(query, key);
+    if (performance.now() - startedMs >= CACHED_RUN_MS_MIN && !this.#files.has(key)) await this.#keep(query, key);
   }
 
   async #keep(query: CacheableQuery, key: string): Promise<void> {
@@ -67,19 +67,19 @@ function keyOf({ sql, tables, views }: CacheableQuery): string | undefined {
 
 /** Writes the result to `path`. @returns whether it can be cached: small, deterministic, and exact in Parquet */
 async function store({ connection, sql, views }: CacheableQuery, path: string): Promise<boolean> {
-  const [[rows]] = (await connection.runAndReadAll(`select count(*)::integer from ${RESULT}`)).getRows() as [[number]];
+  const [[rows]] = (await connection.runAndReadAll(`select count(*)::integer from ${RESULT_TABLE}`)).getRows() as [[number]];
   if (rows > ROWS_MAX || !(await isRepeatable(connection, [sql, ...views.map((view) => view.query)]))) return false;
-  await connection.run(`copy (from ${RESULT}) to ${quoted(path)} (format parquet)`);
+  await connection.run(`copy (from ${RESULT_TABLE}) to ${quoted(path)} (format parquet)`);
   const columnsOf = async (from: string): Promise<string> =>
     JSON.stringify((await connection.runAndReadAll(`select column_name, column_type from (describe from ${from})`)).getRows());
-  const columns = await columnsOf(RESULT);
+  const columns = await columnsOf(RESULT_TABLE);
   // Parquet's intervals are less precise.
   return !columns.includes('INTERVAL') && columns === (await columnsOf(`read_parquet(${quoted(path)})`));
 }
 
 /** @returns false if another query has evicted the file meanwhile */
 const restore = ({ connection }: CacheableQuery, path: string): Promise<boolean> =>
-  connection.run(`create temp table ${RESULT} as from read_parquet(${quoted(path)})`).then(
+  connection.run(`create temp table ${RESULT_TABLE} as from read_parquet(${quoted(path)})`).then(
     () => true,
     () => false,
   );

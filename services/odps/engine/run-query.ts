@@ -8,7 +8,7 @@ import { takeTurn } from './turns.ts';
 import { typesOfValues } from './types-of-values.ts';
 
 /** The temporary table that holds a query's result. Users don't give their tables such a name. */
-export const RESULT = quotedName('result of the query');
+export const RESULT_TABLE = quotedName('result of the query');
 
 /**
  * Runs a query to completion and materialises its result, spilling to disk if needed. DuckDB's streams end without an error when a query fails
@@ -19,7 +19,7 @@ export async function runQuery(query: OpenQuery, values: readonly DuckDBValue[],
     await query.fill();
     signal.throwIfAborted();
     const types = await typesOfValues(values);
-    await takeTurn(signal, () => query.connection.run(`create temp table ${RESULT} as ${query.sql}`, [...values], types));
+    await takeTurn(signal, () => query.connection.run(`create temp table ${RESULT_TABLE} as ${query.sql}`, [...values], types));
   });
 }
 
@@ -30,13 +30,13 @@ export async function interruptibly<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   fetching.signal = signal;
-  const ended = interruptOn(signal, connection);
+  const stopWatching = interruptOn(signal, connection);
   try {
     const result = await work();
     signal.throwIfAborted();
     return result;
   } finally {
-    ended();
+    stopWatching();
   }
 }
 
@@ -45,9 +45,9 @@ export const notesOf = ({ tables, notes }: OpenQuery): string[] => [
   ...notes,
 ];
 
-export async function resultOf(query: OpenQuery, columns: readonly ResultColumn[], signal: AbortSignal): Promise<SqlAnswer> {
+export async function streamResult(query: OpenQuery, columns: readonly ResultColumn[], signal: AbortSignal): Promise<SqlAnswer> {
   const { connection } = query;
-  const result = await connection.stream(`from ${RESULT}`);
+  const result = await connection.stream(`from ${RESULT_TABLE}`);
   // Keep the query's column names, because RESULT_TABLE renames duplicates.
   const typed = columns.map(({ name }, i) => ({ name, type: result.columnType(i) }));
   return { command: 'SELECT', columns: typed, rows: batchesOf(result, signal), notes: notesOf(query) };

@@ -5,7 +5,7 @@ import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { checkValues } from './check-values.ts';
 import type { OpenQuery } from './open-query.ts';
-import { RESULT } from './run-query.ts';
+import { RESULT_TABLE } from './run-query.ts';
 import { writeFiles } from './write-files.ts';
 
 /**
@@ -23,7 +23,7 @@ export async function saveResult(
   const found = await resultColumns(query);
   await checkValues(
     connection,
-    RESULT,
+    RESULT_TABLE,
     given.map((to, i) => ({ ...found[i]!, to })),
   );
   const selected = table.columns.map((column) => {
@@ -34,11 +34,11 @@ export async function saveResult(
       throw new SqlError('InvalidSql', `the column ${column.name} needs a value`, { details: { sqlState: NOT_NULL_VIOLATION } });
     return value === null ? 'null' : `cast(${quoted(value)} as ${column.type})`;
   });
-  return writeFiles(connection, `select ${selected.join(', ')} from ${RESULT}`, table, directory);
+  return writeFiles(connection, `select ${selected.join(', ')} from ${RESULT_TABLE}`, table, directory);
 }
 
 /** The columns of RESULT_TABLE. Their names are unique, even if the query has duplicates. */
 export async function resultColumns({ connection }: Pick<OpenQuery, 'connection'>): Promise<{ name: string; type: string }[]> {
-  const answer = await connection.runAndReadAll(`select column_name, column_type from (describe from ${RESULT})`);
+  const answer = await connection.runAndReadAll(`select column_name, column_type from (describe from ${RESULT_TABLE})`);
   return answer.getRows().map(([name, type]) => ({ name: String(name), type: String(type) }));
 }

@@ -25,19 +25,19 @@ import { sqlErrorOf } from './errors.ts';
 import { explainQuery, planColumns } from './explain-query.ts';
 import { type OpenQuery, openQuery, type QueryOptions, type QueryServices } from './open-query.ts';
 import { isOtsTable } from './open-source.ts';
-import { resultOf, runQuery } from './run-query.ts';
-import { TARGET } from './target.ts';
+import { streamResult, runQuery } from './run-query.ts';
+import { TARGET_TABLE } from './target.ts';
 
 /** Runs a query and leaves its result in RESULT_TABLE. */
 type RunQuery = (query: OpenQuery, values: readonly DuckDBValue[], signal: AbortSignal) => Promise<void>;
 
-interface Preparing {
+interface PrepareContext {
   signal: AbortSignal;
   runsAtOnce: boolean;
 }
 
 /** A prepared query that can run several times. Each run needs its own `OpenQuery`; `first` was opened to describe the columns. */
-export interface Runs {
+export interface PreparedQuery {
   first: OpenQuery;
   /** @returns the open query, which holds the result */
   run(values: readonly DuckDBValue[], signal: AbortSignal): Promise<OpenQuery>;
@@ -103,7 +103,7 @@ export class Session implements SqlSession {
   }
 
   /** @param explanation set for `explain` */
-  async #prepareQuery(sql: string, preparing: Preparing, explanation?: Explanation): Promise<PreparedSql> {
+  async #prepareQuery(sql: string, preparing: PrepareContext, explanation?: Explanation): Promise<PreparedSql> {
     const runOne: RunQuery | undefined =
       explanation && (async (query, values, signal) => explainQuery(query, explanation, await this.#services(), values, signal));
     const { first, run, close } = await this.#prepareRuns(sql, preparing, undefined, runOne);
@@ -114,14 +114,14 @@ export class Session implements SqlSession {
       run: (values, signal) =>
         this.#statement(signal, async (signal) => {
           const query = await run(values, signal);
-          const answer = await resultOf(query, explanation ? columns : query.columns, signal);
+          const answer = await streamResult(query, explanation ? columns : query.columns, signal);
           return { ...answer, ...(explanation ? { command: 'EXPLAIN' } : {}), rows: this.#closingAfter(query, answer.rows, signal) };
         }),
       close,
     };
   }
 
-  async #prepareChange(change: Change, sql: string, preparing: Preparing): Promise<PreparedSql> {
+  async #prepareChange(change: Change, sql: string, preparing: PrepareContext): Promise<PreparedSql> {
     const prepared = await prepareChange(
       {
         services: await this.#services(),
@@ -161,10 +161,10 @@ export class Session implements SqlSession {
   /** The first run reuses the query opened for describing it, unless a table has changed. Later runs open it again. */
   async #prepareRuns(
     sql: string,
-    { signal, runsAtOnce }: Preparing,
+    { signal, runsAtOnce }: PrepareContext,
     options?: QueryOptions,
     runOne: RunQuery = this.#runLocallyOrAsJob(sql),
-  ): Promise<Runs> {
+  ): Promise<PreparedQuery> {
     let types: SuggestedTypes = {};
     const open = (signal: AbortSignal) => this.#openQuery(sql, types, signal, options);
     const epoch = this.#epoch;
@@ -180,9 +180,9 @@ export class Session implements SqlSession {
       } catch (error) {
         await this.#close(query);
         // Types of large files are inferred from samples. If a later value doesn't fit, retry with the type that it needs.
-        const more = withSuggestedTypes(types, messageOf(error));
-        if (signal.aborted || !more) throw error;
-        types = more;
+        const correctedTypes = withSuggestedTypes(types, messageOf(error));
+        if (signal.aborted || !correctedTypes) throw error;
+        types = correctedTypes;
         return run(await open(signal), values, signal);
       }
     };
@@ -223,8 +223,8 @@ export class Session implements SqlSession {
 
   /** Falls back to a job if the query failed for being too large for this process. */
   async #fallBackToJob(query: OpenQuery, asked: Pick<QueryRequest, 'text' | 'values'>, signal: AbortSignal, error: unknown): Promise<void> {
-    const choosesRows = query.tables.some(({ name }) => name === TARGET);
-    if (query.tables.length === 0 || choosesRows || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
+    const isUpdateOrDelete = query.tables.some(({ name }) => name === TARGET_TABLE);
+    if (query.tables.length === 0 || isUpdateOrDelete || !hasCode(sqlErrorOf(error), 'TooLarge')) throw error;
     await this.#runInStages(query, asked, signal);
   }
 

@@ -3,7 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted, quotedName } from '../../datasets/client.ts';
-import { type ColumnRange, isOrdered, keyOf, type TableColumn } from '../core/table-columns.ts';
+import { type ColumnRange, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { fieldIds } from './field-ids.ts';
 
@@ -32,12 +32,12 @@ export async function writeFiles(
   { columns, partitionedBy }: Pick<StoredTable, 'columns' | 'partitionedBy'>,
   directory: string,
 ): Promise<TableFile[]> {
-  const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(keyOf(column))}`);
+  const selected = columns.map((column, i) => `cast(c${i} as ${column.type}) as ${quotedName(nameInFiles(column))}`);
   const rows = `select ${selected.join(', ')} from (${query}\n) as given(${columns.map((_, i) => `c${i}`).join(', ')})`;
   const statement = await connection.prepare(rows);
-  const ids = columns.map((column, i) => `${quotedName(keyOf(column))}: ${fieldIds(statement.columnType(i), column.id)}`);
+  const ids = columns.map((column, i) => `${quotedName(nameInFiles(column))}: ${fieldIds(statement.columnType(i), column.id)}`);
   statement.destroySync();
-  const keys = partitionedBy.map((id) => keyOf(columns.find((column) => column.id === id)!));
+  const keys = partitionedBy.map((id) => nameInFiles(columns.find((column) => column.id === id)!));
   // Two partition values can map to the same directory, so file names must be unique.
   const splitOptions =
     keys.length > 0
@@ -60,7 +60,7 @@ export async function writeFiles(
 }
 
 function rangeOf(column: TableColumn, { column_statistics: all }: Written): [id: number, ColumnRange][] {
-  const found = findValue(all, quotedName(keyOf(column)));
+  const found = findValue(all, quotedName(nameInFiles(column)));
   // A nested column has statistics only for its fields.
   if (!found || !isOrdered(column.type)) return [];
   const [min, max, nulls] = ['min', 'max', 'null_count'].map((key) => findValue(found, key));

@@ -4,14 +4,14 @@
  */
 import type { FindKey } from '../../access-keys/client.ts';
 import type { Queryable } from '../../base/database.ts';
-import { catalogueName, DEFAULT_NAMESPACE, DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
-import { mayUse } from '../engine/check-rights.ts';
+import { catalogueName, DEFAULT_NAMESPACE, DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
+import { mayUseTable } from '../engine/check-rights.ts';
 import { listTables } from '../store/list-tables.ts';
 import { readHistory } from '../store/read-history.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import { IcebergError } from './iceberg-error.ts';
-import { stateLocation } from './locations.ts';
-import { isDescribable } from './schema.ts';
+import { metadataLocation } from './locations.ts';
+import { fitsIceberg } from './schema.ts';
 import { tableMetadata } from './table-metadata.ts';
 import { issueToken, readToken, type SignedIn } from './tokens.ts';
 
@@ -70,30 +70,30 @@ async function answer(context: CatalogueContext, { method, path, query, authoriz
   if (!namespaces.includes(namespace))
     throw new IcebergError(table ? 'NoSuchTableException' : 'NoSuchNamespaceException', `there is no namespace ${namespace}`);
   if (kind === undefined) return { namespace: [namespace], properties: {} };
-  if (table === undefined) return list(context, user, namespace);
-  return load(context, user, { table: catalogueName(`${namespace}.${table}`), isPresentOnly: query.get('snapshots') === 'refs', s3 });
+  if (table === undefined) return listInNamespace(context, user, namespace);
+  return loadTable(context, user, { table: catalogueName(`${namespace}.${table}`), isPresentOnly: query.get('snapshots') === 'refs', s3 });
 }
 
 const namespaceOf = (schema: string): string => (schema === DEFAULT_SCHEMA ? DEFAULT_NAMESPACE : schema);
 
-async function list({ db, cluster }: CatalogueContext, { holder }: SignedIn, namespace: string): Promise<object> {
+async function listInNamespace({ db, cluster }: CatalogueContext, { holder }: SignedIn, namespace: string): Promise<object> {
   const tables = (await listTables(db)).filter(
-    ({ name, isView, columns }) => !isView && mayUse(holder, 'read', name, cluster) && isDescribable(columns),
+    ({ name, isView, columns }) => !isView && mayUseTable(holder, 'read', name, cluster) && fitsIceberg(columns),
   );
-  const own = tables.map(({ name }) => partsOf(name)).filter(({ schema }) => namespaceOf(schema) === namespace);
-  return { identifiers: own.map(({ table }) => ({ namespace: [namespace], name: table })) };
+  const inNamespace = tables.map(({ name }) => splitTableName(name)).filter(({ schema }) => namespaceOf(schema) === namespace);
+  return { identifiers: inNamespace.map(({ table }) => ({ namespace: [namespace], name: table })) };
 }
 
-async function load(
+async function loadTable(
   { db, cluster }: CatalogueContext,
   { holder, key }: SignedIn,
   { table, isPresentOnly, s3 }: Pick<CatalogueRequest, 's3'> & { table: string; isPresentOnly: boolean },
 ): Promise<object> {
   const history = await readHistory(db, { name: table.toLowerCase() });
-  if (!history || !mayUse(holder, 'read', history.name, cluster))
+  if (!history || !mayUseTable(holder, 'read', history.name, cluster))
     throw new IcebergError('NoSuchTableException', `there is no table ${table} that this access key may read`);
   return {
-    'metadata-location': stateLocation(history, 'table'),
+    'metadata-location': metadataLocation(history, 'table'),
     metadata: tableMetadata(isPresentOnly ? { ...history, states: history.states.slice(-1) } : history),
     config: {
       's3.endpoint': s3.endpoint,

@@ -19,14 +19,14 @@ const KEY = new RegExp(
 );
 
 export const tableLocation = (id: string): string => `s3://${TABLES_BUCKET}/${id}`;
-export const stateLocation = ({ id, version }: TableVersion, what: MetadataKind): string =>
+export const metadataLocation = ({ id, version }: TableVersion, what: MetadataKind): string =>
   `${tableLocation(id)}/metadata/${version}${SUFFIXES[what]}`;
 export const fileLocation = (id: string, path: string): string => `${tableLocation(id)}/data${path.slice(TABLES_DIRECTORY.length)}`;
 
 export type Located = (TableVersion & { what: MetadataKind }) | { id: string; path: string };
 
 /** Parses a key of the bucket. @returns undefined if no object can have this key */
-export function locate(key: string): Located | undefined {
+export function parseObjectKey(key: string): Located | undefined {
   const [, id, version, ending, file] = KEY.exec(key) ?? [];
   if (id === undefined) return undefined;
   if (file !== undefined) return { id, path: TABLES_DIRECTORY + file };

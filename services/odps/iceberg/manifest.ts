@@ -2,7 +2,7 @@
 import type { TableFile } from '../store/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';
-import { fileLocation, stateLocation, type TableVersion } from './locations.ts';
+import { fileLocation, metadataLocation, type TableVersion } from './locations.ts';
 import type { Schema } from './schema.ts';
 
 const field = (id: number, name: string, type: AvroSchema) => ({ name, type, 'field-id': id });
@@ -43,7 +43,7 @@ const ENTRY: AvroRecord = {
   ],
 };
 
-const LISTED: AvroRecord = {
+const MANIFEST_LIST_ENTRY: AvroRecord = {
   type: 'record',
   name: 'manifest_file',
   fields: [
@@ -57,12 +57,12 @@ const LISTED: AvroRecord = {
 
 const ADDED = 1;
 
-export interface TableStateFiles extends TableVersion {
+export interface VersionFiles extends TableVersion {
   schema: Schema;
   files: readonly TableFile[];
 }
 
-export function manifest({ id, version, schema, files }: TableStateFiles): Buffer {
+export function manifest({ id, version, schema, files }: VersionFiles): Buffer {
   const types = new Map(schema.fields.map((column) => [column.id, column.type]));
   const rows = files.map((file) => ({
     status: ADDED,
@@ -95,15 +95,15 @@ function statistics({ rows, ranges }: TableFile, types: ReadonlyMap<number, unkn
   };
 }
 
-export function manifestList(state: TableStateFiles): Buffer {
+export function manifestList(state: VersionFiles): Buffer {
   const { version, files } = state;
   const rows = files.reduce((sum, file) => sum + file.rows, 0);
   const listed = {
-    ...{ manifest_path: stateLocation(state, 'files'), manifest_length: manifest(state).length, partition_spec_id: 0, content: 0 },
+    ...{ manifest_path: metadataLocation(state, 'files'), manifest_length: manifest(state).length, partition_spec_id: 0, content: 0 },
     ...{ sequence_number: version, min_sequence_number: version, added_snapshot_id: version },
     ...{ added_files_count: files.length, existing_files_count: 0, deleted_files_count: 0 },
     ...{ added_rows_count: rows, existing_rows_count: 0, deleted_rows_count: 0 },
   };
   const metadata = { 'snapshot-id': String(version), 'sequence-number': String(version), 'format-version': '2' };
-  return avroFile(LISTED, metadata, files.length === 0 ? [] : [listed]);
+  return avroFile(MANIFEST_LIST_ENTRY, metadata, files.length === 0 ? [] : [listed]);
 }

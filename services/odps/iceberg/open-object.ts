@@ -3,12 +3,12 @@ import { sql } from 'drizzle-orm';
 import type { KeyHolder } from '../../access-keys/client.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { mayUse } from '../engine/check-rights.ts';
+import { mayUseTable } from '../engine/check-rights.ts';
 import { historyAt, readHistory, type TableHistory } from '../store/read-history.ts';
 import { filesAt } from '../store/read-table-at.ts';
-import { type Located, locate, type MetadataKind } from './locations.ts';
+import { type Located, parseObjectKey, type MetadataKind } from './locations.ts';
 import { manifest, manifestList } from './manifest.ts';
-import { isDescribable, schemaOf } from './schema.ts';
+import { fitsIceberg, schemaOf } from './schema.ts';
 import { tableMetadata } from './table-metadata.ts';
 
 export interface ObjectsContext {
@@ -29,9 +29,9 @@ export interface TableObject {
  * (*state*). @returns undefined if the object does not exist, or the reader may not read the table
  */
 export async function openObject(context: ObjectsContext, reader: KeyHolder, key: string): Promise<TableObject | undefined> {
-  const located = locate(key);
+  const located = parseObjectKey(key);
   if (!located) return undefined;
-  return 'path' in located ? openFile(context, reader, located) : describeState(context, reader, located);
+  return 'path' in located ? openFile(context, reader, located) : openMetadata(context, reader, located);
 }
 
 /** Opens only files that the catalogue lists: others may belong to a change that was never published. */
@@ -46,26 +46,26 @@ async function openFile(
       exists (select from odps.table_files where path = ${path} and "table" = t.name) or
       exists (select from odps.past_files where path = ${path} and table_id = t.id))`,
   );
-  if (!table || !mayUse(reader, 'read', table.name, cluster)) return undefined;
+  if (!table || !mayUseTable(reader, 'read', table.name, cluster)) return undefined;
   const { size, modifiedAtMs } = await pangu.stat(path);
   return { size, modifiedAtMs, read: (start, end) => pangu.createReadStream(path, { start, end: end - 1 }) };
 }
 
-async function describeState(
+async function openMetadata(
   { db, cluster }: ObjectsContext,
   reader: KeyHolder,
   { id, version, what }: Exclude<Located, { path: string }>,
 ): Promise<TableObject | undefined> {
   const current = await readHistory(db, { id });
-  if (!current || !mayUse(reader, 'read', current.name, cluster)) return undefined;
+  if (!current || !mayUseTable(reader, 'read', current.name, cluster)) return undefined;
   const history = historyAt(current, version);
   const state = history.states.at(-1);
-  if (state?.version !== version || !isDescribable(history.columns.at(-1)!.columns)) return undefined;
-  const bytes = await describe(db, history, what);
+  if (state?.version !== version || !fitsIceberg(history.columns.at(-1)!.columns)) return undefined;
+  const bytes = await generateMetadata(db, history, what);
   return { size: bytes.length, modifiedAtMs: state.atMs, read: (start, end) => bytes.subarray(start, end) };
 }
 
-async function describe(db: Queryable, history: TableHistory, what: MetadataKind): Promise<Buffer> {
+async function generateMetadata(db: Queryable, history: TableHistory, what: MetadataKind): Promise<Buffer> {
   if (what === 'table') return Buffer.from(JSON.stringify(tableMetadata(history)));
   const { id, version, columns } = history;
   const schema = schemaOf(columns.at(-1)!.columns, columns.length - 1);

@@ -1,4 +1,4 @@
-import { keyOf, type TableColumn } from '../core/table-columns.ts';
+import { nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { columnType, type IcebergType, type StructType } from './column-type.ts';
 import { IcebergError } from './iceberg-error.ts';
 
@@ -19,7 +19,7 @@ export const schemaOf = (columns: readonly TableColumn[], id: number): Schema =>
   })),
 });
 
-export function isDescribable(columns: readonly Pick<TableColumn, 'name' | 'type'>[]): boolean {
+export function fitsIceberg(columns: readonly Pick<TableColumn, 'name' | 'type'>[]): boolean {
   try {
     for (const column of columns) columnType({ id: 0, ...column });
     return true;
@@ -37,7 +37,7 @@ interface MappedField {
 
 /** Iceberg's name mapping, for files without field ids. The first Feitian version with tables wrote such files. */
 export const nameMapping = (columns: readonly TableColumn[]): MappedField[] =>
-  columns.map((column) => mapped(column.id, keyOf(column), columnType(column)));
+  columns.map((column) => mapped(column.id, nameInFiles(column), columnType(column)));
 
 function mapped(id: number, name: string, type: IcebergType): MappedField {
   const fields = fieldsOf(type);

@@ -1,7 +1,7 @@
 import { NESTED_FIELDS_MAX } from '../core/field-numbers.ts';
 import type { TableHistory } from '../store/read-history.ts';
-import { stateLocation, tableLocation } from './locations.ts';
-import { isDescribable, nameMapping, type Schema, schemaOf } from './schema.ts';
+import { metadataLocation, tableLocation } from './locations.ts';
+import { fitsIceberg, nameMapping, type Schema, schemaOf } from './schema.ts';
 
 /**
  * Builds Iceberg table metadata (format version 2). Each table version (in `states`) is a snapshot with all its files, and its number is the snapshot
@@ -16,7 +16,7 @@ export function tableMetadata({ id, version, comment, columns, states }: TableHi
   const current = columns.length - 1;
   const described = columns
     // Omit past versions with types that Iceberg lacks, so that the current one stays readable.
-    .map((each, i) => ({ ...each, schema: i === current || isDescribable(each.columns) ? schemaOf(each.columns, i) : undefined }))
+    .map((each, i) => ({ ...each, schema: i === current || fitsIceberg(each.columns) ? schemaOf(each.columns, i) : undefined }))
     .filter(({ until }) => states[0]!.version < until);
   const snapshots = states.flatMap((state) => {
     const { schema } = described.find(({ until }) => state.version < until)!;
@@ -52,7 +52,7 @@ const snapshotOf = (id: string, { version, atMs }: TableHistory['states'][number
   'snapshot-id': version,
   'sequence-number': version,
   'timestamp-ms': atMs,
-  'manifest-list': stateLocation({ id, version }, 'manifests'),
+  'manifest-list': metadataLocation({ id, version }, 'manifests'),
   summary: { operation: 'append' },
   'schema-id': schema['schema-id'],
 });

@@ -37,7 +37,7 @@ export function columnsOf(attributes: readonly Attribute[]): OtsColumn[] {
   const names = columnNames(sorted);
   return sorted.map((attribute, i) => {
     const name = names[i]!;
-    const { type, value, note } = typed(attribute, quotedName(name));
+    const { type, value, note } = typedColumn(attribute, quotedName(name));
     const notes = [
       name !== attribute.name &&
         `the attribute ${JSON.stringify(attribute.name)} is the column ${quotedName(name)}, ${whyRenamed(attribute)}`,
@@ -69,10 +69,10 @@ function columnNames(attributes: readonly Attribute[]): string[] {
   });
 }
 
-function typed(attribute: Attribute, shown: string): { type: string; value: string; note?: string } {
+function typedColumn(attribute: Attribute, shown: string): { type: string; value: string; note?: string } {
   const [only, ...more] = [...attribute.types].sort();
   if (only === undefined) return { type: 'VARCHAR', value: 'cast(null as VARCHAR)' };
-  if (more.length > 0) return mixed(attribute, [only, ...more], shown);
+  if (more.length > 0) return mixedColumn(attribute, [only, ...more], shown);
   const field = fieldOf(attribute, only);
   const cast = (type: string) => ({ type, value: `cast(${field} as ${type})` });
   switch (only) {
@@ -96,7 +96,7 @@ function typed(attribute: Attribute, shown: string): { type: string; value: stri
 }
 
 /** A column of mixed types is JSON with DynamoDB's type tags, so that the number 1 and the string "1" stay distinct. */
-function mixed(attribute: Attribute, types: readonly StoredType[], shown: string): { type: string; value: string; note: string } {
+function mixedColumn(attribute: Attribute, types: readonly StoredType[], shown: string): { type: string; value: string; note: string } {
   const cases = types.map((type) => {
     const field = fieldOf(attribute, type);
     return `when ${field} is not null then json_object('${type}', ${type === 'L' || type === 'M' ? `cast(${field} as JSON)` : field})`;

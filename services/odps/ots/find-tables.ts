@@ -25,7 +25,7 @@ export interface OtsSource {
 export async function findOtsTables(services: OtsServices, user: SqlUser, named: readonly OtsName[]): Promise<OtsSource[]> {
   if (named.length === 0) return [];
   const { cluster } = services;
-  const { tables } = await (await reachOts(services)).list({}).catch(explainOts);
+  const { tables } = await (await requireOts(services)).list({}).catch(rethrowOtsError);
   const all = tables.map(({ name }) => name);
   const found = new Map<string, string>();
   for (const { name, written } of named) {
@@ -66,13 +66,13 @@ export async function shadowedOtsNotes(services: OtsServices, user: SqlUser, nam
     .map((name) => `${name} is the table in the SQL schema ots. It hides the table of OTS with that name`);
 }
 
-export async function reachOts({ ots }: OtsServices): Promise<OtsRows> {
+export async function requireOts({ ots }: OtsServices): Promise<OtsRows> {
   const rows = await ots?.();
   if (!rows) throw unavailable('no process with the role ots runs');
   return rows;
 }
 
-export function explainOts(error: unknown): never {
+export function rethrowOtsError(error: unknown): never {
   if (!(error instanceof OtsRowsError || error instanceof KuafuError)) throw error;
   throw hasCode(error, 'UnknownTable') ? new SqlError('UnknownTable', `in OTS, ${error.reason}`) : unavailable(reasonOf(error), error);
 }

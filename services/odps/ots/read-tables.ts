@@ -6,7 +6,7 @@ import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import type { DuckDBConnection } from '@duckdb/node-api';
-import { type QueryFacts, quoted, quotedName } from '../../datasets/client.ts';
+import { type QueryAnalysis, quoted, quotedName } from '../../datasets/client.ts';
 import type { QueryLimit } from '../../fuxi/client.ts';
 import type { OtsTableSummary } from '../../ots/rows-contract.ts';
 import { SqlError } from '../contract.ts';
@@ -15,21 +15,21 @@ import type { QueryTable } from '../engine/open-source.ts';
 import { inMiB, tooLarge } from '../engine/too-large.ts';
 import { Attributes, EXPORT_HINT } from './attributes.ts';
 import { columnsOf, fieldTypes } from './columns.ts';
-import { explainOts, type OtsRows, type OtsSource } from './find-tables.ts';
+import { rethrowOtsError, type OtsRows, type OtsSource } from './find-tables.ts';
 
 /** Limit on the JSON size of items, as a multiple of the limit on their size in OTS. Typical items stay far below it. */
 const STORED_FACTOR = 4;
 
 interface ReadOptions {
   connection: DuckDBConnection;
-  facts: QueryFacts;
+  facts: QueryAnalysis;
   directory: string;
   bytesMax: number;
   limit: QueryLimit | undefined;
   signal: AbortSignal;
 }
 
-interface Copy extends OtsTableSummary {
+interface LocalCopy extends OtsTableSummary {
   path: string;
   attributes: Attributes;
   /** The longest line, for DuckDB's `maximum_object_size`. */
@@ -38,15 +38,15 @@ interface Copy extends OtsTableSummary {
 
 /** Errors: TooLarge, QuotaExceeded, UnknownTable, SourceUnavailable. */
 export async function readOtsTables(ots: OtsRows, sources: readonly OtsSource[], options: ReadOptions): Promise<QueryTable[]> {
-  const copies = await copyItems(ots, sources, options).catch(explainOts);
+  const copies = await copyItems(ots, sources, options).catch(rethrowOtsError);
   return copies.map((copy, i) => tableOf(sources[i]!.name, copy, options));
 }
 
-async function copyItems(ots: OtsRows, sources: readonly OtsSource[], options: ReadOptions): Promise<Copy[]> {
+async function copyItems(ots: OtsRows, sources: readonly OtsSource[], options: ReadOptions): Promise<LocalCopy[]> {
   const { bytesMax, signal } = options;
   const call = ots.read({ names: sources.map(({ table }) => table) }, { signal });
   const decoder = new StringDecoder();
-  let copies: Copy[] = [];
+  let copies: LocalCopy[] = [];
   let [partialLine, storedBytes] = ['', 0];
   for await (const { body, attachment } of call) {
     if ('tables' in body) {
@@ -67,7 +67,7 @@ async function copyItems(ots: OtsRows, sources: readonly OtsSource[], options: R
   return copies;
 }
 
-async function beginCopies(tables: readonly OtsTableSummary[], { directory, bytesMax, limit }: ReadOptions): Promise<Copy[]> {
+async function beginCopies(tables: readonly OtsTableSummary[], { directory, bytesMax, limit }: ReadOptions): Promise<LocalCopy[]> {
   const bytes = tables.reduce((sum, table) => sum + table.bytes, 0);
   if (bytes > bytesMax)
     throw tooMuch(`the items of ${tables.map(({ name }) => `ots.${name}`).join(' and ')} have ${inMiB(bytes)}`, bytesMax);
@@ -85,15 +85,15 @@ async function beginCopies(tables: readonly OtsTableSummary[], { directory, byte
 const tooMuch = (what: string, bytesMax: number): SqlError =>
   new SqlError('TooLarge', tooLarge(what, bytesMax).reason, { details: { hint: EXPORT_HINT } });
 
-function tableOf(name: string, copy: Copy, { connection, facts }: ReadOptions): QueryTable {
+function tableOf(name: string, copy: LocalCopy, { connection, facts }: ReadOptions): QueryTable {
   const attributes = copy.attributes.all;
   const all = columnsOf(attributes);
   const used = all.filter(
     (column) => facts.isStar || [column.name, column.attribute].some((each) => facts.columns.has(each.toLowerCase())),
   );
   const columns = all.map(({ name, type }) => ({ name, type }));
-  const how = `format = 'newline_delimited', records = true, hive_partitioning = false, maximum_object_size = ${copy.lineBytesMax + 2 ** 20}`;
-  const lines = `read_json(${quoted(copy.path)}, ${how}, columns = ${fieldTypes(attributes)})`;
+  const readOptions = `format = 'newline_delimited', records = true, hive_partitioning = false, maximum_object_size = ${copy.lineBytesMax + 2 ** 20}`;
+  const lines = `read_json(${quoted(copy.path)}, ${readOptions}, columns = ${fieldTypes(attributes)})`;
   // Column names are applied outside the subquery, so that none can shadow a stored field.
   const rows = `(select ${all.map(({ value }) => value).join(', ')} from ${lines}) as items(${all.map(({ name }) => quotedName(name)).join(', ')})`;
   return {

@@ -33,5 +33,5 @@ export const cannotBeJob = (name: string): SqlError =>
     },
   });
 
-export const hasNoStates = (name: string): SqlError =>
+export const hasNoVersions = (name: string): SqlError =>
   new SqlError('UnknownState', `${name} is no table of SQL, and only those have versions`);

@@ -1,7 +1,7 @@
 import { quoted } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
-import type { Called, Constant } from './plan-format.ts';
+import type { BoundCall, Constant } from './plan-format.ts';
 
 /** Aggregates without bind data (constant arguments that DuckDB has moved into `function_data`). Their result depends only on the rows. */
 const PLAIN = new Set(
@@ -18,7 +18,7 @@ const QUANTILES = new Set(['quantile', 'quantile_cont', 'quantile_disc']);
 export const AGGREGATES: ReadonlySet<string> = new Set([...PLAIN, ...BIND_DATA_FROM_TYPES, ...TEXT_AGGREGATES, ...QUANTILES]);
 
 /** DuckDB's optimiser uses `sum_no_overflow` for small numbers, but SQL may not call it. */
-export const aggregateName = ({ name }: Called): string => (name === 'sum_no_overflow' ? 'sum' : name);
+export const aggregateName = ({ name }: BoundCall): string => (name === 'sum_no_overflow' ? 'sum' : name);
 
 /** @returns SQL for the aggregate's constant arguments, such as a separator, recovered from its bind data */
 export function constantArguments({
@@ -26,7 +26,7 @@ export function constantArguments({
   has_serialize: hasBindData,
   function_data: data,
   original_arguments: written,
-}: Called): string[] {
+}: BoundCall): string[] {
   if (!hasBindData && PLAIN.has(name)) return [];
   if (TEXT_AGGREGATES.has(name) && typeof data?.separator === 'string') return [quoted(data.separator)];
   if (BIND_DATA_FROM_TYPES.has(name)) return [];

@@ -1,14 +1,14 @@
 import { expressionSql, typeOf } from './expression-sql.ts';
 import { combineFragments, type Fragment } from './fragment.ts';
 import type { Expression } from './plan-format.ts';
-import { column, columnsOf, type Selected, selectFrom } from './rows.ts';
+import { column, columnsOf, type SelectItem, selectFrom } from './rows.ts';
 
 /** Computed columns get indexes from here on, above those of any plan. */
 const FIRST_INDEX = 1_000_000;
 
 /** Turns each expression into a column, unless it is one, so that rows can be partitioned by it. Also returns the column indexes. */
-export function withColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; indexes: number[] } {
-  const added: [number, Selected][] = [];
+export function withKeyColumns(input: Fragment, expressions: readonly Expression[]): { fragment: Fragment; indexes: number[] } {
+  const added: [number, SelectItem][] = [];
   const indexes = expressions.map((expression) => {
     if (expression.expression_class === 'BOUND_REF') return expression.index;
     const index = FIRST_INDEX + added.length;
@@ -16,6 +16,6 @@ export function withColumns(input: Fragment, expressions: readonly Expression[])
     return index;
   });
   if (added.length === 0) return { fragment: input, indexes };
-  const own = columnsOf(input, 'r');
-  return { fragment: combineFragments([input], selectFrom(input, new Map([...own, ...added])), input.spread), indexes };
+  const existing = columnsOf(input, 'r');
+  return { fragment: combineFragments([input], selectFrom(input, new Map([...existing, ...added])), input.spread), indexes };
 }

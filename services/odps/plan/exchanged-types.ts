@@ -1,5 +1,5 @@
 import { CannotSplit } from './cannot-split.ts';
-import type { Selected } from './rows.ts';
+import type { SelectItem } from './rows.ts';
 
 /** Stages exchange rows as Parquet. These types don't round-trip through it: DuckDB writes 128-bit integers as DOUBLE, and intervals in ms. */
 const CHANGED_IN_PARQUET: Readonly<Record<string, string>> = {
@@ -20,7 +20,7 @@ export function exchangedType(type: string): string {
   return exchanged;
 }
 
-export const castTo = ({ sql, type }: Selected, other: string): Selected =>
+export const castTo = ({ sql, type }: SelectItem, other: string): SelectItem =>
   type === other ? { sql, type } : { sql: `cast(${sql} as ${other})`, type: other };
 
 /** Intervals can't be partition keys: one month equals 30 days, but their text differs. */

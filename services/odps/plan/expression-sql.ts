@@ -18,7 +18,7 @@ export function expressionSql(expression: Expression, column: ColumnSql): string
     case 'BOUND_CONSTANT':
       return constantSql(expression.value);
     case 'BOUND_COMPARISON':
-      return `(${sql(expression.left)} ${comparison(expression.type)} ${sql(expression.right)})`;
+      return `(${sql(expression.left)} ${comparisonOperator(expression.type)} ${sql(expression.right)})`;
     case 'BOUND_CONJUNCTION':
       return `(${expression.children.map(sql).join(expression.type === 'CONJUNCTION_OR' ? ' or ' : ' and ')})`;
     case 'BOUND_BETWEEN': {
@@ -40,7 +40,7 @@ export function expressionSql(expression: Expression, column: ColumnSql): string
   }
 }
 
-export function comparison(type: string): string {
+export function comparisonOperator(type: string): string {
   const known = COMPARISONS[type];
   if (known === undefined) throw new CannotSplit(`it has the comparison ${type}`);
   return known;

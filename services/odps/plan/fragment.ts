@@ -36,7 +36,7 @@ export type Spread =
    */
   | { kind: 'parts'; keys?: readonly ReadonlySet<number>[] };
 
-export const ONCE: Spread = { kind: 'whole', once: true };
+export const SINGLE_INSTANCE: Spread = { kind: 'whole', once: true };
 
 /** Builds a fragment from others in the same stage. @param size @default that of the largest input */
 export const combineFragments = (inputs: readonly Fragment[], rows: Rows, spread: Spread, size?: number): Fragment => ({

@@ -7,12 +7,12 @@
  */
 import { aggregateSql } from './aggregate-sql.ts';
 import { columnsIn, expressionSql, typeOf } from './expression-sql.ts';
-import { combineFragments, type Fragment, ONCE } from './fragment.ts';
+import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import { groupBySql, groupingColumns, groupingKeys } from './operator-sql.ts';
 import { isOrderIndependent, type PartialAggregate, partialAggregate } from './partial-aggregates.ts';
 import type { Aggregate, Grouping } from './plan-format.ts';
-import { column, type Selected, selectFrom } from './rows.ts';
-import { grouped } from './sizes.ts';
+import { column, type SelectItem, selectFrom } from './rows.ts';
+import { rowsAfterGrouping } from './sizes.ts';
 import type { Stages } from './stages.ts';
 import { typeSql } from './type-sql.ts';
 
@@ -38,7 +38,7 @@ interface PartialResults {
 }
 
 /** @returns undefined if an aggregate needs all rows of a group at once */
-export function groupInSteps(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, stages: Stages): Fragment | undefined {
+export function groupInTwoPhases(operator: Grouping, input: Fragment, needed: ReadonlySet<number>, stages: Stages): Fragment | undefined {
   const { groups, expressions, grouping_sets: sets } = operator;
   const used: UsedAggregate[] = [];
   for (const [i, aggregate] of expressions.entries()) {
@@ -49,10 +49,10 @@ export function groupInSteps(operator: Grouping, input: Fragment, needed: Readon
     if (!step && (!isDistinct || columnsIn(aggregate).length === 0)) return undefined;
     used.push({ aggregate, index: groups.length + i, step });
   }
-  const hasValues = used.some(({ step }) => !step);
-  const hasSameSets = new Set(sets.map(String)).size < sets.length;
+  const hasDistinct = used.some(({ step }) => !step);
+  const hasDuplicateSets = new Set(sets.map(String)).size < sets.length;
   // An empty grouping set yields a row even for empty input.
-  if (sets.length > 1 && (hasSameSets || (hasValues && sets.some((set) => set.length === 0)))) return undefined;
+  if (sets.length > 1 && (hasDuplicateSets || (hasDistinct && sets.some((set) => set.length === 0)))) return undefined;
   const found = firstStep(operator, input, used);
   return lastStep(operator, { ...found, rows: stages.colocate(found.rows, groups.length > 0 ? found.keys : []) }, used, needed);
 }
@@ -64,17 +64,17 @@ function firstStep(
 ): PartialResults {
   const values = [...new Set(columnsIn(used.filter(({ step }) => !step)))];
   const written = [
-    ...groups.map((group): Selected => ({ sql: expressionSql(group, column), type: typeOf(group) })),
-    ...values.map((index): Selected => ({ sql: column(index), type: input.types.get(index)! })),
+    ...groups.map((group): SelectItem => ({ sql: expressionSql(group, column), type: typeOf(group) })),
+    ...values.map((index): SelectItem => ({ sql: column(index), type: input.types.get(index)! })),
   ];
   const { rows, keys } = groupingKeys(input, written, sets);
   const indexes = new Map(values.map((index, i) => [index, groups.length + i]));
-  const isSets = sets.length > 1;
-  const setMarkers = groupingColumns([...(isSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);
+  const hasSeveralSets = sets.length > 1;
+  const setMarkers = groupingColumns([...(hasSeveralSets ? [[...groups.keys()]] : []), ...functions], keys, keys.length);
   const found = used.flatMap(({ step }) => step?.first ?? []);
   const columns = [...keys, ...setMarkers.map(([, each]) => each), ...found];
-  const groupBy = groupBySql(keys, isSets ? sets.map((set) => [...set, ...indexes.values()]) : sets);
-  const size = groups.length > 0 ? grouped(input.size) : 1;
+  const groupBy = groupBySql(keys, hasSeveralSets ? sets.map((set) => [...set, ...indexes.values()]) : sets);
+  const size = groups.length > 0 ? rowsAfterGrouping(input.size) : 1;
   return {
     rows: combineFragments([input], selectFrom(rows, new Map(columns.entries()), groupBy), { kind: 'parts' }, size),
     keys: [...groups.keys(), ...setMarkers.map(([index]) => index)],
@@ -89,18 +89,18 @@ function lastStep(
   used: readonly UsedAggregate[],
   needed: ReadonlySet<number>,
 ): Fragment {
-  const grouping = keys.map((index): Selected => ({ sql: column(index), type: rows.types.get(index)! }));
+  const grouping = keys.map((index): SelectItem => ({ sql: column(index), type: rows.types.get(index)! }));
   const results = new Map(grouping.slice(0, groups.length).entries());
   let next = firstPartial;
   for (const { aggregate, index, step } of used) {
     const sql = step ? step.last(step.first.map(() => column(next++))) : aggregateSql(aggregate, (old) => column(values.get(old)!));
     results.set(index, { sql, type: typeSql(aggregate.return_type) });
   }
-  const asked = grouping.slice(grouping.length - functions.length);
-  for (const [i, each] of asked.entries()) results.set(groups.length + expressions.length + i, each);
+  const groupingCalls = grouping.slice(grouping.length - functions.length);
+  for (const [i, each] of groupingCalls.entries()) results.set(groups.length + expressions.length + i, each);
   const last = selectFrom(rows, new Map([...results].filter(([index]) => needed.has(index))), groupBySql(grouping, []));
   if (rows.spread.kind === 'whole')
-    return combineFragments([rows], last, used.every(({ aggregate }) => isOrderIndependent(aggregate)) ? rows.spread : ONCE);
+    return combineFragments([rows], last, used.every(({ aggregate }) => isOrderIndependent(aggregate)) ? rows.spread : SINGLE_INSTANCE);
   // The rows are partitioned by all keys, but the result keeps only the groups, so it may lose the partitioning.
   const ownKeys = [...groups.keys()].map((index) => new Set([index]));
   return combineFragments([rows], last, keys.length > groups.length ? { kind: 'parts' } : { kind: 'parts', keys: ownKeys });

@@ -1,9 +1,9 @@
 import { staysPredicate } from './asof-predicate.ts';
 import { CannotSplit } from './cannot-split.ts';
-import { comparison, expressionSql } from './expression-sql.ts';
+import { comparisonOperator, expressionSql } from './expression-sql.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Join, JoinCondition } from './plan-format.ts';
-import { columnsOf, type Rows, type Selected, selectRows } from './rows.ts';
+import { columnsOf, type Rows, type SelectItem, selectRows } from './rows.ts';
 
 const JOINS: Readonly<Record<string, string>> = { INNER: 'join', LEFT: 'left join', RIGHT: 'right join', FULL: 'full join' };
 
@@ -38,17 +38,17 @@ function conditionSql({ conditions = [], condition, predicate }: Join, width: nu
 }
 
 const comparisonSql = ({ left, right, comparison: type }: JoinCondition): string =>
-  `${expressionSql(left, leftColumn)} ${comparison(type)} ${expressionSql(right, rightColumn)}`;
+  `${expressionSql(left, leftColumn)} ${comparisonOperator(type)} ${expressionSql(right, rightColumn)}`;
 
 /** The nullable mark column of a MARK join, for `in`, `any` and `exists` in expressions: whether the left row has a match. */
-function markColumn(join: Join, right: string, needed: ReadonlySet<number>, index: number): [number, Selected][] {
+function markColumn(join: Join, right: string, needed: ReadonlySet<number>, index: number): [number, SelectItem][] {
   if (!needed.has(index)) return [];
   const { conditions = [], mark_types: correlated = [] } = join;
   const [own, others] = [conditions.slice(0, correlated.length), conditions.slice(correlated.length)];
   const where = own.length > 0 ? ` where ${own.map(comparisonSql).join(' and ')}` : '';
   const values = others.map(({ right: value }) => expressionSql(value, rightColumn)).join(', ');
   const tested = others.map(({ left: value }) => expressionSql(value, leftColumn)).join(', ');
-  const operators = new Set(others.map(({ comparison: type }) => comparison(type)));
+  const operators = new Set(others.map(({ comparison: type }) => comparisonOperator(type)));
   const [operator] = operators;
   if (others.length === 0) return [[index, { sql: `exists (select 1 from ${right}${where})`, type: 'BOOLEAN' }]];
   if (operators.size > 1 || (others.length > 1 && operator !== '=')) throw new CannotSplit('it compares several columns with a subquery');
@@ -63,8 +63,8 @@ function singleRows(join: Join, left: Rows, right: Rows, needed: ReadonlySet<num
   const own = columnsOf(left, 'l', new Set([...needed].filter((index) => index < width)));
   const inner = own.map(([index]) => `l.c${index}`);
   const received = [
-    ...own.map(([index, { type }]): [number, Selected] => [index, { sql: `l.c${index}`, type }]),
-    ...values.map(([index, { type }]): [number, Selected] => [index, { sql: `l.found.c${index}`, type }]),
+    ...own.map(([index, { type }]): [number, SelectItem] => [index, { sql: `l.c${index}`, type }]),
+    ...values.map(([index, { type }]): [number, SelectItem] => [index, { sql: `l.found.c${index}`, type }]),
   ];
   return selectRows(new Map(received), `from (select ${[...inner, `${subquery} as found`].join(', ')} from ${left.sql} l) l`);
 }

@@ -1,7 +1,7 @@
 /** Allowlist of the expressions, types and scan filters in DuckDB's plan, with all their fields. With any other, a query is not split into stages. */
 import { CannotSplit } from './cannot-split.ts';
 import { type Check, type Fields, ignored, listOf, object, oneOf, optional, scalar, union } from './plan-checks.ts';
-import type { Called, SqlType } from './plan-format.ts';
+import type { BoundCall, SqlType } from './plan-format.ts';
 import { typeSql } from './type-sql.ts';
 
 export const expression: Check = (value, field) => knownExpression(value, field);
@@ -125,7 +125,7 @@ const expressionFields = union(
 
 const knownExpression: Check = (value, field) => {
   expressionFields(value, field);
-  const { name, children = [], original_arguments: written = [], has_serialize: hasBindData } = value as Partial<Called>;
+  const { name, children = [], original_arguments: written = [], has_serialize: hasBindData } = value as Partial<BoundCall>;
   // DuckDB consumed an argument during binding, and the plan doesn't record it.
   if (written.length > children.length && !hasBindData) throw new CannotSplit(`its plan lacks an argument of ${name}`);
 };

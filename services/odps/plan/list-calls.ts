@@ -1,6 +1,6 @@
 /** Writes calls such as `list_transform` back as SQL. DuckDB's plan holds their lambda or aggregate in `function_data`, not as an argument. */
 import { constantArguments } from './aggregate-settings.ts';
-import type { Called, Expression, FunctionCall } from './plan-format.ts';
+import type { BoundCall, Expression, FunctionCall } from './plan-format.ts';
 
 type ExpressionSql = (expression: Expression, column: (index: number) => string) => string;
 
@@ -14,7 +14,7 @@ export function listCallSql(
   expressionSql: ExpressionSql,
 ): string | undefined {
   if (WITH_AGGREGATE.test(name)) {
-    const { aggr_expr: aggregate } = data.bind_data as { aggr_expr: Called };
+    const { aggr_expr: aggregate } = data.bind_data as { aggr_expr: BoundCall };
     return `${name}(${[...values, ...constantArguments(aggregate)].join(', ')})`;
   }
   if (!WITH_LAMBDA.test(name)) return undefined;
@@ -25,11 +25,11 @@ export function listCallSql(
   } = data as { lambda_expr: Expression; has_index: boolean; has_initial: boolean };
   const depth = lambdaDepth(lambda);
   const parameters = Array.from({ length: (name.endsWith('reduce') ? 2 : 1) + (hasIndex ? 1 : 0) }, (_, i) => `e${depth}_${i}`);
-  const own = hasInitial ? 2 : 1;
+  const leadingCount = hasInitial ? 2 : 1;
   // The plan numbers the lambda's parameters in reverse, then the captured columns, which are also arguments of the call.
-  const column = (index: number): string => parameters.at(-1 - index) ?? values[own + index - parameters.length]!;
-  const given = values.slice(0, own);
-  return `${name}(${[given[0], `lambda ${parameters.join(', ')}: ${expressionSql(lambda, column)}`, ...given.slice(1)].join(', ')})`;
+  const column = (index: number): string => parameters.at(-1 - index) ?? values[leadingCount + index - parameters.length]!;
+  const leading = values.slice(0, leadingCount);
+  return `${name}(${[leading[0], `lambda ${parameters.join(', ')}: ${expressionSql(lambda, column)}`, ...leading.slice(1)].join(', ')})`;
 }
 
 /** Nesting depth of lambdas, used to give each level its own parameter names. */

@@ -3,7 +3,7 @@ import { CannotSplit } from './cannot-split.ts';
 import { expressionSql, orderBySql, typeOf } from './expression-sql.ts';
 import { comparesWholeRows, widthOf } from './plan-columns.ts';
 import type { Expression, Grouping, LimitValue, Operator, SqlType, Unnest, Window } from './plan-format.ts';
-import { column, columnsOf, narrowed, type Rows, type Selected, selectFrom, selectRows } from './rows.ts';
+import { column, columnsOf, keepColumns, type Rows, type SelectItem, selectFrom, selectRows } from './rows.ts';
 import { typeSql } from './type-sql.ts';
 import { windowSql } from './window-sql.ts';
 
@@ -25,34 +25,34 @@ export type UnaryOperator = Extract<
 >;
 
 const sqlOf = (expression: Expression): string => expressionSql(expression, column);
-const selected = (expression: Expression): Selected => ({ sql: sqlOf(expression), type: typeOf(expression) });
+const selected = (expression: Expression): SelectItem => ({ sql: sqlOf(expression), type: typeOf(expression) });
 
 /** Writes a unary operator of DuckDB's plan back as SQL over `input`. @param needed the result columns that are used */
 export function operatorRows(operator: UnaryOperator, input: Rows, needed: ReadonlySet<number>): Rows {
-  const select = (columns: Iterable<[number, Selected]>, rest?: string, distinct?: string): Rows =>
+  const select = (columns: Iterable<[number, SelectItem]>, rest?: string, distinct?: string): Rows =>
     selectFrom(input, new Map(columns), rest, distinct);
-  const same = columnsOf(input, 'r', needed);
+  const passedOn = columnsOf(input, 'r', needed);
   switch (operator.type) {
     case 'LOGICAL_PROJECTION':
       return select([...needed].map((i) => [i, selected(operator.expressions[i]!)]));
     case 'LOGICAL_FILTER':
-      return select(same, ` where ${operator.expressions.map(sqlOf).join(' and ') || 'true'}`);
+      return select(passedOn, ` where ${operator.expressions.map(sqlOf).join(' and ') || 'true'}`);
     case 'LOGICAL_ORDER_BY':
-      return select(same, `${orderBySql(operator.orders, column)}`);
+      return select(passedOn, `${orderBySql(operator.orders, column)}`);
     case 'LOGICAL_TOP_N':
-      return select(same, `${orderBySql(operator.orders, column)} limit ${operator.limit} offset ${operator.offset}`);
+      return select(passedOn, `${orderBySql(operator.orders, column)} limit ${operator.limit} offset ${operator.offset}`);
     case 'LOGICAL_LIMIT':
-      return select(same, `${limitSql('limit', operator.limit_val)}${limitSql('offset', operator.offset_val)}`);
+      return select(passedOn, `${limitSql('limit', operator.limit_val)}${limitSql('offset', operator.offset_val)}`);
     case 'LOGICAL_DISTINCT': {
       const { distinct_targets: targets, order_by: order } = operator;
-      if (comparesWholeRows(operator)) return narrowed(select(columnsOf(input, 'r'), '', 'distinct '), needed);
+      if (comparesWholeRows(operator)) return keepColumns(select(columnsOf(input, 'r'), '', 'distinct '), needed);
       const sorted = orderBySql(order?.orders ?? [], column);
-      return select(same, `${sorted}`, `distinct on (${targets.map(sqlOf).join(', ')}) `);
+      return select(passedOn, `${sorted}`, `distinct on (${targets.map(sqlOf).join(', ')}) `);
     }
     case 'LOGICAL_UNNEST':
-      return select(withAdded(operator, same, operator.expressions.map(unnestSql)));
+      return select(withAdded(operator, passedOn, operator.expressions.map(unnestSql)));
     case 'LOGICAL_WINDOW':
-      return select(withAdded(operator, same, operator.expressions.map(windowOf)));
+      return select(withAdded(operator, passedOn, operator.expressions.map(windowOf)));
     case 'LOGICAL_AGGREGATE_AND_GROUP_BY':
       return groupedRows(operator, input, needed);
   }
@@ -61,11 +61,11 @@ export function operatorRows(operator: UnaryOperator, input: Rows, needed: Reado
 /** The input's columns, followed by those that the operator computes. */
 function withAdded(
   { children, expressions }: { children: Operator[]; expressions: readonly { return_type: SqlType }[] },
-  own: readonly [number, Selected][],
+  inputColumns: readonly [number, SelectItem][],
   added: readonly string[],
-): Map<number, Selected> {
+): Map<number, SelectItem> {
   const width = widthOf(children[0]!);
-  return new Map([...own, ...added.map((sql, i): [number, Selected] => [width + i, { sql, type: typeSql(expressions[i]!.return_type) }])]);
+  return new Map([...inputColumns, ...added.map((sql, i): [number, SelectItem] => [width + i, { sql, type: typeSql(expressions[i]!.return_type) }])]);
 }
 
 function limitSql(word: 'limit' | 'offset', { type, constant_integer: rows, constant_percentage: share }: LimitValue): string {
@@ -84,7 +84,7 @@ function groupedRows(
   needed: ReadonlySet<number>,
 ): Rows {
   const { rows, keys } = groupingKeys(input, groups.map(selected), sets);
-  const aggregates = expressions.map((each, i): [number, Selected] => [
+  const aggregates = expressions.map((each, i): [number, SelectItem] => [
     groups.length + i,
     { sql: aggregateSql(each, column), type: typeSql(each.return_type) },
   ]);
@@ -96,10 +96,10 @@ function groupedRows(
  * Gives each key of several grouping sets its own column. SQL would merge keys with the same text even across sets, and DuckDB's plan has such keys
  * where a join makes two columns equal.
  */
-export function groupingKeys(input: Rows, keys: readonly Selected[], sets: readonly number[][]): { rows: Rows; keys: readonly Selected[] } {
+export function groupingKeys(input: Rows, keys: readonly SelectItem[], sets: readonly number[][]): { rows: Rows; keys: readonly SelectItem[] } {
   if (sets.length <= 1) return { rows: input, keys };
   const first = Math.max(-1, ...input.types.keys()) + 1;
-  const added = keys.map((key, i): [number, Selected] => [first + i, key]);
+  const added = keys.map((key, i): [number, SelectItem] => [first + i, key]);
   return {
     rows: selectRows(new Map([...columnsOf(input, 'r'), ...added]), `from ${input.sql} r`),
     keys: added.map(([index, { type }]) => ({ sql: column(index), type })),
@@ -107,10 +107,10 @@ export function groupingKeys(input: Rows, keys: readonly Selected[], sets: reado
 }
 
 /** Columns for calls of `grouping`, which identifies a row's grouping set. */
-export const groupingColumns = (functions: number[][], keys: readonly Selected[], first: number): [number, Selected][] =>
+export const groupingColumns = (functions: number[][], keys: readonly SelectItem[], first: number): [number, SelectItem][] =>
   functions.map((indexes, i) => [first + i, { sql: `grouping(${indexes.map((index) => keys[index]!.sql).join(', ')})`, type: 'BIGINT' }]);
 
-export function groupBySql(keys: readonly Selected[], sets: readonly number[][]): string {
+export function groupBySql(keys: readonly SelectItem[], sets: readonly number[][]): string {
   if (keys.length === 0 && sets.length <= 1) return ' group by ()';
   if (sets.length <= 1) return ` group by ${keys.map(({ sql }) => sql).join(', ')}`;
   return ` group by grouping sets (${sets.map((set) => `(${set.map((index) => keys[index]!.sql).join(', ')})`).join(', ')})`;

@@ -1,12 +1,12 @@
 import { aggregateSql } from './aggregate-sql.ts';
 import { expressionSql, typeOf } from './expression-sql.ts';
 import type { Aggregate } from './plan-format.ts';
-import { column, type Selected } from './rows.ts';
+import { column, type SelectItem } from './rows.ts';
 import { typeSql } from './type-sql.ts';
 
 /** An aggregate split into a partial step (`first`), run by each instance, and a final step (`last`) that merges the partial results. */
 export interface PartialAggregate {
-  first: Selected[];
+  first: SelectItem[];
   /** @param partials the columns of the first step */
   last(partials: readonly string[]): string;
 }
@@ -63,7 +63,7 @@ function average({ children, filter }: Aggregate): PartialAggregate {
 const integerQuotient = (sum: string, count: string): string =>
   `case when ${sum} between -${2 ** 53} and ${2 ** 53} then ${sum}::DOUBLE / ${count} else (${sum} // ${count})::DOUBLE + (${sum} % ${count})::DOUBLE / ${count} end`;
 
-const EXACT = new Set([
+const ORDER_INDEPENDENT = new Set([
   'avg',
   'bit_and',
   'bit_or',
@@ -83,4 +83,4 @@ const INEXACT_NUMBERS = new Set(['DOUBLE', 'FLOAT']);
 
 /** Whether the result is independent of row order. Floating-point sums differ in the last digits. */
 export const isOrderIndependent = ({ name, children }: Aggregate): boolean =>
-  EXACT.has(name) && !(/^(avg|sum)/.test(name) && children.some((child) => INEXACT_NUMBERS.has(typeOf(child))));
+  ORDER_INDEPENDENT.has(name) && !(/^(avg|sum)/.test(name) && children.some((child) => INEXACT_NUMBERS.has(typeOf(child))));

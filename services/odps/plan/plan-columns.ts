@@ -63,18 +63,18 @@ export function neededColumns(root: Operator): NeededColumns {
   /** Needed columns of each CTE, by CTE index. */
   const cteColumns = new Map<number, Set<number>>();
   const visit = (operator: Operator, columns: Iterable<number>): void => {
-    const own = new Set(columns);
-    needed.set(operator, own);
+    const wanted = new Set(columns);
+    needed.set(operator, wanted);
     if (operator.type === 'LOGICAL_CTE_REF') {
       const used = cteColumns.get(operator.cte_index) ?? new Set();
-      for (const column of own) used.add(column);
+      for (const column of wanted) used.add(column);
       cteColumns.set(operator.cte_index, used);
     }
     if (operator.type !== 'LOGICAL_MATERIALIZED_CTE') {
-      for (const [i, below] of neededBelow(operator, own).entries()) visit(operator.children[i]!, below);
+      for (const [i, below] of neededOfChildren(operator, wanted).entries()) visit(operator.children[i]!, below);
       return;
     }
-    visit(operator.children[1]!, own);
+    visit(operator.children[1]!, wanted);
     visit(operator.children[0]!, cteColumns.get(operator.table_index) ?? []);
   };
   visit(root, columnsUpTo(widthOf(root)));
@@ -84,46 +84,46 @@ export function neededColumns(root: Operator): NeededColumns {
 export const columnsUpTo = (width: number): number[] => Array.from({ length: width }, (_, i) => i);
 
 /** @returns the needed columns of each child */
-function neededBelow(operator: Operator, own: ReadonlySet<number>): Iterable<number>[] {
+function neededOfChildren(operator: Operator, wanted: ReadonlySet<number>): Iterable<number>[] {
   const { type, children } = operator;
   switch (type) {
     case 'LOGICAL_PROJECTION':
-      return [columnsIn([...own].map((i) => operator.expressions[i]))];
+      return [columnsIn([...wanted].map((i) => operator.expressions[i]))];
     case 'LOGICAL_AGGREGATE_AND_GROUP_BY':
-      return [columnsIn([operator.groups, operator.expressions.filter((_, i) => own.has(operator.groups.length + i))])];
+      return [columnsIn([operator.groups, operator.expressions.filter((_, i) => wanted.has(operator.groups.length + i))])];
     case 'LOGICAL_WINDOW':
     case 'LOGICAL_UNNEST': {
       const width = widthOf(children[0]!);
-      return [[...[...own].filter((i) => i < width), ...columnsIn(operator.expressions)]];
+      return [[...[...wanted].filter((i) => i < width), ...columnsIn(operator.expressions)]];
     }
     case 'LOGICAL_FILTER':
-      return [[...own, ...columnsIn(operator.expressions)]];
+      return [[...wanted, ...columnsIn(operator.expressions)]];
     case 'LOGICAL_ORDER_BY':
     case 'LOGICAL_TOP_N':
-      return [[...own, ...columnsIn(operator.orders)]];
+      return [[...wanted, ...columnsIn(operator.orders)]];
     case 'LOGICAL_LIMIT':
-      return [own];
+      return [wanted];
     case 'LOGICAL_DISTINCT':
       return [
         comparesWholeRows(operator)
           ? columnsUpTo(widthOf(operator))
-          : [...own, ...columnsIn([operator.distinct_targets, operator.order_by])],
+          : [...wanted, ...columnsIn([operator.distinct_targets, operator.order_by])],
       ];
     case 'LOGICAL_UNION':
-      return children.map(() => own);
+      return children.map(() => wanted);
     case 'LOGICAL_EXCEPT':
     case 'LOGICAL_INTERSECT':
       return children.map(() => columnsUpTo(operator.column_count));
     default:
-      return 'join_type' in operator || type === 'LOGICAL_CROSS_PRODUCT' ? neededOfSides(operator as Join, own) : [];
+      return 'join_type' in operator || type === 'LOGICAL_CROSS_PRODUCT' ? neededOfSides(operator as Join, wanted) : [];
   }
 }
 
-function neededOfSides(join: Join, own: ReadonlySet<number>): number[][] {
+function neededOfSides(join: Join, wanted: ReadonlySet<number>): number[][] {
   const left = join.children[0]!;
   const { join_type: kind = 'INNER', conditions = [], duplicate_eliminated_columns: keys, delim_flipped: isFlipped } = join;
   const width = widthOf(left);
-  const returned = kind.startsWith('RIGHT_') ? [...own].map((i) => i + width) : [...own].filter((i) => i < width || kind !== 'MARK');
+  const returned = kind.startsWith('RIGHT_') ? [...wanted].map((i) => i + width) : [...wanted].filter((i) => i < width || kind !== 'MARK');
   const both = [...returned, ...columnsIn([join.predicate, join.condition])];
   const keyColumns = columnsIn(keys);
   return [

@@ -49,7 +49,7 @@ export interface Unnest {
   return_type: SqlType;
 }
 
-export interface Called {
+export interface BoundCall {
   name: string;
   children: Expression[];
   return_type: SqlType;
@@ -60,14 +60,14 @@ export interface Called {
   function_data?: Record<string, unknown>;
 }
 
-export interface FunctionCall extends Called {
+export interface FunctionCall extends BoundCall {
   expression_class: 'BOUND_FUNCTION';
   is_operator: boolean;
   /** A user-defined function. Set by `parsePlan`, not by DuckDB. */
   isUserDefined?: true;
 }
 
-export interface Aggregate extends Called {
+export interface Aggregate extends BoundCall {
   expression_class: 'BOUND_AGGREGATE';
   aggregate_type: 'DISTINCT' | 'NON_DISTINCT';
   filter: Expression | null;
@@ -80,7 +80,7 @@ export interface Order {
   expression: Expression;
 }
 
-export interface Window extends Called {
+export interface Window extends BoundCall {
   /** The window function, or `WINDOW_AGGREGATE`. Only aggregates have a `name`. */
   type: string;
   partitions: Expression[];

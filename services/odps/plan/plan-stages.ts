@@ -11,7 +11,7 @@ import { type Planner, quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn } from '../../datasets/contract.ts';
 import type { StageRead } from '../../fuxi/query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
-import { type SplitQuery, splitPlan, wholeQuery } from './split-plan.ts';
+import { type SplitQuery, splitPlan, singleStage } from './split-plan.ts';
 
 export interface TableToPlan {
   name: string;
@@ -62,7 +62,7 @@ export async function planStages(planner: Planner, query: QueryToPlan): Promise<
     });
     const problem = await problemOf(checking, split, await typesOf(connection, sql), stubs);
     if (problem === undefined) return { ...split, columns };
-    return { stages: [wholeQuery(whole)], notes: [`the whole query: one instance runs it, because ${problem}`], columns };
+    return { stages: [singleStage(whole)], notes: [`the whole query: one instance runs it, because ${problem}`], columns };
   } finally {
     connection.closeSync();
     checking.closeSync();

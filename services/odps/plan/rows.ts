@@ -9,13 +9,13 @@ export interface Rows {
 /** SQL for a column of the relation aliased `r`. */
 export const column = (index: number): string => `r.c${index}`;
 
-export interface Selected {
+export interface SelectItem {
   sql: string;
   type: string;
 }
 
 /** @param columns by index in the plan @param source the rest of the query, starting with `from` */
-export function selectRows(columns: ReadonlyMap<number, Selected>, source: string, distinct = ''): Rows {
+export function selectRows(columns: ReadonlyMap<number, SelectItem>, source: string, distinct = ''): Rows {
   const list = [...columns].map(([index, { sql }]) => (/^[a-z]+\.(c\d+)$/.exec(sql)?.[1] === `c${index}` ? sql : `${sql} as c${index}`));
   return {
     // A relation without columns gets a dummy one, since its rows can still be counted.
@@ -25,7 +25,7 @@ export function selectRows(columns: ReadonlyMap<number, Selected>, source: strin
 }
 
 /** Selects from `input`, aliased `r`, and skips the subquery if it would change nothing. @param rest the clauses after the alias */
-export function selectFrom(input: Rows, columns: ReadonlyMap<number, Selected>, rest = '', distinct = ''): Rows {
+export function selectFrom(input: Rows, columns: ReadonlyMap<number, SelectItem>, rest = '', distinct = ''): Rows {
   const isSame = rest === '' && distinct === '' && columns.size > 0 && [...columns].every(([index, { sql }]) => sql === column(index));
   if (isSame) return { sql: input.sql, types: new Map([...columns].map(([index, { type }]) => [index, type])) };
   return selectRows(columns, `from ${input.sql} r${rest}`, distinct);
@@ -35,9 +35,9 @@ export function selectFrom(input: Rows, columns: ReadonlyMap<number, Selected>, 
  * Lists the columns of a relation aliased `alias`.
  * @param needed keeps only these result indexes @param first the result index of the relation's first column
  */
-export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<number>, first = 0): [number, Selected][] =>
+export const columnsOf = ({ types }: Rows, alias: string, needed?: ReadonlySet<number>, first = 0): [number, SelectItem][] =>
   [...types]
     .filter(([index]) => !needed || needed.has(first + index))
     .map(([index, type]) => [first + index, { sql: `${alias}.c${index}`, type }]);
 
-export const narrowed = (rows: Rows, needed: ReadonlySet<number>): Rows => selectFrom(rows, new Map(columnsOf(rows, 'r', needed)));
+export const keepColumns = (rows: Rows, needed: ReadonlySet<number>): Rows => selectFrom(rows, new Map(columnsOf(rows, 'r', needed)));

@@ -1,6 +1,6 @@
 import { quoted, quotedName } from '../../datasets/client.ts';
 import { constantSql } from './constant-sql.ts';
-import { comparison, expressionSql } from './expression-sql.ts';
+import { comparisonOperator, expressionSql } from './expression-sql.ts';
 import type { Scan, ScanFilter } from './plan-format.ts';
 
 /** SQL for the predicates that DuckDB's plan has pushed down into a scan. */
@@ -10,7 +10,7 @@ export const scanConditions = ({ table_filters: { filters }, names }: Scan): str
 function filterSql(filter: ScanFilter, value: string): string {
   switch (filter.filter_type) {
     case 'CONSTANT_COMPARISON':
-      return `${value} ${comparison(filter.comparison_type)} ${constantSql(filter.constant)}`;
+      return `${value} ${comparisonOperator(filter.comparison_type)} ${constantSql(filter.constant)}`;
     case 'IS_NULL':
       return `${value} is null`;
     case 'IS_NOT_NULL':

@@ -7,6 +7,6 @@ export const FEW_ROWS = 1_000_000;
 export const QUICKLY_SCANNED_ROWS = 50_000_000;
 
 /** Rows assumed to pass a filter without statistics. DuckDB assumes the same selectivity. */
-export const filtered = (rows: number): number => rows / 5;
+export const rowsAfterFilter = (rows: number): number => rows / 5;
 
-export const grouped = (rows: number): number => rows / 10;
+export const rowsAfterGrouping = (rows: number): number => rows / 10;

@@ -5,7 +5,7 @@
 import { combineFragments, type Fragment } from './fragment.ts';
 import type { Join, Operator } from './plan-format.ts';
 import { asCte, makeReusable } from './reuse-rows.ts';
-import { column, type Selected, selectFrom } from './rows.ts';
+import { column, type SelectItem, selectFrom } from './rows.ts';
 import type { SplitContext } from './split-context.ts';
 import { splitJoin } from './split-join.ts';
 import { isPartitionedBy, remapKeys } from './spread-keys.ts';
@@ -14,19 +14,19 @@ import { typeSql } from './type-sql.ts';
 /** Plans a DELIM_JOIN. @param splitChild plans a side of the join @param splitWithValues plans a side that reads the distinct values */
 export function splitCorrelated(
   join: Join,
-  splitting: SplitContext,
-  below: (side: number) => Fragment,
-  withValues: (side: number, values: () => Fragment) => Fragment,
+  context: SplitContext,
+  splitChild: (side: number) => Fragment,
+  splitWithValues: (side: number, values: () => Fragment) => Fragment,
 ): Fragment {
   const [outerSide, subquerySide] = join.delim_flipped ? [1, 0] : [0, 1];
   const columns = join.duplicate_eliminated_columns ?? [];
   const indexes = columns.map(({ index }) => index);
   const compared = comparedValues(join.children[subquerySide]!).map((i) => indexes[i]!);
-  const rows = distributeOuterRows(below(outerSide), indexes, compared.length > 0 ? compared : indexes, splitting);
+  const rows = distributeOuterRows(splitChild(outerSide), indexes, compared.length > 0 ? compared : indexes, context);
   let values: Fragment | undefined;
-  const subquery = withValues(subquerySide, () => (values ??= distinctValues(rows, columns, splitting)));
+  const subquery = splitWithValues(subquerySide, () => (values ??= distinctValues(rows, columns, context)));
   const sides: [Fragment, Fragment] = join.delim_flipped ? [subquery, rows] : [rows, subquery];
-  return splitJoin(join, ...sides, splitting.needed.get(join)!, splitting);
+  return splitJoin(join, ...sides, context.needed.get(join)!, context);
 }
 
 function distributeOuterRows(rows: Fragment, indexes: readonly number[], compared: readonly number[], { stages }: SplitContext): Fragment {
@@ -53,11 +53,11 @@ function distinctValues(
   columns: readonly { index: number; return_type: Parameters<typeof typeSql>[0] }[],
   { stages }: SplitContext,
 ): Fragment {
-  const selected = columns.map(({ index, return_type: type }): Selected => ({ sql: column(index), type: typeSql(type) }));
+  const selected = columns.map(({ index, return_type: type }): SelectItem => ({ sql: column(index), type: typeSql(type) }));
   const spread = remapKeys(rows.spread, (position) => columns.flatMap(({ index }, i) => (index === position ? [i] : [])));
   const own = combineFragments([rows], selectFrom(rows, new Map(selected.entries()), '', 'distinct '), spread);
   if (spread.kind === 'whole' || spread.keys) return asCte(own, stages);
-  const together = stages.colocate(own, [...own.types.keys()]);
+  const colocated = stages.colocate(own, [...own.types.keys()]);
   const all = new Map(selected.map(({ type }, i) => [i, { sql: column(i), type }]));
-  return asCte(combineFragments([together], selectFrom(together, all, '', 'distinct '), together.spread), stages);
+  return asCte(combineFragments([colocated], selectFrom(colocated, all, '', 'distinct '), colocated.spread), stages);
 }

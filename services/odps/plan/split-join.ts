@@ -1,11 +1,11 @@
-import { combineFragments, type Fragment, ONCE, type Spread } from './fragment.ts';
+import { combineFragments, type Fragment, SINGLE_INSTANCE, type Spread } from './fragment.ts';
 import { joinRows } from './join-sql.ts';
-import { areCoPartitioned, isEquality, matchKeys, shuffleSides } from './match-keys.ts';
+import { areCoPartitioned, isEquality, findJoinKeys, shuffleSides } from './join-keys.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Join } from './plan-format.ts';
 import { FEW_ROWS } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
-import { keepingOnly, keysOf, remapKeys } from './spread-keys.ts';
+import { keepingOnly, partitionKeysOf, remapKeys } from './spread-keys.ts';
 
 /** Join kinds that never return unmatched rows of that side, so the side may be broadcast to all instances. */
 const RIGHT_BROADCASTABLE = new Set(['INNER', 'LEFT', 'SEMI', 'ANTI', 'MARK', 'SINGLE']);
@@ -16,34 +16,34 @@ const canBroadcastLeft = ({ type, join_type: kind = 'INNER' }: Join): boolean =>
   type !== 'LOGICAL_ASOF_JOIN' && LEFT_BROADCASTABLE.has(kind);
 
 /** Plans a join of two sides, each replicated (`whole`) or partitioned (`parts`) across instances. @param needed the result columns that are used */
-export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, splitting: SplitContext): Fragment {
-  const [l, r] = distributeSides(join, left, right, splitting);
+export function splitJoin(join: Join, left: Fragment, right: Fragment, needed: ReadonlySet<number>, context: SplitContext): Fragment {
+  const [l, r] = distributeSides(join, left, right, context);
   const { kind } = l.spread;
   // A side that only one instance may compute must be broadcast before it joins a partitioned side.
   const sides: [Fragment, Fragment] =
-    kind === r.spread.kind ? [l, r] : kind === 'whole' ? [splitting.stages.broadcast(l), r] : [l, splitting.stages.broadcast(r)];
+    kind === r.spread.kind ? [l, r] : kind === 'whole' ? [context.stages.broadcast(l), r] : [l, context.stages.broadcast(r)];
   const spread = keepingOnly(spreadOf(join, sides[0].spread, sides[1].spread), needed);
   return combineFragments(sides, joinRows(join, ...sides, needed), spread, sizeOf(join, ...sides));
 }
 
 /** Chooses a broadcast or a shuffle, so that rows that can match are in the same instance. */
-function distributeSides(join: Join, left: Fragment, right: Fragment, splitting: SplitContext): [Fragment, Fragment] {
-  const { stages, notes, partitions } = splitting;
+function distributeSides(join: Join, left: Fragment, right: Fragment, context: SplitContext): [Fragment, Fragment] {
+  const { stages, notes, partitions } = context;
   const kind = join.join_type ?? 'INNER';
   const [mayBroadcastLeft, mayBroadcastRight] = [canBroadcastLeft(join), RIGHT_BROADCASTABLE.has(kind)];
   const [isLeftWhole, isRightWhole] = [left, right].map(({ spread }) => spread.kind === 'whole');
   if (isLeftWhole && isRightWhole) return [left, right];
   if ((isRightWhole && mayBroadcastRight) || (isLeftWhole && mayBroadcastLeft)) return [left, right];
 
-  const sides = matchKeys(join, left, right);
+  const sides = findJoinKeys(join, left, right);
   if (sides && areCoPartitioned(sides)) return [sides[0].fragment, sides[1].fragment];
   // Broadcasting a small side costs less than shuffling both sides.
   const isWorthBroadcasting = (side: Fragment): boolean => side.size <= FEW_ROWS && side.size * partitions <= left.size + right.size;
   if (mayBroadcastRight && isWorthBroadcasting(right)) return [left, stages.broadcast(right)];
   if (mayBroadcastLeft && isWorthBroadcasting(left)) return [stages.broadcast(left), right];
 
-  const together = sides && shuffleSides(sides, stages);
-  if (together) return together;
+  const shuffled = sides && shuffleSides(sides, stages);
+  if (shuffled) return shuffled;
   if (mayBroadcastRight && (!mayBroadcastLeft || right.size <= left.size)) return [left, stages.broadcast(right)];
   if (mayBroadcastLeft) return [stages.broadcast(left), right];
   notes.add('a join that returns unmatched rows has no equal columns: one instance joins all rows');
@@ -60,10 +60,10 @@ function sizeOf({ type, join_type: kind = 'INNER', conditions = [] }: Join, left
 function spreadOf(join: Join, left: Spread, right: Spread): Spread {
   const kind = join.join_type ?? 'INNER';
   // An `asof` join breaks ties arbitrarily, so only one instance may run it.
-  if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? ONCE : left;
+  if (left.kind === 'whole' && right.kind === 'whole') return left.once || right.once || join.type === 'LOGICAL_ASOF_JOIN' ? SINGLE_INSTANCE : left;
   const shift = kind.startsWith('RIGHT_') ? 0 : widthOf(join.children[0]!);
-  const leftKeys = RIGHT_BROADCASTABLE.has(kind) ? keysOf(left) : undefined;
-  const rightKeys = LEFT_BROADCASTABLE.has(kind) ? keysOf(remapKeys(right, (index) => [index + shift])) : undefined;
+  const leftKeys = RIGHT_BROADCASTABLE.has(kind) ? partitionKeysOf(left) : undefined;
+  const rightKeys = LEFT_BROADCASTABLE.has(kind) ? partitionKeysOf(remapKeys(right, (index) => [index + shift])) : undefined;
   if (!leftKeys || !rightKeys) return { kind: 'parts', keys: leftKeys ?? rightKeys };
   return { kind: 'parts', keys: leftKeys.map((key, i) => new Set([...key, ...rightKeys[i]!])) };
 }

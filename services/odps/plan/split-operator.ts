@@ -14,60 +14,60 @@ import { splitDistinct, splitLimit, splitOrder, splitRowByRow, splitWindow } fro
  * Recursively turns an operator of DuckDB's plan into a fragment: the SQL that one stage can run. Earlier stages collect in `context.stages`.
  * @param outer the distinct correlated values, inside a correlated subquery
  */
-export function splitOperator(operator: Operator, splitting: SplitContext, outer?: () => Fragment): Fragment {
-  const needed = splitting.needed.get(operator)!;
-  const below = (i: number): Fragment => splitOperator(operator.children[i]!, splitting, outer);
+export function splitOperator(operator: Operator, context: SplitContext, outer?: () => Fragment): Fragment {
+  const needed = context.needed.get(operator)!;
+  const splitChild = (i: number): Fragment => splitOperator(operator.children[i]!, context, outer);
   switch (operator.type) {
     case 'LOGICAL_GET':
-      return splitScan(operator, needed, splitting);
+      return splitScan(operator, needed, context);
     case 'LOGICAL_DUMMY_SCAN':
     case 'LOGICAL_EMPTY_RESULT':
     case 'LOGICAL_EXPRESSION_GET':
       return splitValues(operator, needed);
     case 'LOGICAL_FILTER': {
       const input = operator.children[0]!;
-      if (input.type !== 'LOGICAL_WINDOW') return splitRowByRow(operator, below(0), needed);
-      const rows = splitOperator(input.children[0]!, splitting, outer);
-      return splitRowByRow(operator, splitWindow(input, rows, splitting.needed.get(input)!, splitting, operator.expressions), needed);
+      if (input.type !== 'LOGICAL_WINDOW') return splitRowByRow(operator, splitChild(0), needed);
+      const rows = splitOperator(input.children[0]!, context, outer);
+      return splitRowByRow(operator, splitWindow(input, rows, context.needed.get(input)!, context, operator.expressions), needed);
     }
     case 'LOGICAL_PROJECTION':
     case 'LOGICAL_UNNEST':
-      return splitRowByRow(operator, below(0), needed);
+      return splitRowByRow(operator, splitChild(0), needed);
     case 'LOGICAL_ORDER_BY':
-      return splitOrder(operator, below(0), needed, splitting);
+      return splitOrder(operator, splitChild(0), needed, context);
     case 'LOGICAL_TOP_N':
     case 'LOGICAL_LIMIT':
-      return splitLimit(operator, below(0), needed, splitting);
+      return splitLimit(operator, splitChild(0), needed, context);
     case 'LOGICAL_DISTINCT':
-      return splitDistinct(operator, below(0), needed, splitting);
+      return splitDistinct(operator, splitChild(0), needed, context);
     case 'LOGICAL_WINDOW':
-      return splitWindow(operator, below(0), needed, splitting);
+      return splitWindow(operator, splitChild(0), needed, context);
     case 'LOGICAL_AGGREGATE_AND_GROUP_BY':
-      return splitGrouping(operator, below(0), needed, splitting);
+      return splitGrouping(operator, splitChild(0), needed, context);
     case 'LOGICAL_UNION':
     case 'LOGICAL_EXCEPT':
     case 'LOGICAL_INTERSECT':
       return splitSet(
         operator,
-        operator.children.map((_, i) => below(i)),
+        operator.children.map((_, i) => splitChild(i)),
         needed,
-        splitting,
+        context,
       );
     case 'LOGICAL_COMPARISON_JOIN':
     case 'LOGICAL_ANY_JOIN':
     case 'LOGICAL_ASOF_JOIN':
     case 'LOGICAL_CROSS_PRODUCT':
-      return splitJoin(operator, below(0), below(1), needed, splitting);
+      return splitJoin(operator, splitChild(0), splitChild(1), needed, context);
     case 'LOGICAL_DELIM_JOIN':
-      return splitCorrelated(operator, splitting, below, (i, values) => splitOperator(operator.children[i]!, splitting, values));
+      return splitCorrelated(operator, context, splitChild, (i, values) => splitOperator(operator.children[i]!, context, values));
     case 'LOGICAL_DELIM_GET':
       if (!outer) throw new CannotSplit('it has an unusual subquery');
       return outer();
     case 'LOGICAL_MATERIALIZED_CTE':
-      splitting.ctes.set(operator.table_index, makeReusable(below(0), splitting.stages));
-      return below(1);
+      context.ctes.set(operator.table_index, makeReusable(splitChild(0), context.stages));
+      return splitChild(1);
     case 'LOGICAL_CTE_REF': {
-      const cte = splitting.ctes.get(operator.cte_index);
+      const cte = context.ctes.get(operator.cte_index);
       if (!cte) throw new CannotSplit('it has a recursive query');
       return cte;
     }

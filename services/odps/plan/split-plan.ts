@@ -41,7 +41,7 @@ export interface SplitQuery {
 
 /** @param plan the output of `json_serialize_plan` */
 export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
-  if (query.partitions === 1) return { stages: [wholeQuery(query)], notes: [] };
+  if (query.partitions === 1) return { stages: [singleStage(query)], notes: [] };
   try {
     const root = parsePlan(plan, query.functions);
     const notes = new Set<string>();
@@ -62,11 +62,11 @@ export function splitPlan(plan: string, query: PlannedQuery): SplitQuery {
     return { stages: mergeStages([...stages.drafts, last]).map(stageOf), notes: [...notes] };
   } catch (error) {
     if (!(error instanceof CannotSplit)) throw error;
-    return { stages: [wholeQuery(query)], notes: [`the whole query: one instance runs it, because ${error.message}`] };
+    return { stages: [singleStage(query)], notes: [`the whole query: one instance runs it, because ${error.message}`] };
   }
 }
 
-export function wholeQuery({ sql, tables }: Pick<PlannedQuery, 'sql' | 'tables'>): QueryStage {
+export function singleStage({ sql, tables }: Pick<PlannedQuery, 'sql' | 'tables'>): QueryStage {
   return { name: 's1', instances: 'one', sql, reads: Object.fromEntries(tables.map((table) => [table, { table }])) };
 }
 

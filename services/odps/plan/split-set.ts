@@ -1,6 +1,6 @@
-import { combineFragments, type Fragment, ONCE, type Spread } from './fragment.ts';
+import { combineFragments, type Fragment, SINGLE_INSTANCE, type Spread } from './fragment.ts';
 import type { Operator } from './plan-format.ts';
-import { column, narrowed, type Rows } from './rows.ts';
+import { column, keepColumns, type Rows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { keepingOnly } from './spread-keys.ts';
@@ -14,21 +14,21 @@ export function splitSet(
   needed: ReadonlySet<number>,
   { stages }: SplitContext,
 ): Fragment {
-  const made = (of: readonly Fragment[], spread: Spread): Fragment =>
-    combineFragments(of, narrowed(setRows(operator, of), needed), keepingOnly(spread, needed), sizeOf(operator, of));
+  const combine = (sides: readonly Fragment[], spread: Spread): Fragment =>
+    combineFragments(sides, keepColumns(setRows(operator, sides), needed), keepingOnly(spread, needed), sizeOf(operator, sides));
   const once = inputs.some(({ spread }) => spread.kind === 'whole' && spread.once);
-  if (inputs.every(({ spread }) => spread.kind === 'whole')) return made(inputs, once ? ONCE : { kind: 'whole' });
+  if (inputs.every(({ spread }) => spread.kind === 'whole')) return combine(inputs, once ? SINGLE_INSTANCE : { kind: 'whole' });
   if (operator.type === 'LOGICAL_UNION') {
     const parts = inputs.map((input) => (input.spread.kind === 'whole' ? stages.partitionWhole(input) : input));
-    return made(parts, { kind: 'parts' });
+    return combine(parts, { kind: 'parts' });
   }
   const columns = [...inputs[0]!.types.keys()];
   if (inputs.some(({ size }) => size > FEW_ROWS)) {
     const shuffled = inputs.map((input) => stages.shuffle(input, columns));
-    if (shuffled.every((input) => input !== undefined)) return made(shuffled, shuffled[0]!.spread);
+    if (shuffled.every((input) => input !== undefined)) return combine(shuffled, shuffled[0]!.spread);
   }
   const gathered = inputs.map((input) => stages.broadcast(input));
-  return made(gathered, { kind: 'whole' });
+  return combine(gathered, { kind: 'whole' });
 }
 
 function sizeOf({ type }: SetOperator, inputs: readonly Fragment[]): number {

@@ -3,11 +3,11 @@ import { quotedName } from '../../datasets/client.ts';
 import { CannotSplit } from './cannot-split.ts';
 import { constantSql } from './constant-sql.ts';
 import { expressionSql, typeOf } from './expression-sql.ts';
-import { combineFragments, type Fragment, ONCE } from './fragment.ts';
+import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import type { Constant, Operator, Scan } from './plan-format.ts';
-import { column, type Selected, selectRows } from './rows.ts';
+import { column, type SelectItem, selectRows } from './rows.ts';
 import { scanConditions } from './scan-sql.ts';
-import { FEW_ROWS, filtered, QUICKLY_SCANNED_ROWS } from './sizes.ts';
+import { FEW_ROWS, rowsAfterFilter, QUICKLY_SCANNED_ROWS } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { typeSql } from './type-sql.ts';
 
@@ -23,7 +23,7 @@ export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: 
   if (SERIES.has(scan.name)) return series(scan, needed);
   const table = tableOf(scan);
   if (!table) throw new CannotSplit(`it reads from ${scan.name}`);
-  const columns = [...needed].map((position): [number, Selected] => {
+  const columns = [...needed].map((position): [number, SelectItem] => {
     const name = scan.names[columnOf(position)]!;
     return [position, { sql: `r.${quotedName(name)}`, type: table.types[name]! }];
   });
@@ -36,7 +36,7 @@ export function splitScan(scan: Scan, needed: ReadonlySet<number>, { tableOf }: 
     reads: { [table.alias]: { table: table.name } },
     ctes: new Map(),
     spread: { kind: table.isSmall ? 'whole' : 'parts' },
-    size: where === '' ? table.rows : filtered(table.rows),
+    size: where === '' ? table.rows : rowsAfterFilter(table.rows),
     isQuickScan: table.rows <= QUICKLY_SCANNED_ROWS,
   };
 }
@@ -74,12 +74,12 @@ export function splitValues(
   };
   const rows = operator.expressions.map((row) => `(${row.map((value) => expressionSql(value, noColumn)).join(', ')})`);
   const names = operator.expr_types.map((_, i) => `c${i}`).join(', ');
-  const columns = [...needed].map((position): [number, Selected] => [
+  const columns = [...needed].map((position): [number, SelectItem] => [
     position,
     { sql: column(position), type: typeOf(operator.expressions[0]![position]!) },
   ]);
   return replicated(new Map(columns), `from (values ${rows.join(', ')}) r(${names})`, rows.length);
 }
 
-const replicated = (columns: ReadonlyMap<number, Selected>, source: string, size = 1): Fragment =>
-  combineFragments([], selectRows(columns, source), size > FEW_ROWS ? ONCE : { kind: 'whole' }, size);
+const replicated = (columns: ReadonlyMap<number, SelectItem>, source: string, size = 1): Fragment =>
+  combineFragments([], selectRows(columns, source), size > FEW_ROWS ? SINGLE_INSTANCE : { kind: 'whole' }, size);

@@ -1,11 +1,11 @@
 /** Plans operators with one input, whose rows are replicated (`whole`) or partitioned (`parts`) across the instances of a stage. */
-import { withColumns } from './computed-columns.ts';
-import { combineFragments, type Fragment, ONCE } from './fragment.ts';
+import { withKeyColumns } from './computed-columns.ts';
+import { combineFragments, type Fragment, SINGLE_INSTANCE } from './fragment.ts';
 import { operatorRows, type UnaryOperator } from './operator-sql.ts';
 import { comparesWholeRows } from './plan-columns.ts';
 import type { Expression } from './plan-format.ts';
 import { isSameExpression } from './same-expression.ts';
-import { FEW_ROWS, filtered, grouped } from './sizes.ts';
+import { FEW_ROWS, rowsAfterFilter, rowsAfterGrouping } from './sizes.ts';
 import type { SplitContext } from './split-context.ts';
 import { isPartitionedBy, keepingOnly, remapKeys } from './spread-keys.ts';
 import { rankLimit, topRanks } from './top-ranks.ts';
@@ -21,7 +21,7 @@ export function splitRowByRow(
   const rows = operatorRows(operator, input, needed);
   const isQuickScan = input.isQuickScan && operator.type !== 'LOGICAL_UNNEST';
   if (operator.type !== 'LOGICAL_PROJECTION') {
-    const size = operator.type === 'LOGICAL_FILTER' ? filtered(input.size) : input.size;
+    const size = operator.type === 'LOGICAL_FILTER' ? rowsAfterFilter(input.size) : input.size;
     return { ...combineFragments([input], rows, keepingOnly(input.spread, needed), size), isQuickScan };
   }
   const indexesOf = (index: number): number[] =>
@@ -40,7 +40,7 @@ export function splitOrder(
 ): Fragment {
   if (input.spread.kind === 'parts' && input.size > FEW_ROWS) notes.add('the order of the rows: one instance sorts them');
   const gathered = input.spread.kind === 'parts' ? stages.broadcast(input) : input;
-  return combineFragments([gathered], operatorRows(operator, gathered, needed), ONCE);
+  return combineFragments([gathered], operatorRows(operator, gathered, needed), SINGLE_INSTANCE);
 }
 
 /** Applies the limit in each instance first, since the overall top rows are among each instance's top rows. */
@@ -51,13 +51,13 @@ export function splitLimit(
   { stages }: SplitContext,
 ): Fragment {
   if (input.spread.kind === 'whole')
-    return combineFragments([input], operatorRows(operator, input, needed), ONCE, rowsOf(operator, input.size));
+    return combineFragments([input], operatorRows(operator, input, needed), SINGLE_INSTANCE, rowsOf(operator, input.size));
   const first = localLimit(operator);
   const candidates = first
     ? combineFragments([input], operatorRows(first, input, new Set(input.types.keys())), input.spread, rowsOf(first, input.size))
     : input;
   const gathered = stages.broadcast(candidates);
-  return combineFragments([gathered], operatorRows(operator, gathered, needed), ONCE, rowsOf(operator, gathered.size));
+  return combineFragments([gathered], operatorRows(operator, gathered, needed), SINGLE_INSTANCE, rowsOf(operator, gathered.size));
 }
 
 /** The limit that each instance applies locally. @returns undefined if it is not a constant row count */
@@ -90,11 +90,11 @@ export function splitDistinct(
 ): Fragment {
   const isExact = comparesWholeRows(operator);
   const applyLocally = (rows: Fragment, columns = needed): Fragment => {
-    const spread = rows.spread.kind === 'whole' && !isExact ? ONCE : keepingOnly(rows.spread, columns);
-    return combineFragments([rows], operatorRows(operator, rows, columns), spread, grouped(rows.size));
+    const spread = rows.spread.kind === 'whole' && !isExact ? SINGLE_INSTANCE : keepingOnly(rows.spread, columns);
+    return combineFragments([rows], operatorRows(operator, rows, columns), spread, rowsAfterGrouping(rows.size));
   };
   if (input.spread.kind === 'whole') return applyLocally(input);
-  const { fragment, indexes } = withColumns(applyLocally(input, new Set(input.types.keys())), operator.distinct_targets);
+  const { fragment, indexes } = withKeyColumns(applyLocally(input, new Set(input.types.keys())), operator.distinct_targets);
   return applyLocally(isPartitionedBy(input.spread, indexes) ? fragment : stages.colocate(fragment, indexes));
 }
 
@@ -107,15 +107,15 @@ export function splitWindow(
   conditions: readonly Expression[] = [],
 ): Fragment {
   const applyLocally = (rows: Fragment): Fragment =>
-    combineFragments([rows], operatorRows(operator, rows, needed), rows.spread.kind === 'whole' ? ONCE : keepingOnly(rows.spread, needed));
+    combineFragments([rows], operatorRows(operator, rows, needed), rows.spread.kind === 'whole' ? SINGLE_INSTANCE : keepingOnly(rows.spread, needed));
   if (input.spread.kind === 'whole') return applyLocally(input);
   const [first = [], ...others] = operator.expressions.map(({ partitions }) => partitions);
   const common = first.filter((key) => others.every((keys) => keys.some((other) => isSameExpression(key, other))));
   const limit = rankLimit(operator, conditions);
   const sent = limit === undefined ? input : topRanks(input, operator.expressions[0]!, limit);
-  const { fragment, indexes } = withColumns(sent, common);
+  const { fragment, indexes } = withKeyColumns(sent, common);
   if (isPartitionedBy(input.spread, indexes)) return applyLocally(input);
-  const together = stages.colocate(fragment, indexes);
-  if (together.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
-  return applyLocally(together);
+  const colocated = stages.colocate(fragment, indexes);
+  if (colocated.spread.kind === 'whole' && sent.size > FEW_ROWS) notes.add('a window function over all rows: one instance calculates it');
+  return applyLocally(colocated);
 }

@@ -5,7 +5,7 @@ import type { Spread } from './fragment.ts';
  */
 export type Keys = readonly ReadonlySet<number>[];
 
-export const keysOf = (spread: Spread): Keys | undefined => (spread.kind === 'parts' ? spread.keys : undefined);
+export const partitionKeysOf = (spread: Spread): Keys | undefined => (spread.kind === 'parts' ? spread.keys : undefined);
 
 /** Remaps the partition keys after a projection. @param indexesOf a column's new indexes: none, one or several */
 export function remapKeys(spread: Spread, indexesOf: (index: number) => readonly number[]): Spread {
@@ -20,4 +20,4 @@ export const keepingOnly = (spread: Spread, needed: ReadonlySet<number>): Spread
 
 /** Whether rows with equal values in these columns are already in the same instance. */
 export const isPartitionedBy = (spread: Spread, indexes: readonly number[]): boolean =>
-  keysOf(spread)?.every((key) => indexes.some((index) => key.has(index))) ?? false;
+  partitionKeysOf(spread)?.every((key) => indexes.some((index) => key.has(index))) ?? false;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { canDecidePartition, castTo, exchangedType } from './exchanged-types.ts';
 import type { Fragment, Spread, StageDraft } from './fragment.ts';
-import { column, type Selected, selectFrom, selectRows } from './rows.ts';
+import { column, type SelectItem, selectFrom, selectRows } from './rows.ts';
 import { FEW_ROWS } from './sizes.ts';
 
 /**
@@ -57,7 +57,7 @@ export class Stages {
   }
 
   #store({ sql, types, reads, ctes, spread, size }: Fragment): StageDraft {
-    const columns = [...types].map(([index, type]): [number, Selected] => [
+    const columns = [...types].map(([index, type]): [number, SelectItem] => [
       index,
       castTo({ sql: column(index), type }, exchangedType(type)),
     ]);
@@ -80,7 +80,7 @@ function readFrom(stage: StageDraft, spread: Spread): Fragment {
   const source = rows === 'all' ? `${name}_all` : name;
   const sent = [...types].map(([index, type]) => ({ index, type, name: `c${index}`, sent: exchangedType(type) }));
   const columns = sent.map(({ name, sent: type }) => ({ name, type }));
-  const received = sent.map(({ index, type, sent }): [number, Selected] => [index, castTo({ sql: column(index), type: sent }, type)]);
+  const received = sent.map(({ index, type, sent }): [number, SelectItem] => [index, castTo({ sql: column(index), type: sent }, type)]);
   return {
     ...selectFrom({ sql: source, types }, new Map(received)),
     spread,

@@ -6,7 +6,7 @@ import { combineFragments, type Fragment } from './fragment.ts';
 import { widthOf } from './plan-columns.ts';
 import type { Expression, Operator, Window } from './plan-format.ts';
 import { column, columnsOf, selectFrom } from './rows.ts';
-import { grouped } from './sizes.ts';
+import { rowsAfterGrouping } from './sizes.ts';
 import { windowSql } from './window-sql.ts';
 
 const RANKS = new Set(['WINDOW_ROW_NUMBER', 'WINDOW_RANK', 'WINDOW_RANK_DENSE']);
@@ -34,5 +34,5 @@ export function rankLimit(
 /** Keeps the rows whose rank within their own instance is at most `limit`. */
 export function topRanks(input: Fragment, window: Window, limit: number): Fragment {
   const rows = selectFrom(input, new Map(columnsOf(input, 'r')), ` qualify ${windowSql(window, column)} <= ${limit}`);
-  return combineFragments([input], rows, input.spread, window.partitions.length > 0 ? grouped(input.size) : Math.min(input.size, limit));
+  return combineFragments([input], rows, input.spread, window.partitions.length > 0 ? rowsAfterGrouping(input.size) : Math.min(input.size, limit));
 }

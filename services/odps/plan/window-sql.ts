@@ -42,7 +42,7 @@ function callSql(window: Window, column: ColumnSql): string {
     type,
     children,
     offset_expr: offset,
-    default_expr: other,
+    default_expr: defaultValue,
     ignore_nulls: ignoresNulls,
     filters: filter,
     arg_orders: orders,
@@ -50,7 +50,7 @@ function callSql(window: Window, column: ColumnSql): string {
   if (type === 'WINDOW_AGGREGATE') return aggregateCallSql(window, column, { isDistinct: window.distinct, orders, filter, ignoresNulls });
   const name = FUNCTIONS[type];
   if (name === undefined || window.distinct || filter) throw new CannotSplit(`it has the window function ${type}`);
-  const values = [...children, offset, other].flatMap((part) => (part ? [expressionSql(part, column)] : []));
+  const values = [...children, offset, defaultValue].flatMap((part) => (part ? [expressionSql(part, column)] : []));
   const sorted = orderBySql(orders, column);
   return `${name}(${values.join(', ')}${sorted}${ignoresNulls ? ' ignore nulls' : ''})`;
 }

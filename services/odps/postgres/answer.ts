@@ -42,9 +42,9 @@ export function rowsOf(rows: DuckDBValue[][]): RowSource {
   };
 }
 
-export const done = (tag: string): Answer => ({ columns: [], rows: rowsOf([]), tag: () => tag });
+export const emptyAnswer = (tag: string): Answer => ({ columns: [], rows: rowsOf([]), tag: () => tag });
 
 /** A statement that the protocol server runs without the engine. */
-export function ownStatement(run: () => Promise<Answer>, columns: readonly OutputColumn[] = []): Statement {
+export function serverStatement(run: () => Promise<Answer>, columns: readonly OutputColumn[] = []): Statement {
   return { parameters: [], columns, run, close() {} };
 }

@@ -29,7 +29,7 @@ export async function authenticate(name: string, findUser: FindUser, inbox: Inbo
     });
     return outbox.flush();
   };
-  const answer = async (): Promise<Buffer | undefined> => {
+  const receive = async (): Promise<Buffer | undefined> => {
     const frame = await inbox.next(true, MESSAGE_BYTES_MAX);
     const message = frame && readClientMessage(frame.type, frame.body);
     if (message && message.kind !== 'password') throw new PostgresError('protocolViolation', 'the client must prove its password first');
@@ -40,14 +40,14 @@ export async function authenticate(name: string, findUser: FindUser, inbox: Inbo
     outbox.cString(SCRAM);
     outbox.int8(0);
   });
-  const first = await answer();
+  const first = await receive();
   if (!first) return undefined;
   const reader = new ByteReader(first);
   if (reader.cString() !== SCRAM) throw new PostgresError('protocolViolation', `only ${SCRAM} is supported`);
   const salt = createHmac('sha256', saltKey).update(name).digest().subarray(0, 16);
   const challenge = scramChallenge(reader.bytes(reader.int32()).toString(), randomBytes(18).toString('base64'), salt);
   await send(SASL_CONTINUE, () => outbox.text(challenge.message));
-  const last = await answer();
+  const last = await receive();
   if (!last) return undefined;
 
   const user = await findUser(name);

@@ -62,10 +62,10 @@ export class ByteWriter {
   }
 
   /** Prefixes the output of `write` with its four-byte length. `prefixBytes` is 4 if the length includes the prefix itself. */
-  withLength(write: () => void, own: 0 | 4 = 0): void {
+  withLength(write: () => void, prefixBytes: 0 | 4 = 0): void {
     const at = this.#grow(4);
     write();
-    this.#bytes.writeInt32BE(this.#length - at - 4 + own, at);
+    this.#bytes.writeInt32BE(this.#length - at - 4 + prefixBytes, at);
   }
 
   truncate(length: number): void {

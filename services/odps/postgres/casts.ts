@@ -1,5 +1,5 @@
 /** Finds the casts in a statement's tokens, in all three forms: `x::t`, `cast(x as t)` and `t 'text'`. */
-import { closing } from '../core/rename-tables.ts';
+import { closingParenthesis } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is } from '../core/token-reader.ts';
 
@@ -57,7 +57,7 @@ function typeSpan(tokens: readonly Token[], first: number): Span {
     else if (next?.kind === 'word' && TYPE_WORDS.has(next.value)) last++;
     else if (is(next, '[') && is(tokens[last + 2], ']')) last += 2;
     else if (is(next, '[') && is(tokens[last + 3], ']')) last += 3;
-    else if (is(next, '(') && closing(tokens, last + 1) > 0) last = closing(tokens, last + 1);
+    else if (is(next, '(') && closingParenthesis(tokens, last + 1) > 0) last = closingParenthesis(tokens, last + 1);
     else return [first, last];
   }
 }

@@ -7,7 +7,7 @@ import { POSTGRES_TYPES } from './postgres-types.ts';
  * created on demand in a separate DuckDB, where they shadow DuckDB's own for unqualified names.
  */
 
-const LONG_NAMES: Readonly<Record<string, string>> = {
+const DISPLAY_NAMES: Readonly<Record<string, string>> = {
   bool: 'boolean',
   int2: 'smallint',
   int4: 'integer',
@@ -22,15 +22,15 @@ const LONG_NAMES: Readonly<Record<string, string>> = {
   timestamptz: 'timestamp with time zone',
   char: '"char"',
 };
-const longName = (name: string): string => (name.startsWith('_') ? `${longName(name.slice(1))}[]` : (LONG_NAMES[name] ?? name));
+const displayName = (name: string): string => (name.startsWith('_') ? `${displayName(name.slice(1))}[]` : (DISPLAY_NAMES[name] ?? name));
 
-const typeNames = POSTGRES_TYPES.map(({ oid, name }) => `${oid}: ${quoted(longName(name))}`);
+const typeNames = POSTGRES_TYPES.map(({ oid, name }) => `${oid}: ${quoted(displayName(name))}`);
 const typeRows = POSTGRES_TYPES.map(({ oid, name, bytes, arrayOid, category, item }) => {
   return `(${[oid, quoted(name), bytes, item?.oid ?? 0, arrayOid, quoted(category)].join(', ')})`;
 });
 
 /** The base tables of the views, filled with the SQL engine's tables, columns and schemas. */
-export const OWN_TABLES = `create table own_tables
+export const CREATE_BASE_TABLES = `create table own_tables
     (oid bigint, schema varchar, name varchar, columns integer, rows bigint, bytes bigint, owner varchar, comment varchar, is_view boolean, is_writable boolean);
   create table own_columns (relation bigint, name varchar, number integer, type bigint, modifier integer, comment varchar);
   create table own_schemas (oid bigint, name varchar, owner varchar)`;
@@ -103,7 +103,7 @@ const VIEWS: Readonly<Record<string, string>> = {
 };
 
 /** Columns of the always-empty catalogue tables. The suffix `id` or `#` marks a number, `?` a boolean, and `[]` a list of numbers. */
-const EMPTY: Readonly<Record<string, string>> = {
+const EMPTY_TABLES: Readonly<Record<string, string>> = {
   pg_attrdef: 'oid adrelid adnum# adbin adsrc',
   pg_index: `indexrelid indrelid indnatts# indnkeyatts# indisunique? indisprimary? indisexclusion? indimmediate? indisclustered? indisvalid? indcheckxmin? indisready?
     indislive? indisreplident? indnullsnotdistinct? indkey[] indcollation[] indclass[] indoption[] indexprs indpred`,
@@ -255,7 +255,7 @@ const MACROS: Readonly<Record<string, string>> = {
 };
 
 /** What `select current_user` and the like return for this connection. */
-export interface CatalogueFacts {
+export interface ConnectionInfo {
   readonly user: string;
   readonly database: string;
   readonly version: string;
@@ -263,7 +263,7 @@ export interface CatalogueFacts {
 }
 
 /** The statements that create all views and macros, by name. */
-export function catalogueDefinitions({ user, database, version, settings }: CatalogueFacts): Map<string, string> {
+export function catalogueDefinitions({ user, database, version, settings }: ConnectionInfo): Map<string, string> {
   const role = `() as ${quoted(user)}`;
   const settingRows = settings.map(([name, value]) => `(${quoted(name)}, ${quoted(value)})`).join(', ');
   const settingMap = settings.map(([name, value]) => `${quoted(name.toLowerCase())}: ${quoted(value)}`).join(', ');
@@ -283,7 +283,7 @@ export function catalogueDefinitions({ user, database, version, settings }: Cata
   };
   const views = {
     ...VIEWS,
-    ...Object.fromEntries(Object.entries(EMPTY).map(([name, columns]) => [name, emptyView(columns)])),
+    ...Object.fromEntries(Object.entries(EMPTY_TABLES).map(([name, columns]) => [name, emptyView(columns)])),
     pg_settings: `select name, setting, null::varchar as unit, '' as category, '' as short_desc, 'user' as context, 'string' as vartype, 'default' as source
       from (values ${settingRows}) settings(name, setting)`,
   };

@@ -3,7 +3,7 @@ import type { Edit } from '../core/edited-sql.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import type { MeasureQuery } from '../measure-queries.ts';
 import type { ResultColumn, SqlAnswer, SqlSession } from '../session-contract.ts';
-import { type Answer, done, ownStatement, rowsOf, type Statement, textColumns } from './answer.ts';
+import { type Answer, emptyAnswer, serverStatement, rowsOf, type Statement, textColumns } from './answer.ts';
 import { withUser } from './catalogue-edits.ts';
 import { readsCatalogueTable } from './catalogue-query.ts';
 import type { CopyOptions } from './copy-options.ts';
@@ -78,15 +78,15 @@ export class ClientSession {
       case 'declare':
         return this.#prepareCursor({ ...text, tokens: command.query }, command);
       case 'fetch':
-        return ownStatement(() => this.#cursors.fetch(command), command.moves ? [] : this.#cursors.get(command.name).answer.columns);
+        return serverStatement(() => this.#cursors.fetch(command), command.moves ? [] : this.#cursors.get(command.name).answer.columns);
       case 'show': {
         const { settings } = this.#options;
         const rows = (): string[][] => (command.name === 'all' ? settings.all() : [[settings.get(command.name)]]);
         const columns = command.name === 'all' ? textColumns('name', 'setting') : textColumns(command.name);
-        return ownStatement(async () => ({ columns, rows: rowsOf(rows()), tag: () => 'SHOW' }), columns);
+        return serverStatement(async () => ({ columns, rows: rowsOf(rows()), tag: () => 'SHOW' }), columns);
       }
       default:
-        return ownStatement(async () => done(await this.#run(command)));
+        return serverStatement(async () => emptyAnswer(await this.#run(command)));
     }
   }
 
@@ -151,7 +151,7 @@ export class ClientSession {
       }
       this.#cursors.checkNew(name);
       this.#cursors.add(name, { answer: await statement.run(values, signal), hold, isNew: true });
-      return done('DECLARE CURSOR');
+      return emptyAnswer('DECLARE CURSOR');
     };
     return { ...statement, columns: [], run };
   }

@@ -114,15 +114,15 @@ export class Connection {
   async serve(): Promise<void> {
     const { outbox } = this.#options;
     await this.#ready();
-    let ahead: ClientMessage | undefined;
+    let readAhead: ClientMessage | undefined;
     while (!this.#isStopping) {
-      const message: ClientMessage = ahead ?? (await this.#receive());
+      const message: ClientMessage = readAhead ?? (await this.#receive());
       if (message.kind === 'terminate') return;
       // Read ahead, since only the next message shows whether this statement ends its transaction. A client can't expect a reply before it sends one.
-      ahead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
+      readAhead = message.kind === 'execute' && !this.#isSkipping ? await this.#receive() : undefined;
       if (this.#isSkipping && message.kind !== 'sync') continue;
       this.#isBusy = true;
-      await this.#answer(message, ahead?.kind === 'sync');
+      await this.#answer(message, readAhead?.kind === 'sync');
       // Between messages of the extended protocol, the client's request is still in progress.
       this.#isBusy = message.kind !== 'sync' && message.kind !== 'query';
     }
@@ -157,10 +157,10 @@ export class Connection {
       const found = toPostgresError(error);
       // Never report an unknown commit outcome as a cancellation, which would imply that nothing was stored.
       const isCancelled = this.#abort.signal.aborted && found.sqlState !== SQL_STATES.commitOutcomeUnknown;
-      const shown = isCancelled ? this.#abort.signal.reason : found;
-      if (shown.sqlState === '08P01') throw shown;
+      const reported = isCancelled ? this.#abort.signal.reason : found;
+      if (reported.sqlState === '08P01') throw reported;
       await transaction.fail();
-      writeError(outbox, shown);
+      writeError(outbox, reported);
       this.#isSkipping = message.kind !== 'query';
       // A client may wait for the error before it sends a sync.
       await outbox.flush();

@@ -23,7 +23,7 @@ export interface CopyWriter {
   end(to: ByteWriter): void;
 }
 
-const data = (to: ByteWriter, write: () => void): void => writeMessage(to, 'd', write);
+const writeCopyData = (to: ByteWriter, write: () => void): void => writeMessage(to, 'd', write);
 
 export function copyWriter(columns: readonly OutputColumn[], options: CopyOptions): CopyWriter {
   if (options.format === 'binary') return binaryWriter(columns);
@@ -32,10 +32,10 @@ export function copyWriter(columns: readonly OutputColumn[], options: CopyOption
   const escaped = options.format === 'csv' ? csvField(options) : textField(options);
   return {
     begin(to) {
-      if (options.header) data(to, () => to.text(line(columns.map(({ name }) => escaped(name)))));
+      if (options.header) writeCopyData(to, () => to.text(line(columns.map(({ name }) => escaped(name)))));
     },
     row(to, row) {
-      data(to, () => to.text(line(row.map((value, i) => (value === null ? null : escaped(columns[i]!.text(value)))))));
+      writeCopyData(to, () => to.text(line(row.map((value, i) => (value === null ? null : escaped(columns[i]!.text(value)))))));
     },
     end() {},
   };
@@ -45,7 +45,7 @@ function binaryWriter(columns: readonly OutputColumn[]): CopyWriter {
   // Clients expect the header in the same message as the first row or the trailer.
   let isFirst = true;
   const message = (to: ByteWriter, write: () => void): void =>
-    data(to, () => {
+    writeCopyData(to, () => {
       if (isFirst) {
         to.bytes(SIGNATURE);
         to.int64(0n);

@@ -1,4 +1,4 @@
-import { type Answer, done, type RowSource } from './answer.ts';
+import { type Answer, emptyAnswer, type RowSource } from './answer.ts';
 import { PostgresError } from './postgres-error.ts';
 
 export interface Cursor {
@@ -43,7 +43,7 @@ export class Cursors {
     if (!moves) return { columns: answer.columns, rows, tag: (count) => `FETCH ${count}` };
     let moved = 0;
     for (let next = await rows.next(left); next; next = await rows.next(left)) moved += next.length;
-    return done(`MOVE ${moved}`);
+    return emptyAnswer(`MOVE ${moved}`);
   }
 
   async close(name: string): Promise<void> {

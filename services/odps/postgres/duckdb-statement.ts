@@ -26,14 +26,14 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
     columns,
     async run(values, signal) {
       signal.throwIfAborted();
-      const ended = interruptOn(signal, connection);
+      const stopWatching = interruptOn(signal, connection);
       try {
         for (const [i, value] of values.entries()) statement.bindValue(i + 1, value, parameters[i] === ANY ? undefined : parameters[i]);
         const result = await statement.stream();
         const first = await result.fetchChunk();
         const command = COMMANDS[statement.statementType] ?? 'OTHER';
         if (columns.length === 0) {
-          ended();
+          stopWatching();
           return { columns, command, changed: Number(first?.getRows()[0]?.[0] ?? 0), rows: noRows() };
         }
         const names = result.columnNames();
@@ -46,11 +46,11 @@ export async function prepareInDuckDb(connection: DuckDBConnection, sql: string)
           } catch (error) {
             throw toSqlError(error, sql);
           } finally {
-            ended();
+            stopWatching();
           }
         }
       } catch (error) {
-        ended();
+        stopWatching();
         throw toSqlError(error, sql);
       }
     },

@@ -3,7 +3,7 @@ import type { SqlCode } from '../contract.ts';
 import type { EditedSql } from '../core/edited-sql.ts';
 import { PostgresError, SQL_STATES } from './postgres-error.ts';
 
-const STATES: Readonly<Record<SqlCode, string>> = {
+const STATES_BY_CODE: Readonly<Record<SqlCode, string>> = {
   InvalidSql: SQL_STATES.syntaxError,
   UnknownTable: '42P01',
   PermissionDenied: '42501',
@@ -50,7 +50,7 @@ export function toPostgresError(error: unknown, original = '', edited?: EditedSq
   const [message = '', ...more] = text.split(/\n\s*\n?(?=LINE \d+:|Did you mean|Candidate bindings|\s*Candidate functions|HINT:)/);
   const hints = more.filter((part) => !part.startsWith('LINE ')).map((part) => part.replace(/^HINT:\s*/, '').trim());
   if (error instanceof FeitianError && typeof error.details.hint === 'string') hints.push(error.details.hint);
-  const stateByCode = error instanceof FeitianError ? STATES[error.code as SqlCode] : undefined;
+  const stateByCode = error instanceof FeitianError ? STATES_BY_CODE[error.code as SqlCode] : undefined;
   const isGeneral = stateByCode === undefined || stateByCode === SQL_STATES.syntaxError;
   const stateByMessage = isGeneral ? specificState(error, text) : undefined;
   return new PostgresError({ sqlState: stateByMessage ?? stateByCode ?? SQL_STATES.internalError }, message.trim(), {

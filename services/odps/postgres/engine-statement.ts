@@ -147,7 +147,7 @@ function replaceParameters({ tokens, edits }: StatementText, replacement: (index
   return [...edits, ...replaced];
 }
 
-interface Edited {
+interface PreparedEdit {
   readonly prepared: PreparedSql;
   readonly sql: EditedSql;
 }
@@ -156,7 +156,7 @@ async function prepareEdited(
   session: Pick<SqlSession, 'prepare'>,
   { original, tokens, signal, runsAtOnce }: StatementText,
   edits: readonly Edit[],
-): Promise<Edited> {
+): Promise<PreparedEdit> {
   const sql = new EditedSql(original, tokens[0]!.start, tokens.at(-1)!.end, edits);
   try {
     return { prepared: await session.prepare(sql.sql, signal, { runsAtOnce }), sql };
@@ -166,7 +166,7 @@ async function prepareEdited(
 }
 
 function toStatement(
-  { prepared, sql }: Edited,
+  { prepared, sql }: PreparedEdit,
   { original }: StatementText,
   parameters: readonly Parameter[],
   columns = prepared.columns,

@@ -18,9 +18,9 @@ export class Inbox {
   }
 
   /** Returns the next message, or undefined once the connection has closed. Only startup messages lack a type byte. */
-  async next(typed: boolean, bytesMax: number): Promise<Frame | undefined> {
+  async next(hasTypeByte: boolean, bytesMax: number): Promise<Frame | undefined> {
     for (;;) {
-      const frame = this.#frames.next(typed, bytesMax);
+      const frame = this.#frames.next(hasTypeByte, bytesMax);
       if (frame || !this.#isOpen) return frame;
       const more = new Promise<void>((resolve) => {
         this.#wake = resolve;

@@ -7,7 +7,7 @@ export const SERVER_VERSION = `PostgreSQL ${VERSION} (Feitian)`;
 
 export const QUOTA_GROUP = 'quota_group';
 
-export interface Values {
+export interface AcceptedValues {
   /** @returns the value as `show` displays it, or undefined if it is refused */
   parse(value: string): string | undefined;
   readonly hint: string;
@@ -21,23 +21,23 @@ export interface Setting {
   /** Each change is sent to the client as ParameterStatus. */
   readonly reported?: true;
   /** Absent for read-only settings. */
-  readonly values?: Values;
+  readonly values?: AcceptedValues;
 }
 
-const TEXT: Values = { parse: (value) => value, hint: '' };
+const TEXT: AcceptedValues = { parse: (value) => value, hint: '' };
 
-const BOOLEAN: Values = {
+const BOOLEAN: AcceptedValues = {
   parse: (value) => (/^(on|t|true|y|yes|1)$/i.test(value) ? 'on' : /^(off|f|false|n|no|0)$/i.test(value) ? 'off' : undefined),
   hint: 'Use on or off.',
 };
 
-const oneOf = (...names: string[]): Values => ({
+const oneOf = (...names: string[]): AcceptedValues => ({
   parse: (value) => names.find((name) => name === value.toLowerCase()),
   hint: `Use one of: ${names.join(', ')}.`,
 });
 
 /** @param spellings accepted spellings of the only supported value */
-const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is supported.`): Values => ({
+const only = (shown: string, spellings: RegExp, hint = `Only "${shown}" is supported.`): AcceptedValues => ({
   parse: (value) => (spellings.test(value) ? shown : undefined),
   hint,
   isSubset: true,
@@ -53,7 +53,7 @@ export function durationMs(value: string): number {
   return Math.ceil(Number(count) * UNIT_MS[unit]!);
 }
 
-const DURATION: Values = {
+const DURATION: AcceptedValues = {
   parse(value) {
     const ms = durationMs(value);
     if (!(ms <= DURATION_MS_MAX)) return undefined;
@@ -63,7 +63,7 @@ const DURATION: Values = {
   hint: 'Use a duration of at most 24 days, such as 500ms, 30s or 5min, or 0 for none.',
 };
 
-const ENCODING: Values = {
+const ENCODING: AcceptedValues = {
   // With SQL_ASCII, Postgres converts nothing either. psql requests it in the C locale.
   parse: (value) => ({ utf8: 'UTF8', unicode: 'UTF8', sqlascii: 'SQL_ASCII' })[value.toLowerCase().replace(/[\W_]/g, '')],
   hint: 'Only UTF8 is supported. For psql, set PGCLIENTENCODING=UTF8.',
@@ -71,7 +71,7 @@ const ENCODING: Values = {
 };
 
 /** Unqualified names always resolve to the default schema. */
-const SEARCH_PATH: Values = {
+const SEARCH_PATH: AcceptedValues = {
   parse(value) {
     const schemas = value.split(',').map((name) => name.trim().replace(/^"(.*)"$/, '$1'));
     const isHonoured = schemas.includes('public') && schemas.every((name) => ['$user', 'public', 'pg_catalog', 'pg_temp'].includes(name));
@@ -81,7 +81,7 @@ const SEARCH_PATH: Values = {
   isSubset: true,
 };
 
-const FLOAT_DIGITS: Values = {
+const FLOAT_DIGITS: AcceptedValues = {
   ...oneOf('1', '2', '3'),
   hint: 'Floats always have their shortest exact text. Use 1, 2 or 3.',
   isSubset: true,

@@ -70,7 +70,7 @@ export function untypedLiteralRewrites(literal: Token, type: DuckDBType | undefi
 }
 
 function rewriteAs({ value, start, end }: Token, type: PostgresType, cast: string): Rewrite[] {
-  const isDuckDbs = type.item ? !value.trimStart().startsWith('{') : type.name === 'bytea' && DUCKDB_BYTES.test(value);
-  const text = isDuckDbs ? value : parameterText(Buffer.from(value), type, false);
+  const isDuckDbSyntax = type.item ? !value.trimStart().startsWith('{') : type.name === 'bytea' && DUCKDB_BYTES.test(value);
+  const text = isDuckDbSyntax ? value : parameterText(Buffer.from(value), type, false);
   return text === value && cast === '' ? [] : [{ edits: [{ start, end, text: quoted(text) + cast }] }];
 }

@@ -24,8 +24,8 @@ export class MessageFrames {
   }
 
   /** Returns the next message once it is complete. An oversized one is rejected before its body arrives. */
-  next(typed: boolean, bytesMax: number): Frame | undefined {
-    const head = typed ? 5 : 4;
+  next(hasTypeByte: boolean, bytesMax: number): Frame | undefined {
+    const head = hasTypeByte ? 5 : 4;
     if (this.#bytes < Math.max(head, this.#wanted)) return undefined;
     const bytes = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
     this.#chunks = [bytes];
@@ -41,6 +41,6 @@ export class MessageFrames {
     this.#wanted = 0;
     this.#bytes = bytes.length - end;
     this.#chunks = this.#bytes === 0 ? [] : [bytes.subarray(end)];
-    return { type: typed ? String.fromCharCode(bytes[0]!) : '', body: bytes.subarray(head, end) };
+    return { type: hasTypeByte ? String.fromCharCode(bytes[0]!) : '', body: bytes.subarray(head, end) };
   }
 }

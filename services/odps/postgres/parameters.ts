@@ -15,28 +15,28 @@ export interface Parameter {
 }
 
 /** Types that are parsed here. The engine parses all others from text. */
-const DIRECT = ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'numeric'];
+const PARSED_HERE = ['bool', 'int2', 'int4', 'int8', 'float4', 'float8', 'numeric'];
 /** Each type can hold the values of those before it. */
-const WIDER: readonly string[] = ['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'];
+const WIDENING_ORDER: readonly string[] = ['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'];
 
 export const isUntyped = ({ typeId }: DuckDBType): boolean => typeId === Id.ANY || typeId === Id.SQLNULL;
 
 /** `declared` is the client's type, and `expected` the engine's inferred one. `guess` applies if neither is known, as in `select $1`. */
 export function planParameter(declared: PostgresType | undefined, expected: DuckDBType, guess: PostgresType): Parameter {
-  const own = isUntyped(expected) ? undefined : postgresTypeOf(expected);
+  const inferred = isUntyped(expected) ? undefined : postgresTypeOf(expected);
   // Many clients send everything as text, and expect it to be coerced to the type that the query needs.
   const isText = declared === undefined || declared.category === 'S' || declared.name === 'unknown';
-  const type = declared ?? own ?? guess;
-  if (!own) return { type, textType: type, castTo: type.sql };
-  const textType = isText ? own : declared;
+  const type = declared ?? inferred ?? guess;
+  if (!inferred) return { type, textType: type, castTo: type.sql };
+  const textType = isText ? inferred : declared;
   if (expected.typeId === Id.VARCHAR && isText) return { type, textType, engineType: expected };
-  if (DIRECT.includes(own.name) && (isText || canTake(own, declared))) return { type, textType, engineType: expected };
+  if (PARSED_HERE.includes(inferred.name) && (isText || canTake(inferred, declared))) return { type, textType, engineType: expected };
   if (!isText) return { type, textType, castTo: declared.sql };
-  return { type, textType, castTo: own.name === 'text' ? 'varchar' : String(expected) };
+  return { type, textType, castTo: inferred.name === 'text' ? 'varchar' : String(expected) };
 }
 
-const canTake = (own: PostgresType, given: PostgresType): boolean =>
-  own === given || (WIDER.includes(given.name) && WIDER.indexOf(given.name) <= WIDER.indexOf(own.name));
+const canTake = (inferred: PostgresType, given: PostgresType): boolean =>
+  inferred === given || (WIDENING_ORDER.includes(given.name) && WIDENING_ORDER.indexOf(given.name) <= WIDENING_ORDER.indexOf(inferred.name));
 
 /** Types to try for undeclared parameters, the most likely first. */
 export const GUESSES: readonly PostgresType[] = ['text', 'int8', '_int8', '_text', 'timestamp'].map(postgresType);

@@ -14,7 +14,7 @@ export interface ListedTable {
 }
 
 type Engine = Pick<SqlSession, 'prepare'>;
-type Row = (column: string) => DuckDBValue;
+type GetColumn = (column: string) => DuckDBValue;
 
 /** Lists the user's tables through the SQL engine, to fill the emulated `pg_catalog`. */
 export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(engine, 'show all tables', listedTable);
@@ -22,7 +22,7 @@ export const readTables = (engine: Engine): Promise<ListedTable[]> => readList(e
 export const readSchemas = (engine: Engine): Promise<{ name: string; owner: string | null }[]> =>
   readList(engine, 'show schemas', (get) => ({ name: String(get('name')), owner: text(get('owner')) }));
 
-async function readList<Item>(engine: Engine, sql: string, itemOf: (row: Row) => Item): Promise<Item[]> {
+async function readList<Item>(engine: Engine, sql: string, itemOf: (row: GetColumn) => Item): Promise<Item[]> {
   const prepared = await engine.prepare(sql, undefined, { runsAtOnce: true });
   const items: Item[] = [];
   try {
@@ -37,7 +37,7 @@ async function readList<Item>(engine: Engine, sql: string, itemOf: (row: Row) =>
 
 const text = (value: DuckDBValue | undefined): string | null => (value == null ? null : String(value));
 
-function listedTable(get: Row): ListedTable {
+function listedTable(get: GetColumn): ListedTable {
   const list = (name: string): readonly DuckDBValue[] => (get(name) as DuckDBListValue | null)?.items ?? [];
   const [types, comments] = [list('column_types'), list('column_comments')];
   return {

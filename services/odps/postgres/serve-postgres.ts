@@ -16,11 +16,11 @@ import { writeCancelKey, writeError, writeNegotiation } from './server-messages.
 import { readStartMessage, type StartMessage } from './start-messages.ts';
 
 /** Size limit of the startup message, as in Postgres. */
-const START_BYTES_MAX = 10_000;
-const START_MS_MAX = 60_000;
+const STARTUP_BYTES_MAX = 10_000;
+const STARTUP_MS_MAX = 60_000;
 /** Grace period for running statements at shutdown. The process has 10 s to stop all its roles. */
 const STOP_MS_MAX = 8_000;
-const KEY_BYTES = 8;
+const CANCEL_KEY_BYTES = 8;
 
 /** The listen address and TLS files come from the role's `endpoint`. */
 export interface PostgresServerOptions extends NonNullable<RoleConfig['endpoint']> {
@@ -101,7 +101,7 @@ class Client {
   }
 
   async serve(): Promise<void> {
-    const deadline = setTimeout(() => this.destroy(), START_MS_MAX);
+    const deadline = setTimeout(() => this.destroy(), STARTUP_MS_MAX);
     try {
       const start = await this.#start();
       const connection = start && (await this.#open(start));
@@ -132,7 +132,7 @@ class Client {
   /** Handles encryption requests until the startup message arrives. @returns undefined after a cancel request or a disconnect */
   async #start(): Promise<Extract<StartMessage, { kind: 'start' }> | undefined> {
     for (;;) {
-      const frame = await this.#inbox.next(false, START_BYTES_MAX);
+      const frame = await this.#inbox.next(false, STARTUP_BYTES_MAX);
       const message = frame && readStartMessage(frame.body);
       if (message?.kind === 'cancel') this.#options.byKey.get(message.key)?.cancel();
       if (!message || message.kind === 'cancel') return undefined;
@@ -172,7 +172,7 @@ class Client {
       messageBytesMax,
     });
     this.#connection = connection;
-    const key = randomBytes(KEY_BYTES);
+    const key = randomBytes(CANCEL_KEY_BYTES);
     byKey.set(key.toString('hex'), connection);
     this.#socket.once('close', () => {
       byKey.delete(key.toString('hex'));

@@ -4,12 +4,12 @@ import { type DuckDBConnection, DuckDBInstance, VARCHAR } from '@duckdb/node-api
 import { quoted } from '../../datasets/client.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { sqlTokens, type Token } from '../core/sql-tokens.ts';
-import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
 import { typesByName } from '../engine/types-by-name.ts';
 import type { PreparedSql, SqlSession } from '../session-contract.ts';
 import { catalogueEdits } from './catalogue-edits.ts';
 import { isCatalogueQuery, usesCatalogue } from './catalogue-query.ts';
-import { type CatalogueFacts, catalogueDefinitions, OWN_TABLES } from './catalogue-views.ts';
+import { type ConnectionInfo, catalogueDefinitions, CREATE_BASE_TABLES } from './catalogue-views.ts';
 import { prepareInDuckDb } from './duckdb-statement.ts';
 import { modifierOf, postgresTypeOf } from './postgres-types.ts';
 import { readSchemas, readTables } from './read-tables.ts';
@@ -17,16 +17,16 @@ import { readSchemas, readTables } from './read-tables.ts';
 /** Lower oids are reserved for Postgres' built-in objects. */
 const OID_MIN = 16_384;
 /** The base tables, filled from the engine. All catalogue views about tables derive from them. */
-const OWN_TABLE = /^own_(tables|columns|schemas)$/;
+const BASE_TABLE = /^own_(tables|columns|schemas)$/;
 
-type Facts = Omit<CatalogueFacts, 'settings'>;
+type FixedInfo = Omit<ConnectionInfo, 'settings'>;
 
 /** Emulates `pg_catalog` for one client in a small DuckDB, opened on first use. It has the metadata of the SQL engine's tables, but no rows. */
 export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   readonly #engine: SqlSession;
-  readonly #facts: Facts;
-  readonly #currentSettings: () => CatalogueFacts['settings'];
-  #settings: CatalogueFacts['settings'];
+  readonly #facts: FixedInfo;
+  readonly #currentSettings: () => ConnectionInfo['settings'];
+  #settings: ConnectionInfo['settings'];
   #definitions: Map<string, string>;
   /** The views and macros created so far, and whether each reads the base tables. */
   readonly #created = new Map<string, boolean>();
@@ -35,7 +35,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
   /** Incremented whenever the DuckDB's contents change. */
   #version = 0;
 
-  constructor(engine: SqlSession, facts: Facts, settings: () => CatalogueFacts['settings']) {
+  constructor(engine: SqlSession, facts: FixedInfo, settings: () => ConnectionInfo['settings']) {
     this.#engine = engine;
     this.#facts = facts;
     this.#currentSettings = settings;
@@ -95,7 +95,7 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
 
   async #create(connection: DuckDBConnection, name: string): Promise<boolean> {
     const definition = this.#definitions.get(name);
-    if (definition === undefined) return OWN_TABLE.test(name);
+    if (definition === undefined) return BASE_TABLE.test(name);
     if (!this.#created.has(name)) {
       // Mark it first to stop the recursion, since a definition contains its own name.
       this.#created.set(name, false);
@@ -125,8 +125,8 @@ export class SessionCatalogue implements Pick<SqlSession, 'prepare'> {
     const tableRows = tables.map(({ name, columns, rows, bytes, owner, comment, isView, isWritable }) =>
       sqlRow([
         oidOf(name),
-        partsOf(name).schema,
-        partsOf(name).table,
+        splitTableName(name).schema,
+        splitTableName(name).table,
         columns.length,
         rows,
         bytes,
@@ -166,7 +166,7 @@ async function openDuckDb(): Promise<{ instance: DuckDBInstance; connection: Duc
   const connection = await instance.connect();
   // Clients' SQL runs here, so it must not reach files or the network, or fill the disk.
   await connection.run(
-    `set temp_directory = ''; set enable_external_access = false; set errors_as_json = true; set lock_configuration = true; ${OWN_TABLES}`,
+    `set temp_directory = ''; set enable_external_access = false; set errors_as_json = true; set lock_configuration = true; ${CREATE_BASE_TABLES}`,
   );
   return { instance, connection };
 }

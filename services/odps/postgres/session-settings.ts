@@ -100,8 +100,8 @@ export class SessionSettings {
 
   /** All settings, including the client's custom ones. */
   all(): [name: string, value: string][] {
-    const own = [...this.#atStart.keys(), ...this.#session.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
-    return [...SETTINGS.map(({ name }) => name), ...new Set(own)].map((name) => this.#entry(name));
+    const custom = [...this.#atStart.keys(), ...this.#session.keys(), ...this.#local.keys()].filter((name) => name.includes('.'));
+    return [...SETTINGS.map(({ name }) => name), ...new Set(custom)].map((name) => this.#entry(name));
   }
 
   /** Whether `client_min_messages` admits this severity. */

@@ -1,6 +1,6 @@
 /** Finds a query's tables from its tokens. DuckDB's parser can't be used, because it rejects many `pg_catalog` queries that clients send. */
 import { READERS } from '../core/read-file-options.ts';
-import { closing } from '../core/rename-tables.ts';
+import { closingParenthesis } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
 import { is, isDistinctFrom } from '../core/token-reader.ts';
 
@@ -61,6 +61,6 @@ function tableAt(tokens: readonly Token[], first: number): TableUse[] {
 const isCte = (tokens: readonly Token[], name: string): boolean =>
   tokens.some(({ value }, at) => {
     if (value !== name || !['with', 'recursive', ','].some((word) => is(tokens[at - 1], word))) return false;
-    const as = (is(tokens[at + 1], '(') ? closing(tokens, at + 1) : at) + 1;
+    const as = (is(tokens[at + 1], '(') ? closingParenthesis(tokens, at + 1) : at) + 1;
     return is(tokens[as], 'as') && ['(', 'materialized', 'not'].some((word) => is(tokens[as + 1], word));
   });

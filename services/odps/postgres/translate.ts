@@ -18,19 +18,19 @@ export interface Translation {
 /** Rewrites a statement's type names and literals so that they keep their Postgres meaning in DuckDB. */
 export async function translate(session: Pick<SqlSession, 'prepare'>, text: StatementText): Promise<Translation> {
   const { original, tokens } = text;
-  const isFree = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
+  const overlapsNoEdit = ({ edits }: Rewrite): boolean => !edits.some((edit) => text.edits.some((given) => overlap(edit, given)));
   const casts = findCasts(tokens);
-  const written = [
+  const explicit = [
     ...typeRewrites(original, tokens, casts),
     ...castLiteralRewrites(tokens, casts),
     ...doubleRewrites(tokens, casts),
-  ].filter(isFree);
-  const edits = [...text.edits, ...written.flatMap((rewrite) => rewrite.edits)];
+  ].filter(overlapsNoEdit);
+  const edits = [...text.edits, ...explicit.flatMap((rewrite) => rewrite.edits)];
   const replacedEnds = new Set(edits.flatMap(({ start, end }) => (start < end ? [end] : [])));
   const literals = takesParameters(tokens) ? untypedLiterals(tokens, casts).filter(({ end }) => !replacedEnds.has(end)) : [];
   const types = literals.length > 0 ? await inferTypes(session, { ...text, edits }, literals) : [];
   const inferred = literals.flatMap((literal, i) => untypedLiteralRewrites(literal, types[i]));
-  const notes = [...written, ...inferred].flatMap(({ note }) => note ?? []);
+  const notes = [...explicit, ...inferred].flatMap(({ note }) => note ?? []);
   return { edits: [...edits, ...inferred.flatMap((rewrite) => rewrite.edits)], notes: [...new Set(notes)] };
 }
 

@@ -2,7 +2,7 @@
  * Rewrites type names that differ between Postgres and DuckDB. In DuckDB, `float` has 4 bytes, `numeric` has three decimals, and a cast to `bytea`
  * decodes only the first pair of hex digits.
  */
-import type { Part } from '../core/change.ts';
+import type { SqlSpan } from '../core/change.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { readChange } from '../core/read-change.ts';
 import type { Token } from '../core/sql-tokens.ts';
@@ -111,7 +111,7 @@ function definedTypes(original: string, tokens: readonly Token[]): Span[] {
   ]);
 }
 
-function typesIn(sql: string): Part[] {
+function typesIn(sql: string): SqlSpan[] {
   try {
     const change = readChange(sql);
     if (change?.kind === 'create table') return change.columns.map(({ type }) => type);

@@ -6,10 +6,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
-import { chooseTypes, LocalFiles, openPlanner, type Planner, queryFacts, type Storage, sortedAsNumbers } from '../../datasets/client.ts';
+import { chooseColumnTypes, LocalFiles, openPlanner, type Planner, analyzeQuery, type Storage, rewriteNumericSorts } from '../../datasets/client.ts';
 import type { CutTask, TaskQuery, TaskStages } from '../../fuxi/sql-contract.ts';
 import { partitionsFor } from '../core/query-size.ts';
-import { bytesRead, chooseParts } from '../engine/fill-tables.ts';
+import { bytesRead, pruneInput } from '../engine/fill-tables.ts';
 import { openSource, type QueryTable, type SourceServices } from '../engine/open-source.ts';
 import { dependsOnOrder } from './depends-on-order.ts';
 import { splitQuery } from './split-query.ts';
@@ -35,7 +35,7 @@ const singleInstance = (reason: string): TaskStages => ({ notes: [`one instance 
 async function cutTask(services: SourceServices, planner: Planner, request: TaskQuery): Promise<TaskStages> {
   const { connection, directory } = planner;
   const options = {
-    facts: await queryFacts(connection, request.sql),
+    facts: await analyzeQuery(connection, request.sql),
     types: undefined,
     directory,
     fetching: { signal: new AbortController().signal },
@@ -43,17 +43,17 @@ async function cutTask(services: SourceServices, planner: Planner, request: Task
   };
   const tables: QueryTable[] = [];
   for (const table of request.tables) tables.push(await openSource(services, connection, table, options));
-  if (await chooseTypes(connection, request.sql, tables, false)) return singleInstance("it can't be planned from its inputs alone");
+  if (await chooseColumnTypes(connection, request.sql, tables, false)) return singleInstance("it can't be planned from its inputs alone");
   const reason = await dependsOnOrder(connection, request.sql);
   if (reason) return singleInstance(reason);
   const query = {
-    sql: await sortedAsNumbers(connection, request.sql, tables),
+    sql: await rewriteNumericSorts(connection, request.sql, tables),
     tables,
     views: [],
     functions: [],
     planner: async () => planner,
   };
-  const needed = await chooseParts({ ...query, connection });
+  const needed = await pruneInput({ ...query, connection });
   const partitions = partitionsFor(bytesRead(tables, needed), 1, request.partBytes);
   if (partitions === 1) return { notes: [] };
   // Produce a single result file, as one instance would.

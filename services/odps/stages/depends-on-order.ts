@@ -6,25 +6,25 @@ import type { DuckDBConnection } from '@duckdb/node-api';
 import { type Node, nodesIn, parseSql } from '../../datasets/client.ts';
 
 /** Aggregates that depend on row order, including those that break ties by it. */
-const ORDERED =
+const ORDER_SENSITIVE =
   /^(any_value|arbitrary|array_agg|arg_?(max|min).*|first|group_concat|json_group_.*|last|list|listagg|(max|min)_by|mode|string_agg)$/;
 
 /** @returns the reason if the result can depend on row order */
 export async function dependsOnOrder(connection: DuckDBConnection, sql: string): Promise<string | undefined> {
   const { statements } = await parseSql(connection, sql);
   if (!statements) return 'the columns of a pivot depend on all rows';
-  const [what] = nodesIn(statements).flatMap((node) => unordered(node) ?? []);
+  const [what] = nodesIn(statements).flatMap((node) => orderDependence(node) ?? []);
   return what && `${what} without "order by" takes rows in the order of the files`;
 }
 
 const isEmpty = (list: unknown): boolean => !Array.isArray(list) || list.length === 0;
 
-function unordered(node: Node): string | undefined {
+function orderDependence(node: Node): string | undefined {
   const name = String(node.function_name).toLowerCase();
-  if (node.class === 'FUNCTION') return ORDERED.test(name) && isEmpty((node.order_bys as Node).orders) ? name : undefined;
+  if (node.class === 'FUNCTION') return ORDER_SENSITIVE.test(name) && isEmpty((node.order_bys as Node).orders) ? name : undefined;
   if (node.class === 'WINDOW') {
     const coversWholePartition =
-      node.type === 'WINDOW_AGGREGATE' && !ORDERED.test(name) && !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
+      node.type === 'WINDOW_AGGREGATE' && !ORDER_SENSITIVE.test(name) && !/ROW/.test(`${node.start} ${node.end}`.replace('CURRENT_ROW_RANGE', ''));
     return coversWholePartition || !isEmpty(node.orders) ? undefined : name;
   }
   const modifiers = (node.modifiers ?? []) as Node[];

@@ -2,7 +2,7 @@
 import { castQuery } from '../../datasets/client.ts';
 import type { ResultColumn } from '../session-contract.ts';
 
-const CHANGED = /"(?:[^"]|"")*"|\b(U?HUGEINT|INTERVAL)\b/g;
+const QUOTED_NAME_OR_INEXACT_TYPE = /"(?:[^"]|"")*"|\b(U?HUGEINT|INTERVAL)\b/g;
 
 type Columns = readonly Pick<ResultColumn, 'name' | 'type'>[];
 
@@ -10,7 +10,7 @@ type Columns = readonly Pick<ResultColumn, 'name' | 'type'>[];
 const typesOf = (columns: Columns) =>
   columns.map(({ name, type }) => {
     const given = String(type);
-    return { name, given, stored: given.replace(CHANGED, (part, changed?: string) => (changed ? 'VARCHAR' : part)) };
+    return { name, given, stored: given.replace(QUOTED_NAME_OR_INEXACT_TYPE, (part, changed?: string) => (changed ? 'VARCHAR' : part)) };
   });
 
 /** Wraps the last stage's query to cast to types that Parquet stores exactly. */

@@ -14,12 +14,12 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import type { StageProgress } from '../contract.ts';
 import { LARGE_PARTITIONS_MIN, partitionsFor } from '../core/query-size.ts';
 import type { OpenQuery } from '../engine/open-query.ts';
-import { notesOf, RESULT } from '../engine/run-query.ts';
+import { notesOf, RESULT_TABLE } from '../engine/run-query.ts';
 import { type PlannedQuery, type QueryDocument, type QueryPort, queryDocumentSchema, stagesId } from '../query-contract.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { toResultTypes, toStoredTypes } from './exact-result.ts';
 import { type StagedQuery, splitQuery } from './split-query.ts';
-import { withValues } from './with-values.ts';
+import { inlineParameters } from './inline-parameters.ts';
 
 export interface StageServices {
   cluster: string;
@@ -108,7 +108,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
       destination: `pangu://${cluster}${result}`,
     });
     try {
-      const sql = await withValues(connection, query.sql, query.parameters, values);
+      const sql = await inlineParameters(connection, query.sql, query.parameters, values);
       const { planned, columns } = await planJob({ ...query, sql }, document, { id, directory, partitions, isReadHere: true });
       signal.throwIfAborted();
       const running = await (await workflows()).startQuery(id, { ...document, planned });
@@ -120,7 +120,7 @@ export function createStageRunner({ cluster, pangu, workflows, identity }: Stage
         paths.push(local);
       }
       const stored = `read_parquet([${paths.map(quoted).join(', ')}])`;
-      await connection.run(`create temp view ${RESULT} as ${toResultTypes(stored, columns)}`);
+      await connection.run(`create temp view ${RESULT_TABLE} as ${toResultTypes(stored, columns)}`);
     } finally {
       await pangu.rm(directory, { recursive: true, force: true, skipTrash: true });
     }

@@ -5,7 +5,7 @@ import { cannotBeJob } from '../ots/refusals.ts';
 import { planStages } from '../plan/plan-stages.ts';
 import type { ResultColumn } from '../session-contract.ts';
 import { assignTables } from './table-plans.ts';
-import { withViews } from './with-views.ts';
+import { inlineViews } from './inline-views.ts';
 
 export interface StagedQuery {
   plan: QueryPlan;
@@ -22,17 +22,17 @@ export async function splitQuery(
 ): Promise<StagedQuery> {
   const otsTable = tables.find(isOtsTable);
   if (otsTable) throw cannotBeJob(otsTable.name);
-  const shared = assignTables(tables, await needed(), partitions);
+  const assigned = assignTables(tables, await needed(), partitions);
   const { stages, notes, columns } = await planStages(await planner(), {
-    sql: withViews(sql, views),
+    sql: inlineViews(sql, views),
     partitions,
     hasOneEnd,
     functions: functions.map(({ name }) => name),
     tables: tables.map(({ name, columns }) => {
-      const { rows, plan } = shared.get(name)!;
+      const { rows, plan } = assigned.get(name)!;
       return { name, columns, rows, isSmall: plan.instances.length === 1 };
     }),
   });
-  const plans = Object.fromEntries([...shared].map(([name, { plan }]) => [name, plan]));
+  const plans = Object.fromEntries([...assigned].map(([name, { plan }]) => [name, plan]));
   return { plan: { stages, partitions, tables: plans, ...(functions.length > 0 ? { functions } : {}) }, notes, columns };
 }

@@ -1,7 +1,7 @@
 /** Decides which files, byte ranges or row groups of each table the instances of a large query's stages read. */
 import { compressionOf } from '../../datasets/client.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
-import { assignPieces, type Piece } from '../core/assign-pieces.ts';
+import { assignRanges, type SizedRange } from '../core/assign-ranges.ts';
 import type { NeededByTable } from '../engine/fill-tables.ts';
 import { bytesOf, type QueryTable, type TableSource } from '../engine/open-source.ts';
 
@@ -16,16 +16,16 @@ const SPLIT_BYTES_MIN = 16 << 20;
 /** Assumed size of a row in a text file. Only the join order depends on it. */
 const ROW_BYTES = 100;
 
-const TEXT_PIECE_BYTES = 16 << 20;
+const TEXT_RANGE_BYTES = 16 << 20;
 
 /** Splits a text file if each line is a row. CSV is not split, because a value can contain line breaks. */
-function piecesOfText({ format, files, sizes, reading }: TableSource, file: number): Piece[] {
+function textRanges({ format, files, sizes, reading }: TableSource, file: number): SizedRange[] {
   const size = sizes[file]!;
   const isWhole = format === 'csv' || reading.uncut?.includes(file) || compressionOf(files[file]!) || size === 0;
   if (isWhole) return [{ range: [file, 0, size], bytes: size }];
-  return Array.from({ length: Math.ceil(size / TEXT_PIECE_BYTES) }, (_, i): Piece => {
-    const bytes = Math.min(TEXT_PIECE_BYTES, size - i * TEXT_PIECE_BYTES);
-    return { range: [file, i * TEXT_PIECE_BYTES, bytes], bytes };
+  return Array.from({ length: Math.ceil(size / TEXT_RANGE_BYTES) }, (_, i): SizedRange => {
+    const bytes = Math.min(TEXT_RANGE_BYTES, size - i * TEXT_RANGE_BYTES);
+    return { range: [file, i * TEXT_RANGE_BYTES, bytes], bytes };
   });
 }
 
@@ -33,15 +33,15 @@ function piecesOfText({ format, files, sizes, reading }: TableSource, file: numb
 export function assignTables(tables: readonly QueryTable[], needed: NeededByTable, partitions: number): Map<string, AssignedTable> {
   // The largest table is always split, or all instances would do the same work.
   const largest = Math.max(0, ...tables.map(bytesOf));
-  const shared = new Map<string, AssignedTable>();
+  const assigned = new Map<string, AssignedTable>();
   for (const table of tables) {
     const { format, files, versions, sizes, reading, isStar, skipped } = table.source;
     const bytes = bytesOf(table);
     const parts = needed.get(table.name);
-    const pieces = parts
-      ? parts.rowGroups.map(({ file, group, bytes }): Piece => ({ range: [file, group, 1], bytes }))
-      : sizes.flatMap((_, i) => (skipped.has(i) ? [] : piecesOfText(table.source, i)));
-    shared.set(table.name, {
+    const ranges = parts
+      ? parts.rowGroups.map(({ file, group, bytes }): SizedRange => ({ range: [file, group, 1], bytes }))
+      : sizes.flatMap((_, i) => (skipped.has(i) ? [] : textRanges(table.source, i)));
+    assigned.set(table.name, {
       rows: parts?.rows ?? bytes / ROW_BYTES,
       plan: {
         format,
@@ -50,9 +50,9 @@ export function assignTables(tables: readonly QueryTable[], needed: NeededByTabl
         sizes: [...sizes],
         table: { ...reading, columns: table.columns },
         ...(format === 'json' && isStar ? { isStar } : {}),
-        instances: assignPieces(pieces, bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1),
+        instances: assignRanges(ranges, bytes >= Math.min(largest, SPLIT_BYTES_MIN) ? partitions : 1),
       },
     });
   }
-  return shared;
+  return assigned;
 }

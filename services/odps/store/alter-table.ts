@@ -4,16 +4,16 @@ import { SqlError } from '../contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { tableExists } from './create-table.ts';
-import { addState } from './publish.ts';
-import { withIds } from './read-tables.ts';
-import { holdSchemaOf } from './schema-store.ts';
+import { addVersion } from './publish.ts';
+import { withColumnIds } from './read-tables.ts';
+import { lockSchemaOf } from './schema-store.ts';
 import type { TableRow } from './stored-table.ts';
 
 type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 
 /** Changes a table's columns in the catalogue, creating a new version. The old columns stay in `pastColumns`. Errors: UnknownTable, and `alter`'s. */
 export async function alterTable(tx: Queryable, id: string, alter: Alteration): Promise<void> {
-  const { version, columns, pastColumns } = await lock(tx, id);
+  const { version, columns, pastColumns } = await lockTable(tx, id);
   const next = alter(
     columns,
     pastColumns.flatMap((past) => past.columns),
@@ -23,7 +23,7 @@ export async function alterTable(tx: Queryable, id: string, alter: Alteration): 
     sql`update odps.tables set version = ${until}, columns = ${JSON.stringify(next)}::jsonb,
       past_columns = ${JSON.stringify([...pastColumns, { until, columns }])}::jsonb where id = ${id}`,
   );
-  await addState(tx, id, until, 'alter');
+  await addVersion(tx, id, until, 'alter');
 }
 
 /** Sets the comment of a table, view or column. */
@@ -33,7 +33,7 @@ export async function commentOn(
   text: string | null,
   find?: (columns: readonly TableColumn[]) => TableColumn,
 ): Promise<void> {
-  const { columns } = await lock(tx, id);
+  const { columns } = await lockTable(tx, id);
   const commented = find?.(columns);
   if (!commented) return void (await tx.execute(sql`update odps.tables set comment = ${text} where id = ${id}`));
   await tx.execute(sql`update odps.tables set columns = ${JSON.stringify(withComment(columns, commented, text))}::jsonb where id = ${id}`);
@@ -46,18 +46,18 @@ export function withComment(columns: readonly TableColumn[], commented: TableCol
 
 /** Renames a table; its files stay attached. Errors: TableExists. */
 export async function renameTable(tx: Queryable, id: string, to: string): Promise<void> {
-  await lock(tx, id);
-  await holdSchemaOf(tx, to);
+  await lockTable(tx, id);
+  await lockSchemaOf(tx, to);
   const taken = await rows(tx, sql`select from odps.tables where name = ${to}`);
   if (taken.length > 0) throw tableExists(to);
   await tx.execute(sql`update odps.tables set name = ${to} where id = ${id}`);
 }
 
-async function lock(tx: Queryable, id: string): Promise<Altered> {
+async function lockTable(tx: Queryable, id: string): Promise<Altered> {
   const [table] = await rows<Altered>(
     tx,
     sql`select version, columns, past_columns as "pastColumns" from odps.tables where id = ${id} for update`,
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped meanwhile');
-  return { ...table, columns: withIds(table.columns) };
+  return { ...table, columns: withColumnIds(table.columns) };
 }

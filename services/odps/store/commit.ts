@@ -11,8 +11,8 @@ import { SqlError } from '../contract.ts';
 import { dropTable } from './drop-table.ts';
 import { createFunction } from './function-store.ts';
 import { NEXT_VERSION, type PendingChanges, type RowEdit } from './pending-changes.ts';
-import { isReplacedSince, publish } from './publish.ts';
-import { dropSchema, holdSchemaOf } from './schema-store.ts';
+import { isOverwrittenSince, publish } from './publish.ts';
+import { dropSchema, lockSchemaOf } from './schema-store.ts';
 import { readSnapshot, type Snapshot } from './snapshot.ts';
 import type { TableRow } from './stored-table.ts';
 
@@ -93,7 +93,7 @@ function isCompatible({ before, after }: RowEdit<TableRow>, current: TableRow | 
 
 async function writeDefinition(tx: Queryable, table: TableRow, version: number): Promise<void> {
   const { id, name, owner, columns, partitionedBy, comment, query } = table;
-  await holdSchemaOf(tx, name).catch(asConflict('UnknownTable', `the schema of ${name}`));
+  await lockSchemaOf(tx, name).catch(asConflict('UnknownTable', `the schema of ${name}`));
   if ((await rows(tx, sql`select from odps.tables where name = ${name} and id <> ${id}`)).length > 0) throw transactionConflict(name);
   const pastColumns = table.pastColumns.map((past) => (past.until === NEXT_VERSION ? { ...past, until: version + 1 } : past));
   await tx.execute(
@@ -112,6 +112,6 @@ async function publishNextVersion(tx: Queryable, id: string, pending: PendingCha
   const change = edit && !edit.before ? 'create' : (files?.change ?? (isAltered ? 'alter' : undefined));
   if (change === undefined) return;
   const name = edit?.after?.name ?? files!.name;
-  for (const replaced of files?.replaced ?? []) if (await isReplacedSince(tx, id, replaced)) throw transactionConflict(name);
+  for (const replaced of files?.replaced ?? []) if (await isOverwrittenSince(tx, id, replaced)) throw transactionConflict(name);
   await publish(tx, id, { change, add: files?.add ?? [], remove: files?.remove ?? [] }).catch(asConflict('Conflict', name));
 }

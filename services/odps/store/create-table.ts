@@ -1,22 +1,22 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
-import { addFiles, addState } from './publish.ts';
-import { holdSchemaOf } from './schema-store.ts';
+import { addFiles, addVersion } from './publish.ts';
+import { lockSchemaOf } from './schema-store.ts';
 import type { StoredTable } from './stored-table.ts';
 
 export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'>;
 
 /** Adds a table to the catalogue, with its first version. Its files are already in Pangu. Errors: TableExists. */
 export async function createTable(tx: Queryable, { id, name, owner, columns, partitionedBy, files }: NewTable): Promise<void> {
-  await holdSchemaOf(tx, name);
+  await lockSchemaOf(tx, name);
   const inserted = await rows(
     tx,
     sql`insert into odps.tables (id, name, owner, columns, partitioned_by, version)
       values (${id}, ${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${JSON.stringify(partitionedBy)}::jsonb, 1) on conflict (name) do nothing returning id`,
   );
   if (inserted.length === 0) throw tableExists(name);
-  await addState(tx, id, 1, 'create');
+  await addVersion(tx, id, 1, 'create');
   await addFiles(tx, name, 1, files);
 }
 
@@ -24,7 +24,7 @@ export type NewView = Pick<StoredTable, 'name' | 'owner' | 'columns'> & { query:
 
 /** @param replaces whether an existing view may be replaced. Errors: TableExists. */
 export async function createView(tx: Queryable, { name, owner, columns, query }: NewView, replaces: boolean): Promise<void> {
-  await holdSchemaOf(tx, name);
+  await lockSchemaOf(tx, name);
   const inserted = await rows(
     tx,
     sql`insert into odps.tables as t (name, owner, columns, query) values (${name}, ${owner}, ${JSON.stringify(columns)}::jsonb, ${query})

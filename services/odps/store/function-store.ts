@@ -3,7 +3,7 @@
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows } from '../../base/database.ts';
 import type { SqlFunction } from '../../fuxi/query-contract.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 export interface StoredFunction extends SqlFunction {
   owner: string;
@@ -21,12 +21,12 @@ export interface FunctionStore {
   drop(name: string): Promise<boolean>;
 }
 
-export const FUNCTION = sql`name, owner, parameters, returns, language, is_strict as "isStrict", code, program`;
+export const FUNCTION_COLUMNS_SQL = sql`name, owner, parameters, returns, language, is_strict as "isStrict", code, program`;
 
 export const createFunctionStore = (db: Database): FunctionStore => ({
-  list: () => rows(db, sql`select ${FUNCTION} from odps.functions order by name`),
+  list: () => rows(db, sql`select ${FUNCTION_COLUMNS_SQL} from odps.functions order by name`),
   read: async (names) =>
-    names.length === 0 ? [] : rows(db, sql`select ${FUNCTION} from odps.functions where name in (${texts(names)}) order by name`),
+    names.length === 0 ? [] : rows(db, sql`select ${FUNCTION_COLUMNS_SQL} from odps.functions where name in (${textRowsSql(names)}) order by name`),
   create: (created, replaces) => createFunction(db, created, replaces),
   drop: async (name) => (await rows(db, sql`delete from odps.functions where name = ${name} returning name`)).length > 0,
 });

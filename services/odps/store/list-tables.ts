@@ -1,9 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
-import { filesOfState } from './read-table-at.ts';
+import { filesOfVersionSql } from './read-table-at.ts';
 import type { TableFile, TableRow } from './stored-table.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 export interface TableSummary {
   name: string;
@@ -28,12 +28,12 @@ export async function sizesAt(
   tables: readonly Pick<TableRow, 'id' | 'version'>[],
   without: readonly string[],
 ): Promise<Map<string, Pick<TableFile, 'rows' | 'size'>>> {
-  const states = JSON.stringify(tables.map(({ id, version }) => ({ id, version })));
+  const versions = JSON.stringify(tables.map(({ id, version }) => ({ id, version })));
   const found = await rows<{ id: string; rows: number; size: number }>(
     db,
     sql`select state.id, sum(rows)::bigint as rows, sum(bytes)::bigint as size
-      from jsonb_to_recordset(${states}::jsonb) as state (id uuid, version bigint), lateral (${filesOfState(sql`state.id`, sql`state.version`)}) files
-      where path not in (${texts(without)}) group by state.id`,
+      from jsonb_to_recordset(${versions}::jsonb) as state (id uuid, version bigint), lateral (${filesOfVersionSql(sql`state.id`, sql`state.version`)}) files
+      where path not in (${textRowsSql(without)}) group by state.id`,
   );
   return new Map(found.map((table) => [table.id, table]));
 }

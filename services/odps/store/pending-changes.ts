@@ -65,12 +65,12 @@ export function withPublication(
   { change, add, remove, replaced }: Publication,
   isExclusive: boolean,
 ): FileChanges {
-  const [own, removed] = [new Set(earlier?.add.map(({ path }) => path)), new Set(remove)];
+  const [addedEarlier, removed] = [new Set(earlier?.add.map(({ path }) => path)), new Set(remove)];
   return {
     name,
     change: combined(earlier?.change ?? change, change),
     add: [...(earlier?.add ?? []).filter(({ path }) => !removed.has(path)), ...add],
-    remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !own.has(path))],
+    remove: [...(earlier?.remove ?? []), ...remove.filter((path) => !addedEarlier.has(path))],
     replaced: [...(earlier?.replaced ?? []), ...(replaced ? [replaced] : [])],
     requiredVersion: earlier?.requiredVersion ?? (isExclusive ? version : undefined),
     columnIds: earlier?.columnIds ?? columnIds,

@@ -9,7 +9,7 @@ import { newId } from '../../base/ids.ts';
 import { inParallel } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 export const RENEW_EVERY_MS = 10_000;
 const LEASE_MS = 60_000;
@@ -28,14 +28,14 @@ export class PendingFiles {
   /** Call it before the files are written. */
   async add(paths: readonly string[]): Promise<void> {
     if (paths.length > 0)
-      await this.#db.execute(sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${texts(paths)}) as paths`);
+      await this.#db.execute(sql`insert into odps.pending_files (path, writer) select *, ${this.#writer} from (${textRowsSql(paths)}) as paths`);
   }
 
   /** Deletes files that will never be published. It never throws: `removeLeftovers` cleans up any that remain. */
   async discard(paths: readonly string[]): Promise<void> {
     if (paths.length === 0) return;
     await this.#unlink(paths);
-    await this.#db.execute(sql`delete from odps.pending_files where path in (${texts(paths)})`).catch(() => {});
+    await this.#db.execute(sql`delete from odps.pending_files where path in (${textRowsSql(paths)})`).catch(() => {});
   }
 
   /** Renews the leases of this process, and deletes the files whose lease has expired. Call it every RENEW_EVERY_MS. */
@@ -64,7 +64,7 @@ export async function claimFiles(tx: Queryable, paths: readonly string[]): Promi
   if (paths.length === 0) return;
   const claimed = await rows<{ isAbandoned: boolean }>(
     tx,
-    sql`delete from odps.pending_files where path in (${texts(paths)}) returning is_abandoned as "isAbandoned"`,
+    sql`delete from odps.pending_files where path in (${textRowsSql(paths)}) returning is_abandoned as "isAbandoned"`,
   );
   if (claimed.some(({ isAbandoned }) => isAbandoned))
     throw new SqlError('Conflict', 'the new files were deleted, because this process did not reach the catalogue for a minute', {

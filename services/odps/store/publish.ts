@@ -4,7 +4,7 @@ import { SqlError } from '../contract.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
 import { claimFiles } from './pending-files.ts';
 import type { TableFile } from './stored-table.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 /** The files that a table's next version adds and removes. */
 export interface Publication {
@@ -24,9 +24,9 @@ export async function publish(tx: Queryable, id: string, { change, add, remove, 
   );
   if (!table) throw new SqlError('UnknownTable', 'the table was dropped while it was changed');
   const { name, version } = table;
-  if (replaced && (await isReplacedSince(tx, id, replaced))) throw conflict(name);
-  await addState(tx, id, version, change);
-  if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${texts(remove)})`)) < remove.length)
+  if (replaced && (await isOverwrittenSince(tx, id, replaced))) throw conflict(name);
+  await addVersion(tx, id, version, change);
+  if (remove.length > 0 && (await retireFiles(tx, id, name, version, sql`path in (${textRowsSql(remove)})`)) < remove.length)
     throw conflict(name);
   await addFiles(tx, name, version, add);
 }
@@ -36,7 +36,7 @@ const conflict = (name: string): SqlError =>
     details: { hint: 'Run it again if it should come after the other one.' },
   });
 
-export async function isReplacedSince(
+export async function isOverwrittenSince(
   tx: Queryable,
   id: string,
   { version, partitions }: NonNullable<Publication['replaced']>,
@@ -55,10 +55,10 @@ export async function isReplacedSince(
 }
 
 export const areFilesCurrent = async (db: Queryable, paths: readonly string[]): Promise<boolean> =>
-  paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${texts(paths)})`)).length === paths.length;
+  paths.length === 0 || (await rows(db, sql`select from odps.table_files where path in (${textRowsSql(paths)})`)).length === paths.length;
 
 /** Records a new version. Its timestamp is monotonic even if the clock goes back. */
-export async function addState(tx: Queryable, id: string, version: number, change: string): Promise<void> {
+export async function addVersion(tx: Queryable, id: string, version: number, change: string): Promise<void> {
   await tx.execute(
     sql`insert into odps.table_states (table_id, version, at, change) select ${id}, ${version},
       greatest(date_trunc('milliseconds', clock_timestamp()), (select max(at) from odps.table_states where table_id = ${id})), ${change}`,

@@ -1,8 +1,8 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
-import { readStates, type TableState } from './read-table-at.ts';
-import { withIds } from './read-tables.ts';
+import { readVersions, type VersionInfo } from './read-table-at.ts';
+import { withColumnIds } from './read-tables.ts';
 
 /** A table's current and past versions, without their files. */
 export interface TableHistory {
@@ -13,7 +13,7 @@ export interface TableHistory {
   /** Each entry holds the columns of the versions below `until`. The last entry is current. */
   columns: { until: number; columns: TableColumn[] }[];
   /** The readable versions, oldest first. */
-  states: TableState[];
+  states: VersionInfo[];
 }
 
 /** @returns undefined if there is no such table. Views have no history */
@@ -25,9 +25,9 @@ export async function readHistory(db: Queryable, table: { name: string } | { id:
       from odps.tables where ${matches} and query is null`,
   );
   if (!found) return undefined;
-  const columns = found.columns.map((each) => ({ ...each, columns: withIds(each.columns) }));
+  const columns = found.columns.map((each) => ({ ...each, columns: withColumnIds(each.columns) }));
   // Ignore versions published after the first query.
-  const states = (await readStates(db, found.id)).filter(({ version, isKept }) => isKept && version <= found.version);
+  const states = (await readVersions(db, found.id)).filter(({ version, isKept }) => isKept && version <= found.version);
   return { ...found, columns, states };
 }
 

@@ -1,13 +1,13 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
-import { FILES, TABLE_ROW, withIds } from './read-tables.ts';
-import type { StateChoice, StoredTable, TableRow } from './stored-table.ts';
+import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
+import type { VersionChoice, StoredTable, TableRow } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
 const RETENTION = sql`interval '24 hours'`;
 
-export interface TableState {
+export interface VersionInfo {
   version: number;
   atMs: number;
   change: string;
@@ -16,30 +16,30 @@ export interface TableState {
 }
 
 /** Reads a current or past version of a table, which errors and `table_states` call a *state*. Errors: UnknownTable, UnknownState. */
-export async function readTableAt(db: Queryable, name: string, choice: StateChoice): Promise<StoredTable> {
-  const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW} from odps.tables where name = ${name}`);
+export async function readTableAt(db: Queryable, name: string, choice: VersionChoice): Promise<StoredTable> {
+  const [table] = await rows<TableRow>(db, sql`select ${TABLE_ROW_SQL} from odps.tables where name = ${name}`);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
   return readTableRowAt(db, table, choice);
 }
 
 /** Like `readTableAt`, but ignores versions newer than the given row. Errors: UnknownState. */
-export async function readTableRowAt(db: Queryable, table: TableRow, choice: StateChoice): Promise<StoredTable> {
+export async function readTableRowAt(db: Queryable, table: TableRow, choice: VersionChoice): Promise<StoredTable> {
   const { pastColumns, ...current } = table;
-  const states = (await readStates(db, table.id)).filter(({ version }) => version <= table.version);
-  const state = states.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
+  const versions = (await readVersions(db, table.id)).filter(({ version }) => version <= table.version);
+  const state = versions.findLast((each) => ('version' in choice ? each.version === choice.version : each.atMs <= choice.atMs));
   if (!state?.isKept)
-    throw unknownState(
+    throw unknownVersion(
       table.name,
       choice,
-      states.filter(({ isKept }) => isKept),
+      versions.filter(({ isKept }) => isKept),
     );
   const { version } = state;
   const columns = pastColumns.find(({ until }) => version < until)?.columns ?? table.columns;
-  return { ...current, version, columns: withIds(columns), files: await filesAt(db, table.id, version) };
+  return { ...current, version, columns: withColumnIds(columns), files: await filesAt(db, table.id, version) };
 }
 
 /** Lists a table's versions, oldest first. */
-export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
+export const readVersions = (db: Queryable, id: string): Promise<VersionInfo[]> =>
   rows(
     db,
     sql`select version, (extract(epoch from at) * 1000)::bigint as "atMs", change,
@@ -49,18 +49,18 @@ export const readStates = (db: Queryable, id: string): Promise<TableState[]> =>
 
 /** Looks the table up by id, since another table may have taken its name meanwhile. */
 export async function filesAt(db: Queryable, id: string, version: number): Promise<StoredTable['files']> {
-  const [found] = await rows<Pick<StoredTable, 'files'>>(db, sql`select ${FILES} as files from (${filesOfState(id, version)}) files`);
+  const [found] = await rows<Pick<StoredTable, 'files'>>(db, sql`select ${FILES_JSON_SQL} as files from (${filesOfVersionSql(id, version)}) files`);
   return found!.files;
 }
 
-export function filesOfState(id: string | SQL, version: number | SQL): SQL {
+export function filesOfVersionSql(id: string | SQL, version: number | SQL): SQL {
   const columns = sql`path, bytes, rows, partition, ranges, added`;
   return sql`select ${columns} from odps.table_files where "table" = (select name from odps.tables where id = ${id}) and added <= ${version}
     union all
     select ${columns} from odps.past_files where table_id = ${id} and added <= ${version} and removed > ${version}`;
 }
 
-function unknownState(name: string, choice: StateChoice, kept: readonly TableState[]): SqlError {
+function unknownVersion(name: string, choice: VersionChoice, kept: readonly VersionInfo[]): SqlError {
   const wanted = 'version' in choice ? `version ${choice.version}` : `state at ${timeText(choice.atMs)}`;
   if (kept.length === 0) return new SqlError('UnknownState', `the table ${name} has no ${wanted}: it has no committed version`);
   const range = [kept[0]!, kept.at(-1)!].map(({ version, atMs }) => `${version} (${timeText(atMs)})`);

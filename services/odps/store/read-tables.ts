@@ -2,22 +2,22 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredTable } from './stored-table.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 /** Aggregates a table's files as JSON, in the order in which they were added. */
-export const FILES = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
+export const FILES_JSON_SQL = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)
   order by added, path), '[]')`;
-const TABLE = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
-export const TABLE_ROW = sql`${TABLE}, past_columns as "pastColumns"`;
+const TABLE_COLUMNS_SQL = sql`id, name, owner, version, columns, partitioned_by as "partitionedBy", comment, query`;
+export const TABLE_ROW_SQL = sql`${TABLE_COLUMNS_SQL}, past_columns as "pastColumns"`;
 
 /** Reads the current versions of tables, with their files. Unknown names are skipped. */
 export async function readTables(db: Queryable, names: readonly string[]): Promise<StoredTable[]> {
   const found = await rows<StoredTable>(
     db,
-    sql`select ${TABLE}, (select ${FILES} from odps.table_files where "table" = t.name) as files
-      from odps.tables t where name in (${texts(names)}) order by name`,
+    sql`select ${TABLE_COLUMNS_SQL}, (select ${FILES_JSON_SQL} from odps.table_files where "table" = t.name) as files
+      from odps.tables t where name in (${textRowsSql(names)}) order by name`,
   );
-  return found.map((table) => ({ ...table, columns: withIds(table.columns) }));
+  return found.map((table) => ({ ...table, columns: withColumnIds(table.columns) }));
 }
 
 /** Whether these versions of tables are still current. */
@@ -33,5 +33,5 @@ export async function areCurrent(db: Queryable, tables: readonly StoredTable[]):
 }
 
 /** Fills in column ids, which the first Feitian version with tables did not store. */
-export const withIds = (columns: readonly TableColumn[]): TableColumn[] =>
+export const withColumnIds = (columns: readonly TableColumn[]): TableColumn[] =>
   columns.map((column, i) => ({ ...column, id: column.id ?? i + 1 }));

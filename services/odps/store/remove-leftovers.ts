@@ -2,15 +2,15 @@
 
 import { sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { inBatches } from '../../base/in-batches.ts';
 import { HOUR_MS } from '../../base/units.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
-import { texts } from './text-list.ts';
+import { textRowsSql } from './text-list.ts';
 
 /** A version is readable for a day, and a query that starts at the end gets another hour to fetch its files. */
-const PAST_MS = 25 * HOUR_MS;
+const PAST_VERSION_MS = 25 * HOUR_MS;
 /** Longer than any query takes between storing a file and publishing it. */
 const UNPUBLISHED_MS = 24 * HOUR_MS;
 const FILES_AT_ONCE = 1_000;
@@ -18,13 +18,13 @@ const FILES_AT_ONCE = 1_000;
 type Files = Pick<PanguClient, 'glob' | 'unlink' | 'rm'>;
 
 export async function removeLeftovers(db: Database, pangu: Files, nowMs: number): Promise<void> {
-  await removePastStates(db, pangu, new Date(nowMs - PAST_MS).toISOString());
+  await removeExpiredVersions(db, pangu, new Date(nowMs - PAST_VERSION_MS).toISOString());
   const found = await pangu.glob(`${TABLES_DIRECTORY}/**`);
   const old = found.filter(({ modifiedAtMs }) => modifiedAtMs < nowMs - UNPUBLISHED_MS).map(({ path }) => path);
   for await (const paths of inBatches(old, FILES_AT_ONCE)) {
     const unused = await rows<{ path: string }>(
       db,
-      sql`select path from (${texts(paths)}) as found(path)
+      sql`select path from (${textRowsSql(paths)}) as found(path)
         where not exists (select from odps.table_files f where f.path = found.path) and not exists (select from odps.past_files f where f.path = found.path)`,
     );
     await unlinkAll(pangu, unused);
@@ -33,7 +33,7 @@ export async function removeLeftovers(db: Database, pangu: Files, nowMs: number)
   await removeDirectories(db, pangu, nowMs - UNPUBLISHED_MS);
 }
 
-async function removePastStates(db: Database, pangu: Files, until: string): Promise<void> {
+async function removeExpiredVersions(db: Database, pangu: Files, until: string): Promise<void> {
   await db.execute(
     sql`delete from odps.table_states s using (select table_id, max(version) as version from odps.table_states where at < ${until} group by table_id) kept
       where s.table_id = kept.table_id and s.version < kept.version`,
@@ -42,13 +42,13 @@ async function removePastStates(db: Database, pangu: Files, until: string): Prom
     const past = await rows<{ path: string }>(db, sql`select path from odps.past_files where removed_at < ${until} limit ${FILES_AT_ONCE}`);
     if (past.length === 0) return;
     await unlinkAll(pangu, past);
-    await db.execute(sql`delete from odps.past_files where path in (${texts(past.map(({ path }) => path))})`);
+    await db.execute(sql`delete from odps.past_files where path in (${textRowsSql(past.map(({ path }) => path))})`);
   }
 }
 
 async function unlinkAll(pangu: Files, files: readonly { path: string }[]): Promise<void> {
   // Ignore ENOENT, since another process may be deleting the same files.
-  for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(unless('ENOENT'));
+  for (const { path } of files) await pangu.unlink(path, { skipTrash: true }).catch(ignoreCodes('ENOENT'));
 }
 
 /** Removes the empty directories of dropped tables. */
@@ -57,5 +57,5 @@ async function removeDirectories(db: Database, pangu: Files, untilMs: number): P
   const ids = new Set((await rows<{ id: string }>(db, sql`select id from odps.tables`)).map(({ id }) => id));
   for (const { path, type, modifiedAtMs } of found)
     if (type === 'directory' && modifiedAtMs < untilMs && !ids.has(path.slice(path.lastIndexOf('/') + 1)))
-      await pangu.rm(path, { skipTrash: true }).catch(unless('ENOTEMPTY', 'ENOENT'));
+      await pangu.rm(path, { skipTrash: true }).catch(ignoreCodes('ENOTEMPTY', 'ENOENT'));
 }

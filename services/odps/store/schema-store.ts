@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
-import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
 
 export interface SchemaStore {
   /** The default SQL schema comes first and has no owner. */
@@ -39,8 +39,8 @@ export function checkDroppable(name: string, hasTables: boolean): void {
 }
 
 /** Keeps the schema of a new table from being dropped until the transaction ends. Errors: UnknownTable. */
-export async function holdSchemaOf(tx: Queryable, table: string): Promise<void> {
-  const { schema } = partsOf(table);
+export async function lockSchemaOf(tx: Queryable, table: string): Promise<void> {
+  const { schema } = splitTableName(table);
   if (schema === DEFAULT_SCHEMA) return;
   if ((await rows(tx, sql`select from odps.schemas where name = ${schema} for share`)).length === 0) throw noSchema(schema);
 }

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
-import { FUNCTION, type StoredFunction } from './function-store.ts';
-import { TABLE_ROW, withIds } from './read-tables.ts';
+import { FUNCTION_COLUMNS_SQL, type StoredFunction } from './function-store.ts';
+import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import type { TableRow } from './stored-table.ts';
 
 export interface SchemaRow {
@@ -29,13 +29,13 @@ export async function readSnapshot(db: Queryable, locked?: SnapshotKeys): Promis
   const [found] = await rows<{ tables: TableRow[]; schemas: SchemaRow[]; functions: StoredFunction[] }>(
     db,
     sql`select
-      (select coalesce(jsonb_agg(t), '[]') from (select ${TABLE_ROW} from odps.tables ${only('tables', 'id', 'uuid')}) t) as tables,
+      (select coalesce(jsonb_agg(t), '[]') from (select ${TABLE_ROW_SQL} from odps.tables ${only('tables', 'id', 'uuid')}) t) as tables,
       (select coalesce(jsonb_agg(s), '[]') from (select name, owner from odps.schemas ${only('schemas', 'name', 'text')}) s) as schemas,
-      (select coalesce(jsonb_agg(f), '[]') from (select ${FUNCTION} from odps.functions ${only('functions', 'name', 'text')}) f) as functions`,
+      (select coalesce(jsonb_agg(f), '[]') from (select ${FUNCTION_COLUMNS_SQL} from odps.functions ${only('functions', 'name', 'text')}) f) as functions`,
   );
   const { tables, schemas, functions } = found!;
   return {
-    tables: new Map(tables.map((table) => [table.id, { ...table, columns: withIds(table.columns) }])),
+    tables: new Map(tables.map((table) => [table.id, { ...table, columns: withColumnIds(table.columns) }])),
     schemas: new Map(schemas.map((schema) => [schema.name, schema])),
     functions: new Map(functions.map((each) => [each.name, each])),
   };

@@ -31,4 +31,4 @@ export interface TableRow extends Omit<StoredTable, 'files'> {
 }
 
 /** Selects a table version by number, or the one that was current at a timestamp. */
-export type StateChoice = { version: number } | { atMs: number };
+export type VersionChoice = { version: number } | { atMs: number };

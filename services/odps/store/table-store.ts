@@ -13,11 +13,11 @@ import { createFunctionStore, type FunctionStore } from './function-store.ts';
 import { listTables, type TableSummary } from './list-tables.ts';
 import { PendingFiles } from './pending-files.ts';
 import { type Publication, publish } from './publish.ts';
-import { readStates, readTableAt, type TableState } from './read-table-at.ts';
+import { readVersions, readTableAt, type VersionInfo } from './read-table-at.ts';
 import { areCurrent, readTables } from './read-tables.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
-import type { StateChoice, StoredTable, TableFile } from './stored-table.ts';
+import type { VersionChoice, StoredTable, TableFile } from './stored-table.ts';
 import { Transaction } from './transaction.ts';
 
 /** Table definitions and file lists. Each transaction has its own view of them. */
@@ -27,9 +27,9 @@ export interface Catalogue {
   read(names: readonly string[]): Promise<StoredTable[]>;
   areCurrent(tables: readonly StoredTable[]): Promise<boolean>;
   /** Errors: UnknownTable, UnknownState. */
-  readAt(name: string, choice: StateChoice): Promise<StoredTable>;
+  readAt(name: string, choice: VersionChoice): Promise<StoredTable>;
   /** Lists a table's versions, oldest first. */
-  states(id: string): Promise<TableState[]>;
+  states(id: string): Promise<VersionInfo[]>;
   /** Errors: TableExists. */
   create(table: NewTable): Promise<void>;
   /** Errors: UnknownTable, Conflict. */
@@ -69,7 +69,7 @@ export function createTableStore(db: Database, pangu: PanguClient): TableStore {
     read: (names) => readTables(db, names),
     areCurrent: (tables) => areCurrent(db, tables),
     readAt: (name, choice) => readTableAt(db, name, choice),
-    states: (id) => readStates(db, id),
+    states: (id) => readVersions(db, id),
     store: (id, files, signal) => storeFiles({ pangu, pending }, id, files, signal),
     discard: (paths) => pending.discard(paths),
     sweep: () => pending.sweep(),

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
 import { SqlError } from '../contract.ts';
-import { DEFAULT_SCHEMA, partsOf } from '../core/table-name.ts';
+import { DEFAULT_SCHEMA, splitTableName } from '../core/table-name.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import { withComment } from './alter-table.ts';
 import { commit, transactionConflict } from './commit.ts';
@@ -20,7 +20,7 @@ import type { FunctionStore, StoredFunction } from './function-store.ts';
 import { sizesAt } from './list-tables.ts';
 import { NEXT_VERSION, NO_CHANGES, overlay, type PendingChanges, withEdit, withPublication } from './pending-changes.ts';
 import { areFilesCurrent, type Publication } from './publish.ts';
-import { filesAt, readStates, readTableRowAt } from './read-table-at.ts';
+import { filesAt, readVersions, readTableRowAt } from './read-table-at.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
 import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
@@ -109,7 +109,7 @@ export class Transaction {
     },
     states: async (id) => {
       const { version } = this.#table(id);
-      return (await readStates(this.#db, id)).filter((state) => state.version <= version);
+      return (await readVersions(this.#db, id)).filter((state) => state.version <= version);
     },
     create: async ({ files, ...table }) => {
       this.#checkNewName(table.name);
@@ -175,7 +175,7 @@ export class Transaction {
       drop: async (name) => {
         checkDroppable(
           name,
-          this.#tables().some((table) => partsOf(table.name).schema === name),
+          this.#tables().some((table) => splitTableName(table.name).schema === name),
         );
         return this.#hasSchema(name) && edit(name);
       },
@@ -226,7 +226,7 @@ export class Transaction {
   }
 
   #checkNewName(name: string): void {
-    const { schema } = partsOf(name);
+    const { schema } = splitTableName(name);
     if (!this.#hasSchema(schema)) throw noSchema(schema);
     if (this.#named(name)) throw tableExists(name);
   }

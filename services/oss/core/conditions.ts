@@ -13,7 +13,7 @@ const unchanged = ({ etag, modifiedAtMs }: ObjectVersion): S3Error =>
 const seconds = (ms: number): number => Math.floor(ms / 1000);
 
 /** Throws if a read's precondition fails. @param prefix `x-amz-copy-source-` for the source of a copy */
-export function checkRead(headers: Headers, version: ObjectVersion, nowMs: number, prefix = ''): void {
+export function checkReadConditions(headers: Headers, version: ObjectVersion, nowMs: number, prefix = ''): void {
   const ifMatch = headers[`${prefix}if-match`];
   const ifNoneMatch = headers[`${prefix}if-none-match`];
   const ifModifiedSince = headers[`${prefix}if-modified-since`];
@@ -74,7 +74,7 @@ export interface ExpectedObject {
 }
 
 /** Throws if a delete's precondition fails. Passes if the object does not exist. */
-export function checkRemoval(expected: ExpectedObject, current: ObjectVersion | undefined): void {
+export function checkDeleteConditions(expected: ExpectedObject, current: ObjectVersion | undefined): void {
   if (!current || current.isDeleteMarker) return;
   if (expected.etag && !matches(expected.etag, current.etag)) throw failed('If-Match');
   if (expected.modifiedAt && seconds(Date.parse(expected.modifiedAt)) !== seconds(current.modifiedAtMs))

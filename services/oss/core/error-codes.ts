@@ -1,9 +1,9 @@
-interface Meaning {
+interface StatusAndMessage {
   readonly status: number;
   readonly message: string;
 }
 
-const of = (status: number, message: string): Meaning => ({ status, message });
+const of = (status: number, message: string): StatusAndMessage => ({ status, message });
 
 const MALFORMED = 'The XML you provided was not well-formed or did not validate against our published schema.';
 
@@ -93,5 +93,5 @@ export const STATUS_OF_CODE = {
   SlowDown: of(503, 'Please reduce your request rate.'),
   UnexpectedContent: of(400, 'This request does not support content.'),
   XAmzContentSHA256Mismatch: of(400, "The provided 'x-amz-content-sha256' header does not match what was computed."),
-} as const satisfies Record<string, Meaning>;
+} as const satisfies Record<string, StatusAndMessage>;
 export type ErrorCode = keyof typeof STATUS_OF_CODE;

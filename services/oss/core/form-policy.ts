@@ -19,10 +19,10 @@ export interface SizeRange {
 
 /** Checks a form against its policy. `fields` has lowercase names. Errors: AccessDenied. @returns the sizes that the file may have */
 export function checkForm(policy: FormPolicy, fields: ReadonlyMap<string, string>, bucket: string, nowMs: number): SizeRange {
-  if (policy.expiresAtMs < nowMs) throw expired();
+  if (policy.expiresAtMs < nowMs) throw policyExpired();
   const covered = new Set(policy.conditions.map((condition) => (condition.kind === 'size' ? '' : condition.field)));
   for (const field of [...fields.keys(), 'bucket'])
-    if (!covered.has(field) && !FREE_FIELDS.test(field)) throw refused(`Extra input fields: ${field}`);
+    if (!covered.has(field) && !EXEMPT_FIELDS.test(field)) throw refused(`Extra input fields: ${field}`);
   let range: SizeRange = { min: 0, max: Number.POSITIVE_INFINITY };
   for (const condition of policy.conditions)
     if (condition.kind === 'size') range = { min: Math.max(range.min, condition.min), max: Math.min(range.max, condition.max) };
@@ -31,7 +31,7 @@ export function checkForm(policy: FormPolicy, fields: ReadonlyMap<string, string
   return range;
 }
 
-const FREE_FIELDS = /^(file|policy|x-amz-signature|x-ignore-.*)$/;
+const EXEMPT_FIELDS = /^(file|policy|x-amz-signature|x-ignore-.*)$/;
 
 function matches({ kind, field, value }: Exclude<FormCondition, { kind: 'size' }>, given: string | undefined): boolean {
   if (given === undefined) return false;
@@ -42,7 +42,7 @@ function matches({ kind, field, value }: Exclude<FormCondition, { kind: 'size' }
 }
 
 const refused = (reason: string): S3Error => new S3Error('AccessDenied', `Invalid according to Policy: ${reason}`);
-export const expired = (): S3Error => refused('Policy expired.');
+export const policyExpired = (): S3Error => refused('Policy expired.');
 
 /** `text`: JSON in base64. Errors: InvalidPolicyDocument. */
 export function parseFormPolicy(text: string): FormPolicy {

@@ -25,7 +25,7 @@ const DAY_MS = 86_400_000;
 /** Days end at midnight UTC, as in S3. */
 const isPast = (fromMs: number, days: number, nowMs: number): boolean => nowMs >= Math.ceil((fromMs + days * DAY_MS) / DAY_MS) * DAY_MS;
 
-export interface Expired {
+export interface ExpiredVersion {
   readonly version: ObjectVersion;
   /** Id of the matching rule. */
   readonly rule: string;
@@ -34,42 +34,42 @@ export interface Expired {
 }
 
 /** The versions that the rules expire now. @param versions all versions of one key, the newest first */
-export function expired(rules: readonly LifecycleRule[], versions: readonly ObjectVersion[], nowMs: number): Expired[] {
-  const found = new Map<ObjectVersion, Expired>();
+export function expiredVersions(rules: readonly LifecycleRule[], versions: readonly ObjectVersion[], nowMs: number): ExpiredVersion[] {
+  const found = new Map<ObjectVersion, ExpiredVersion>();
   for (const rule of rules) {
     if (!rule.enabled) continue;
     versions.forEach((version, i) => {
-      if (found.has(version) || !isFor(rule, version)) return;
+      if (found.has(version) || !matchesFilter(rule, version)) return;
       const how =
         i === 0
-          ? judgeLatest(rule, version, versions.length, nowMs)
-          : judgeOther(rule, { i, replacedAtMs: versions[i - 1]!.modifiedAtMs, nowMs });
+          ? expiryOfLatest(rule, version, versions.length, nowMs)
+          : expiryOfNoncurrent(rule, { i, replacedAtMs: versions[i - 1]!.modifiedAtMs, nowMs });
       if (how) found.set(version, { version, rule: rule.id, how });
     });
   }
   return [...found.values()];
 }
 
-function judgeLatest(
+function expiryOfLatest(
   rule: LifecycleRule,
   { isDeleteMarker, modifiedAtMs }: ObjectVersion,
   count: number,
   nowMs: number,
-): Expired['how'] | undefined {
+): ExpiredVersion['how'] | undefined {
   const { expireDays, expireAtMs, expireDeleteMarker } = rule;
   const isOver = (expireDays !== undefined && isPast(modifiedAtMs, expireDays, nowMs)) || (expireAtMs !== undefined && nowMs >= expireAtMs);
   if (!isDeleteMarker) return isOver ? 'hide' : undefined;
   return count === 1 && (expireDeleteMarker || isOver) ? 'remove' : undefined;
 }
 
-function judgeOther(
+function expiryOfNoncurrent(
   { noncurrentDays, noncurrentKept = 0 }: LifecycleRule,
   { i, replacedAtMs, nowMs }: { i: number; replacedAtMs: number; nowMs: number },
-): Expired['how'] | undefined {
+): ExpiredVersion['how'] | undefined {
   return noncurrentDays !== undefined && i > noncurrentKept && isPast(replacedAtMs, noncurrentDays, nowMs) ? 'remove' : undefined;
 }
 
-function isFor(
+function matchesFilter(
   { prefix = '', tags = {}, largerThan = -1, smallerThan = Number.POSITIVE_INFINITY }: LifecycleRule,
   version: ObjectVersion,
 ): boolean {

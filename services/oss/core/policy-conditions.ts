@@ -11,7 +11,7 @@ export interface Condition {
 }
 
 /** Looks up a condition key, such as `aws:sourceip`, for the current request; undefined if the request has no value for it. */
-export type Facts = (key: string) => string | undefined;
+export type ConditionValues = (key: string) => string | undefined;
 
 type Compare = (wanted: string, actual: string) => boolean;
 
@@ -68,7 +68,7 @@ function isAddressIn(wanted: string, actual: string): boolean {
 }
 
 /** Evaluates a condition. The request's one value for the key must match one of its values, or none if the operator is negated. */
-export function holds({ operator, ifExists, key, values }: Condition, facts: Facts): boolean {
+export function conditionHolds({ operator, ifExists, key, values }: Condition, facts: ConditionValues): boolean {
   const actual = facts(key);
   if (operator === 'Null') return values.some((value) => value.toLowerCase() === String(actual === undefined));
   const opposite = OPPOSITES.get(operator);

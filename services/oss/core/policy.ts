@@ -1,4 +1,4 @@
-import { type Condition, type Facts, holds } from './policy-conditions.ts';
+import { type Condition, type ConditionValues, conditionHolds } from './policy-conditions.ts';
 import { matchesWildcards } from './wildcards.ts';
 
 /**
@@ -26,17 +26,17 @@ export interface PolicyRequest {
   readonly action: string;
   /** `bucket` or `bucket/key`. */
   readonly resource: string;
-  readonly facts: Facts;
+  readonly facts: ConditionValues;
 }
 
-export function decide(policy: Policy, { caller, action, resource, facts }: PolicyRequest): 'allow' | 'deny' | undefined {
+export function evaluatePolicy(policy: Policy, { caller, action, resource, facts }: PolicyRequest): 'allow' | 'deny' | undefined {
   let decision: 'allow' | undefined;
   for (const { allows, principals, actions, resources, conditions } of policy.statements) {
     if (allows && decision) continue;
     if (!principals.some((principal) => principal === '*' || principal === caller)) continue;
     if (!actions.some((pattern) => matchesWildcards(pattern, action))) continue;
     if (!resources.some((pattern) => matchesWildcards(pattern, resource))) continue;
-    if (!conditions.every((condition) => holds(condition, facts))) continue;
+    if (!conditions.every((condition) => conditionHolds(condition, facts))) continue;
     if (!allows) return 'deny';
     decision = 'allow';
   }

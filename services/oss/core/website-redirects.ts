@@ -17,13 +17,13 @@ export interface Redirect {
 
 /** The redirect of the first matching rule. Rules with a status condition match only after an error with that `errorStatus`. */
 export function redirectOf({ redirectAll, rules = [] }: Website, request: WebsiteRequest, errorStatus?: number): Redirect | undefined {
-  if (redirectAll) return { status: 301, location: addressOf({ ...request, ...redirectAll }) };
+  if (redirectAll) return { status: 301, location: websiteUrlOf({ ...request, ...redirectAll }) };
   const rule = rules.find(({ whenStatus, whenPrefix = '' }) => whenStatus === errorStatus && request.key.startsWith(whenPrefix));
   if (!rule) return undefined;
   const { status = 301, host = request.host, protocol = request.protocol, whenPrefix = '', replacePrefix, replaceKey } = rule;
   const changed = replacePrefix === undefined ? request.key : replacePrefix + request.key.slice(whenPrefix.length);
-  return { status, location: addressOf({ ...request, host, protocol, key: replaceKey ?? changed }) };
+  return { status, location: websiteUrlOf({ ...request, host, protocol, key: replaceKey ?? changed }) };
 }
 
-export const addressOf = ({ protocol, host, key, rawQuery }: WebsiteRequest): string =>
+export const websiteUrlOf = ({ protocol, host, key, rawQuery }: WebsiteRequest): string =>
   `${protocol}://${encodeURI(host)}/${urlEncoded(key)}${rawQuery && `?${rawQuery}`}`;

@@ -9,7 +9,7 @@ const CODES = { NoSuchBucket: 'NoSuchBucket', BucketNotEmpty: 'ObjectExists', Qu
 /** The RPC handlers through which jobs list and read objects, and publish their output files as objects. */
 export const filesHandlers = ({ store }: { store: OpenStore }) => ({
   list: ({ bucket, prefix, after }: Request<'list'>) =>
-    explained(async () => {
+    withFileErrors(async () => {
       const { objects, next } = await store.list(bucket, { prefix, after, max: LIST_MAX });
       const found = objects.map(({ key, versionId, content, modifiedAtMs, etag }) => ({
         key,
@@ -21,7 +21,7 @@ export const filesHandlers = ({ store }: { store: OpenStore }) => ({
       return { objects: found, ...(next === undefined ? {} : { next }) };
     }),
   read: ({ bucket, key, version, offset, length }: Request<'read'>) =>
-    explained(async () => {
+    withFileErrors(async () => {
       const [versionId, etag, modifiedAtMs] = version.split(' ');
       const found = await store.find(bucket, key, versionId);
       if (!found || found.etag !== etag || `${found.modifiedAtMs}` !== modifiedAtMs)
@@ -32,18 +32,18 @@ export const filesHandlers = ({ store }: { store: OpenStore }) => ({
       return { body: {}, attachment: Buffer.isBuffer(bytes) ? bytes : await buffer(bytes) };
     }),
   put: ({ key, from, ...request }: Request<'put'>) =>
-    explained(async () => {
+    withFileErrors(async () => {
       await store.publish({ ...request, prefix: '', keepsOthers: true, files: [{ from, name: key }] });
       return {};
     }),
   publish: (request: Request<'publish'>) =>
-    explained(async () => {
+    withFileErrors(async () => {
       await store.publish(request);
       return {};
     }),
 });
 
-async function explained<T>(work: () => Promise<T>): Promise<T> {
+async function withFileErrors<T>(work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -5,7 +5,7 @@ import type { Bucket } from '../store-contract.ts';
 import type { Incoming } from './request.ts';
 
 /** CORS response headers for a cross-origin request that the bucket allows; otherwise undefined. */
-export function answerCors({ method, headers }: Incoming, bucket: Bucket): Record<string, string> | undefined {
+export function corsResponseHeaders({ method, headers }: Incoming, bucket: Bucket): Record<string, string> | undefined {
   const rules = bucket.settings.cors as readonly CorsRule[] | undefined;
   if (headers.origin === undefined || !rules) return undefined;
   const wanted = headers['access-control-request-method'] || method;

@@ -5,7 +5,7 @@ import type { Website } from '../core/website.ts';
 import { S3Error } from '../error.ts';
 import type { S3Response, ServiceCall } from '../ops/operation.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
-import { answerCors, answerPreflight } from './answer-cors.ts';
+import { corsResponseHeaders, answerPreflight } from './answer-cors.ts';
 import { answerTables, type Tables } from './answer-tables.ts';
 import { answerWebsite, errorPage } from './answer-website.ts';
 import { authenticate } from './authenticate.ts';
@@ -105,7 +105,7 @@ async function runOn(call: Exclude<Call, { of: 'service' }>, shared: ServiceCall
 
 /** Runs an operation and adds CORS headers to its response or error. */
 async function withCors(request: S3Request, bucket: Bucket, run: () => Promise<S3Response>): Promise<S3Response> {
-  const cors = answerCors(request, bucket);
+  const cors = corsResponseHeaders(request, bucket);
   try {
     const answer = await run();
     return cors ? { ...answer, headers: { ...answer.headers, ...cors } } : answer;

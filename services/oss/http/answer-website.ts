@@ -1,11 +1,11 @@
 import { STATUS_CODES } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Website } from '../core/website.ts';
-import { addressOf, type Redirect, redirectOf, type WebsiteRequest } from '../core/website-redirects.ts';
+import { websiteUrlOf, type Redirect, redirectOf, type WebsiteRequest } from '../core/website-redirects.ts';
 import { escapeXml } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { getObject, headObject } from '../ops/get-object.ts';
-import { REDIRECT } from '../ops/object-details.ts';
+import { REDIRECT_HEADER } from '../ops/object-details.ts';
 import type { BucketCall, S3Response } from '../ops/operation.ts';
 import type { S3Request } from './request.ts';
 import { schemeOf } from './scheme.ts';
@@ -25,8 +25,8 @@ export async function answerWebsite(call: BucketCall, website: Website): Promise
 async function answerPage(call: BucketCall, website: Website): Promise<S3Response> {
   const { index = '' } = website;
   const address = addressFrom(call.request);
-  const early = redirectOf(website, address);
-  if (early) return redirect(early);
+  const redirectBefore = redirectOf(website, address);
+  if (redirectBefore) return redirect(redirectBefore);
   const { key } = address;
   const page = key === '' || key.endsWith('/') ? key + index : key;
   try {
@@ -34,9 +34,9 @@ async function answerPage(call: BucketCall, website: Website): Promise<S3Respons
   } catch (error) {
     if (!isFailure(error)) throw error;
     if (error.code === 'NoSuchKey' && page === key && (await pageExists(call, `${key}/${index}`)))
-      return redirect({ status: 302, location: addressOf({ ...address, key: `${key}/` }) });
-    const late = redirectOf(website, address, error.status);
-    if (late) return redirect(late);
+      return redirect({ status: 302, location: websiteUrlOf({ ...address, key: `${key}/` }) });
+    const redirectOnError = redirectOf(website, address, error.status);
+    if (redirectOnError) return redirect(redirectOnError);
     if (website.error === undefined) throw error;
     // Drop the request headers, so that the whole error page is sent even for a range request.
     const whole = { ...call, request: { ...call.request, headers: {} } };
@@ -50,7 +50,7 @@ async function answerPage(call: BucketCall, website: Website): Promise<S3Respons
 async function sendPage(call: BucketCall, key: string): Promise<S3Response> {
   call.allow('s3:GetObject', call.bucket, key);
   const answer = await (call.request.method === 'HEAD' ? headObject : getObject)({ ...call, key });
-  const location = answer.headers?.[REDIRECT];
+  const location = answer.headers?.[REDIRECT_HEADER];
   if (location === undefined) return answer;
   if (answer.body instanceof Readable) answer.body.destroy();
   return redirect({ status: 301, location });

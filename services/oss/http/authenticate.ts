@@ -3,7 +3,7 @@ import { S3Error } from '../core/s3-error.ts';
 import { bodyOf, payloadKind } from './payload.ts';
 import { isPostForm, readPostForm } from './post-form.ts';
 import type { Incoming, S3Request } from './request.ts';
-import { refuseSignature, SIGNED_SERVICE } from './signatures.ts';
+import { rethrowAsS3Error, SIGNED_SERVICE } from './signatures.ts';
 import { withHeadersOfQuery } from './with-headers.ts';
 
 export interface AuthenticateOptions {
@@ -16,7 +16,7 @@ export interface AuthenticateOptions {
 export async function authenticate(incoming: Incoming, options: AuthenticateOptions): Promise<S3Request> {
   if (isPostForm(incoming)) return readPostForm(incoming, options);
   const expected = { ...options, service: SIGNED_SERVICE, payloadHash: () => payloadHash(incoming) };
-  const signer = await checkSignature(incoming, expected).catch(refuseSignature);
+  const signer = await checkSignature(incoming, expected).catch(rethrowAsS3Error);
   const request = isPresigned(incoming.query) ? withHeadersOfQuery(incoming) : incoming;
   return { ...request, ...(signer ? { caller: signer.holder } : {}), body: await bodyOf(incoming, signer?.signing) };
 }

@@ -6,8 +6,8 @@ import { allowsAcl } from '../core/bucket-ownership.ts';
 import { coversKey, coversListing } from '../core/capability-cover.ts';
 import { withoutMapping } from '../core/ip-range.ts';
 import { parsePolicy } from '../core/parse-policy.ts';
-import { decide, type Policy } from '../core/policy.ts';
-import type { Facts } from '../core/policy-conditions.ts';
+import { evaluatePolicy, type Policy } from '../core/policy.ts';
+import type { ConditionValues } from '../core/policy-conditions.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Bucket } from '../store-contract.ts';
 import type { Incoming } from './request.ts';
@@ -23,13 +23,13 @@ const POLICY_ACTIONS = ['s3:GetBucketPolicy', 's3:PutBucketPolicy', 's3:DeleteBu
 export function authorize(request: Request, cluster: string, action: string, bucket: Bucket, key?: string): void {
   const { caller } = request;
   const exactAction = request.query.has('versionId') ? versionedAction(action) : action;
-  const isHolder =
+  const isEntitled =
     caller !== undefined && (caller.accessKeyId === bucket.owner || hasCapability(request, cluster, exactAction, bucket.name, key));
   const isAboutPolicy = POLICY_ACTIONS.includes(action);
-  if (isHolder && isAboutPolicy) return;
+  if (isEntitled && isAboutPolicy) return;
   const decision = decideByPolicy(request, exactAction, bucket, key);
   if (decision === 'deny') throw refusal(caller, exactAction, resourceOf(bucket, key));
-  if (isHolder) return;
+  if (isEntitled) return;
   if (decision === 'allow') {
     if (caller || !isAboutPolicy) return;
     throw new S3Error('MethodNotAllowed', undefined, { Method: request.method, ResourceType: 'BUCKETPOLICY' });
@@ -59,8 +59,8 @@ function hasCapability({ caller, query }: Request, cluster: string, action: stri
 function decideByPolicy(request: Request, action: string, bucket: Bucket, key?: string): 'allow' | 'deny' | undefined {
   const policy = bucketPolicy(bucket);
   if (!policy) return undefined;
-  const facts = factsOf(request, Date.now());
-  return decide(policy, { caller: request.caller?.accessKeyId, action, resource: resourceOf(bucket, key), facts });
+  const facts = conditionValuesOf(request, Date.now());
+  return evaluatePolicy(policy, { caller: request.caller?.accessKeyId, action, resource: resourceOf(bucket, key), facts });
 }
 
 const resourceOf = ({ name }: Bucket, key?: string): string => (key === undefined ? name : `${name}/${key}`);
@@ -90,7 +90,7 @@ function bucketPolicy({ settings }: Bucket): Policy | undefined {
 }
 
 /** The values of policy condition keys for a request. Keys are in lowercase. */
-function factsOf({ message, headers, query, caller }: Incoming & { readonly caller?: KeyHolder }, nowMs: number): Facts {
+function conditionValuesOf({ message, headers, query, caller }: Incoming & { readonly caller?: KeyHolder }, nowMs: number): ConditionValues {
   const socket = message.socket as TLSSocket;
   return (key) => {
     switch (key) {

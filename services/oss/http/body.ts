@@ -4,7 +4,7 @@ import { S3Error } from '../core/s3-error.ts';
 import type { Checksum, ChecksumAlgorithm } from '../store-contract.ts';
 import { createHasher, type Hasher } from './checksums.ts';
 import type { Body } from './request.ts';
-import { refuseSignature } from './signatures.ts';
+import { rethrowAsS3Error } from './signatures.ts';
 
 /** What the headers of an S3 request declare about its body; it is verified while the body is read. */
 export interface BodyOptions {
@@ -75,16 +75,16 @@ class CheckedBody implements Body {
 
   #check(digests: ReadonlyMap<ChecksumAlgorithm, Buffer>, expected: string | undefined): void {
     const { sha256, md5 } = this.#options;
-    const own = digests.get('MD5')!;
+    const actualMd5 = digests.get('MD5')!;
     const hash = digests.get('SHA256')?.toString('hex');
     if (sha256 !== undefined && hash !== sha256)
       throw new S3Error('XAmzContentSHA256Mismatch', undefined, { ClientComputedContentSHA256: sha256, S3ComputedContentSHA256: hash! });
-    if (md5 !== undefined && own.toString('base64') !== md5)
+    if (md5 !== undefined && actualMd5.toString('base64') !== md5)
       throw new S3Error('BadDigest', undefined, {
-        CalculatedDigest: own.toString('base64'),
+        CalculatedDigest: actualMd5.toString('base64'),
         ExpectedDigest: Buffer.from(md5, 'base64').toString('hex'),
       });
-    this.md5 = own.toString('hex');
+    this.md5 = actualMd5.toString('hex');
     const algorithm = this.checksumAlgorithm;
     if (!algorithm) return;
     const value = digests.get(algorithm)!.toString('base64');
@@ -99,5 +99,5 @@ const DISCONNECT_CODES = ['ECONNRESET', 'ERR_STREAM_PREMATURE_CLOSE'];
 /** Converts read errors to S3 errors: a connection closed in mid-body, or a bad chunk signature. */
 function rethrowReadError(error: NodeJS.ErrnoException): never {
   if (DISCONNECT_CODES.includes(error.code ?? '')) throw new S3Error('IncompleteBody');
-  refuseSignature(error);
+  rethrowAsS3Error(error);
 }

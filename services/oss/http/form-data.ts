@@ -65,10 +65,10 @@ class DelimitedReader {
     for (;;) {
       const end = this.#rest.indexOf(delimiter);
       // Hold back the last bytes, which may be the start of a delimiter.
-      const sure = end >= 0 ? end : Math.max(0, this.#rest.length - delimiter.length + 1);
-      if (sure > 0) yield this.#rest.subarray(0, sure);
+      const safeEnd = end >= 0 ? end : Math.max(0, this.#rest.length - delimiter.length + 1);
+      if (safeEnd > 0) yield this.#rest.subarray(0, safeEnd);
       if (end >= 0) return;
-      this.#rest = Buffer.concat([this.#rest.subarray(sure), await this.#next()]);
+      this.#rest = Buffer.concat([this.#rest.subarray(safeEnd), await this.#next()]);
     }
   }
 

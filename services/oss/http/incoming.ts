@@ -12,9 +12,9 @@ export const NO_QUERY: ReadonlyMap<string, string> = new Map();
  */
 export function parseIncoming(message: IncomingMessage, id: string, domains: readonly string[]): Incoming {
   const url = message.url!;
-  const mark = url.indexOf('?');
-  const rawPath = mark < 0 ? url : url.slice(0, mark);
-  const rawQuery = mark < 0 ? '' : url.slice(mark + 1);
+  const questionMark = url.indexOf('?');
+  const rawPath = questionMark < 0 ? url : url.slice(0, questionMark);
+  const rawQuery = questionMark < 0 ? '' : url.slice(questionMark + 1);
   const incoming = { message, id, method: message.method!, headers: message.headers, rawPath, rawQuery, query: readQuery(rawQuery) };
 
   const ofHost = domains.length > 0 ? bucketOfHost(message.headers.host ?? '', domains) : undefined;

@@ -98,7 +98,7 @@ function checkSize(size: number): number {
 /** The longest documents are lists of 1,000 keys of 1,024 bytes, which take six times as much if each byte is escaped. */
 export const DOCUMENT_BYTES_MAX = 8 * 1024 ** 2;
 
-export async function readPieces(body: Body, bytesMax: number): Promise<Buffer[]> {
+export async function readBuffers(body: Body, bytesMax: number): Promise<Buffer[]> {
   const pieces: Buffer[] = [];
   let size = 0;
   for await (const piece of body) {
@@ -112,7 +112,7 @@ export async function readPieces(body: Body, bytesMax: number): Promise<Buffer[]
 /** Reads and verifies a whole body, and returns a buffered copy. */
 async function checkDocument(body: Body): Promise<Body> {
   if ((body.size ?? 0) > DOCUMENT_BYTES_MAX) throw tooLong(DOCUMENT_BYTES_MAX);
-  const pieces = await readPieces(body, DOCUMENT_BYTES_MAX);
+  const pieces = await readBuffers(body, DOCUMENT_BYTES_MAX);
   const { md5, checksum, checksumAlgorithm } = body;
   return {
     size: pieces.reduce((size, piece) => size + piece.length, 0),

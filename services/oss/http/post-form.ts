@@ -8,7 +8,7 @@ import {
   wrongRegion,
 } from '../../access-keys/client.ts';
 import { parseChecksumHeaders } from '../core/checksum-headers.ts';
-import { checkForm, expired, parseFormPolicy, type SizeRange } from '../core/form-policy.ts';
+import { checkForm, policyExpired, parseFormPolicy, type SizeRange } from '../core/form-policy.ts';
 import { S3Error } from '../core/s3-error.ts';
 import { parseObjectTags } from '../core/tags.ts';
 import type { AuthenticateOptions } from './authenticate.ts';
@@ -18,7 +18,7 @@ import { checkKeyLength } from './incoming.ts';
 import { uploadSize } from './payload.ts';
 import { readXml } from './read-xml.ts';
 import type { Incoming, S3Request } from './request.ts';
-import { refuseSignature, SIGNED_SERVICE } from './signatures.ts';
+import { rethrowAsS3Error, SIGNED_SERVICE } from './signatures.ts';
 import { withHeaders } from './with-headers.ts';
 
 const AUTH_FIELDS = ['policy', 'x-amz-algorithm', 'x-amz-credential', 'x-amz-date', 'x-amz-signature'];
@@ -80,12 +80,12 @@ async function authenticateForm(
   if (algorithm !== 'AWS4-HMAC-SHA256') throw argument('Only AWS4-HMAC-SHA256 is supported', 'X-Amz-Algorithm', algorithm);
   const signedAtMs = parseTimestamp(timestamp);
   if (signedAtMs === undefined) throw argument('X-Amz-Date must be formated via ISO8601 Long format', 'X-Amz-Date', timestamp);
-  if (nowMs - signedAtMs > SIGNED_MS_MAX) throw expired();
+  if (nowMs - signedAtMs > SIGNED_MS_MAX) throw policyExpired();
   const credential = parseCredential(credentialText, SIGNED_SERVICE);
   if (typeof credential === 'string') throw argument(credential, 'x-amz-credential', credentialText);
   if (credential.region !== region) throw argument(wrongRegion(credential.region, region), 'x-amz-credential', credentialText);
 
-  return checkSignedText(policy, { credential, signature, findKey }).catch(refuseSignature);
+  return checkSignedText(policy, { credential, signature, findKey }).catch(rethrowAsS3Error);
 }
 
 async function* inRange(file: AsyncIterable<Buffer>, { min, max }: SizeRange): AsyncGenerator<Buffer, void> {

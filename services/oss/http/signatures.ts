@@ -5,6 +5,6 @@ import { S3Error } from '../core/s3-error.ts';
 export const SIGNED_SERVICE = 's3';
 
 /** Rethrows an error, converting a SignatureError to an S3Error. */
-export function refuseSignature(error: unknown): never {
+export function rethrowAsS3Error(error: unknown): never {
   throw error instanceof SignatureError ? new S3Error(error.code, error.problem, error.details) : error;
 }

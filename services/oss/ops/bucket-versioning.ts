@@ -1,7 +1,7 @@
 import { textOf, xmlDocument, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { Versioning } from '../store-contract.ts';
-import { lockOf } from './object-details.ts';
+import { lockSettingsOf } from './object-details.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
@@ -10,7 +10,7 @@ const STATES: Readonly<Record<string, Versioning>> = { Enabled: 'enabled', Suspe
 export const putBucketVersioning: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const versioning = STATES[textOf(await readDocument(request.body), 'Status') ?? ''];
   if (!versioning) throw new S3Error('MalformedXML');
-  if (versioning === 'suspended' && lockOf(bucket)) {
+  if (versioning === 'suspended' && lockSettingsOf(bucket)) {
     throw new S3Error(
       'InvalidBucketState',
       'An Object Lock configuration is present on this bucket, so the versioning state cannot be changed.',

@@ -59,7 +59,7 @@ async function complete({ request, store, bucket, key }: ObjectCall, id: string,
     );
   }
   const checksum = await checksumOf(parts, expected ?? DEFAULT_CHECKSUM);
-  if (expected && checksum && given?.algorithm === expected.algorithm) checkGiven(given.value, checksum, parts.length);
+  if (expected && checksum && given?.algorithm === expected.algorithm) checkClientChecksum(given.value, checksum, parts.length);
 
   const { other: _, ...details } = upload.details;
   const numbers = parts.map(({ number }) => number);
@@ -118,7 +118,7 @@ async function checksumOf(parts: readonly Part[], { algorithm, type }: UploadChe
 }
 
 /** Compares the client's checksum with the computed one. The client may omit the part count suffix. */
-function checkGiven(given: string, { algorithm, type, value }: Checksum, parts: number): void {
+function checkClientChecksum(given: string, { algorithm, type, value }: Checksum, parts: number): void {
   const [digest, count, ...more] = given.split('-');
   if (!isChecksum(algorithm, digest!) || more.length > 0 || (count !== undefined && !/^\d+$/.test(count))) {
     throw new S3Error('InvalidRequest', `Value for ${checksumHeader(algorithm)} header is invalid.`);

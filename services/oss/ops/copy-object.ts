@@ -6,7 +6,7 @@ import { S3Error } from '../error.ts';
 import { createHasher } from '../http/checksums.ts';
 import type { Checksum, ChecksumAlgorithm, ObjectDetails, ObjectStore, ObjectVersion } from '../store-contract.ts';
 import { findSource } from './copy-source.ts';
-import { checkAcl, REDIRECT, readHeaders, readLock, readMetadata } from './object-details.ts';
+import { checkAcl, REDIRECT_HEADER, readHeaders, readLock, readMetadata } from './object-details.ts';
 import { newVersionId } from './object-headers.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { checksumXml, isoSeconds } from './response-xml.ts';
@@ -25,7 +25,7 @@ export const copyObject: Operation<ObjectCall> = async (call) => {
   const source = await findSource(call);
   const { version } = source;
   const isSame = source.bucket.name === bucket.name && version.key === key && version.isLatest;
-  if (isSame && !replacesMetadata && !headers['x-amz-storage-class'] && !headers[REDIRECT]) {
+  if (isSame && !replacesMetadata && !headers['x-amz-storage-class'] && !headers[REDIRECT_HEADER]) {
     throw new S3Error(
       'InvalidRequest',
       "This copy request is illegal because it is trying to copy an object to itself without changing the object's metadata, " +
@@ -43,7 +43,7 @@ export const copyObject: Operation<ObjectCall> = async (call) => {
   const tags = replacesTags ? tagging && parseTagHeader(tagging) : version.details.tags;
 
   const details: ObjectDetails = {
-    headers: replacesMetadata ? readHeaders(request) : withoutRedirect(version.details.headers, readHeaders(request)[REDIRECT]),
+    headers: replacesMetadata ? readHeaders(request) : withoutRedirect(version.details.headers, readHeaders(request)[REDIRECT_HEADER]),
     metadata: replacesMetadata ? metadata : version.details.metadata,
     ...(tags ? { tags } : {}),
     ...readLock(call, Date.now()),
@@ -80,8 +80,8 @@ function readAlgorithm(name: string | undefined): ChecksumAlgorithm | undefined 
 
 /** The source's website redirect is not copied; only the request can set one. */
 function withoutRedirect(headers: ObjectDetails['headers'], redirect: string | undefined): Record<string, string> {
-  const { [REDIRECT]: _, ...rest } = headers ?? {};
-  return redirect ? { ...rest, [REDIRECT]: redirect } : rest;
+  const { [REDIRECT_HEADER]: _, ...rest } = headers ?? {};
+  return redirect ? { ...rest, [REDIRECT_HEADER]: redirect } : rest;
 }
 
 async function checksumOf(

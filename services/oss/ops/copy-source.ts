@@ -1,4 +1,4 @@
-import { checkRead } from '../core/conditions.ts';
+import { checkReadConditions } from '../core/conditions.ts';
 import { parseCopySource } from '../core/copy-source.ts';
 import { S3Error } from '../error.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
@@ -23,6 +23,6 @@ export async function findSource({ request, store, allow }: ObjectCall): Promise
   if (owner !== undefined && owner !== bucket.owner) throw new S3Error('AccessDenied');
   allow(named.versionId === undefined ? 's3:GetObject' : 's3:GetObjectVersion', bucket, named.key);
   const version = await findVersion(store, bucket, named.key, named.versionId);
-  checkRead(headers, version, Date.now(), PREFIX);
+  checkReadConditions(headers, version, Date.now(), PREFIX);
   return { bucket, version, headers: { [`${PREFIX}version-id`]: bucket.versioning === 'off' ? undefined : version.versionId } };
 }

@@ -1,14 +1,14 @@
-import { checkRemoval, type ExpectedObject } from '../core/conditions.ts';
+import { checkDeleteConditions, type ExpectedObject } from '../core/conditions.ts';
 import { checkUnlocked } from '../core/lock.ts';
 import type { Condition, Removed } from '../store-contract.ts';
 import { checkVersionId } from './find-version.ts';
-import { lockOf } from './object-details.ts';
+import { lockSettingsOf } from './object-details.ts';
 import type { BucketCall, ObjectCall, Operation } from './operation.ts';
 
 export const deleteObject: Operation<ObjectCall> = async (call) => {
   const { headers, query } = call.request;
   const versionId = query.get('versionId') || undefined;
-  const removed = await remove(call, call.key, versionId, {
+  const removed = await deleteVersionOrHide(call, call.key, versionId, {
     etag: headers['if-match'],
     size: headers['x-amz-if-match-size'] as string | undefined,
     modifiedAt: headers['x-amz-if-match-last-modified-time'] as string | undefined,
@@ -23,20 +23,20 @@ export const deleteObject: Operation<ObjectCall> = async (call) => {
 };
 
 /** Deletes the named version permanently; without one, bucket versioning decides. A locked version stays, but a delete marker may hide it. */
-export function remove(call: BucketCall, key: string, versionId: string | undefined, expected: ExpectedObject): Promise<Removed> {
+export function deleteVersionOrHide(call: BucketCall, key: string, versionId: string | undefined, expected: ExpectedObject): Promise<Removed> {
   const { store, bucket } = call;
   if (versionId !== undefined) checkVersionId(versionId);
   const isExpected = Object.values(expected).some((value) => value !== undefined);
-  const mayBeLocked = lockOf(bucket) !== undefined && versionId !== undefined;
+  const mayBeLocked = lockSettingsOf(bucket) !== undefined && versionId !== undefined;
   const condition: Condition = (current) => {
-    checkRemoval(expected, current);
-    if (current && mayBeLocked) checkUnlocked(current.details, Date.now(), () => mayBypass(call, key));
+    checkDeleteConditions(expected, current);
+    if (current && mayBeLocked) checkUnlocked(current.details, Date.now(), () => bypassesGovernance(call, key));
   };
   return store.remove(bucket.name, key, { versionId, condition: isExpected || mayBeLocked ? condition : undefined });
 }
 
 /** Whether the client asks to bypass a retention in mode GOVERNANCE. Throws if it lacks the right. */
-export function mayBypass({ request, bucket, allow }: BucketCall, key: string): boolean {
+export function bypassesGovernance({ request, bucket, allow }: BucketCall, key: string): boolean {
   if (String(request.headers['x-amz-bypass-governance-retention']).toLowerCase() !== 'true') return false;
   allow('s3:BypassGovernanceRetention', bucket, key);
   return true;

@@ -1,6 +1,6 @@
 import { childrenOf, textOf, xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
-import { remove } from './delete-object.ts';
+import { deleteVersionOrHide } from './delete-object.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
@@ -42,7 +42,7 @@ async function removeOne(call: BucketCall, { key, versionId, ...expected }: Want
   const name = xmlText('Key', key) + xmlText('VersionId', versionId);
   try {
     call.allow(versionId === undefined ? 's3:DeleteObject' : 's3:DeleteObjectVersion', call.bucket, key);
-    const removed = await remove(call, key, versionId, expected);
+    const removed = await deleteVersionOrHide(call, key, versionId, expected);
     if (isQuiet) return '';
     const isMarker = removed.isDeleteMarker || (versionId !== undefined ? false : undefined);
     const marker =

@@ -1,4 +1,4 @@
-import { checkRead, isRangeWanted } from '../core/conditions.ts';
+import { checkReadConditions, isRangeWanted } from '../core/conditions.ts';
 import { parsePartNumber } from '../core/part-number.ts';
 import { parseRange, type Range } from '../core/ranges.ts';
 import { S3Error } from '../error.ts';
@@ -12,16 +12,16 @@ export interface ReadCall extends Pick<ObjectCall, 'request' | 'bucket' | 'key'>
 }
 
 export const getObject = async (call: ReadCall): Promise<S3Response> => {
-  const { version, answer, range } = await describe(call);
+  const { version, answer, range } = await prepareRead(call);
   const { store } = call;
   const { size } = version.content;
   const body = size === 0 ? '' : await store.readBytes(version.content, range?.start ?? 0, range?.end ?? size);
   return { ...answer, body };
 };
 
-export const headObject = async (call: ReadCall): Promise<S3Response> => (await describe(call)).answer;
+export const headObject = async (call: ReadCall): Promise<S3Response> => (await prepareRead(call)).answer;
 
-async function describe(call: ReadCall): Promise<{ version: ObjectVersion; answer: S3Response; range: Range | undefined }> {
+async function prepareRead(call: ReadCall): Promise<{ version: ObjectVersion; answer: S3Response; range: Range | undefined }> {
   const { request, store, bucket, key } = call;
   const { query, headers } = request;
   const partNumber = query.get('partNumber');
@@ -31,7 +31,7 @@ async function describe(call: ReadCall): Promise<{ version: ObjectVersion; answe
   }
   const overrides = query.size > 0 ? readOverrides(call) : undefined;
   const version = await findVersion(store, bucket, key, query.get('versionId'));
-  checkRead(headers, version, Date.now());
+  checkReadConditions(headers, version, Date.now());
 
   const { size } = version.content;
   const part = number === undefined ? undefined : partOf(version, number);

@@ -3,11 +3,11 @@ import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { ObjectVersion } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
-import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './response-xml.ts';
+import { isoSeconds, keyEncoder, ownerXml, prefixesXml } from './response-xml.ts';
 
 export const listObjectVersions: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
-  const write = keyWriter(query.get('encoding-type'));
+  const encode = keyEncoder(query.get('encoding-type'));
   const maxKeys = query.get('max-keys');
   if (maxKeys?.startsWith('-')) {
     throw new S3Error('InvalidArgument', 'max-keys cannot be negative', { ArgumentName: 'maxKeys', ArgumentValue: maxKeys });
@@ -32,16 +32,16 @@ export const listObjectVersions: Operation<BucketCall> = async ({ request, store
     body: xmlDocument(
       'ListVersionsResult',
       xmlText('Name', bucket.name),
-      xmlText('Prefix', write(prefix)),
-      xmlText('KeyMarker', write(marker)),
+      xmlText('Prefix', encode(prefix)),
+      xmlText('KeyMarker', encode(marker)),
       xmlText('VersionIdMarker', versionMarker),
       xmlText('MaxKeys', max),
-      delimiter ? xmlText('Delimiter', write(delimiter)) : '',
+      delimiter ? xmlText('Delimiter', encode(delimiter)) : '',
       xmlText('EncodingType', query.get('encoding-type')),
       xmlText('IsTruncated', page.next !== undefined),
-      page.next ? xmlText('NextKeyMarker', write(page.next.key)) + xmlText('NextVersionIdMarker', page.next.versionId) : '',
-      ...page.versions.map((version) => versionXml(version, write(version.key), bucket.owner)),
-      prefixesXml(page.prefixes, write),
+      page.next ? xmlText('NextKeyMarker', encode(page.next.key)) + xmlText('NextVersionIdMarker', page.next.versionId) : '',
+      ...page.versions.map((version) => versionXml(version, encode(version.key), bucket.owner)),
+      prefixesXml(page.prefixes, encode),
     ),
   };
 };

@@ -3,12 +3,12 @@ import { urlEncoded, xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { ObjectVersion } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
-import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './response-xml.ts';
+import { isoSeconds, keyEncoder, ownerXml, prefixesXml } from './response-xml.ts';
 
 /** ListObjects version 1, which pages by key marker. */
 export const listObjects: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
-  const write = keyWriter(query.get('encoding-type'));
+  const encode = keyEncoder(query.get('encoding-type'));
   const max = parsePageSize('max-keys', query.get('max-keys'));
   const [prefix, delimiter, marker] = [query.get('prefix') ?? '', query.get('delimiter') ?? '', query.get('marker') ?? ''];
   const page = await store.list(bucket.name, { prefix, delimiter, after: marker || undefined, max });
@@ -16,15 +16,15 @@ export const listObjects: Operation<BucketCall> = async ({ request, store, bucke
     body: xmlDocument(
       'ListBucketResult',
       xmlText('Name', bucket.name),
-      xmlText('Prefix', write(prefix) || undefined),
-      xmlText('Marker', write(marker) || undefined),
+      xmlText('Prefix', encode(prefix) || undefined),
+      xmlText('Marker', encode(marker) || undefined),
       xmlText('MaxKeys', max),
-      xmlText('Delimiter', write(delimiter) || undefined),
+      xmlText('Delimiter', encode(delimiter) || undefined),
       xmlText('EncodingType', query.get('encoding-type')),
       xmlText('IsTruncated', page.next !== undefined),
-      page.next === undefined ? '' : xmlText('NextMarker', write(page.next)),
-      ...page.objects.map((object) => objectXml(object, write, bucket.owner)),
-      prefixesXml(page.prefixes, write),
+      page.next === undefined ? '' : xmlText('NextMarker', encode(page.next)),
+      ...page.objects.map((object) => objectXml(object, encode, bucket.owner)),
+      prefixesXml(page.prefixes, encode),
     ),
   };
 };
@@ -33,7 +33,7 @@ export const listObjects: Operation<BucketCall> = async ({ request, store, bucke
 export const listObjectsV2: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
   if (query.get('list-type') !== '2') throw new S3Error('InvalidArgument');
-  const write = keyWriter(query.get('encoding-type'));
+  const encode = keyEncoder(query.get('encoding-type'));
   const max = parsePageSize('max-keys', query.get('max-keys'));
   const [prefix, delimiter, startAfter] = [query.get('prefix') ?? '', query.get('delimiter') ?? '', query.get('start-after') ?? ''];
   const token = query.get('continuation-token');
@@ -44,17 +44,17 @@ export const listObjectsV2: Operation<BucketCall> = async ({ request, store, buc
     body: xmlDocument(
       'ListBucketResult',
       xmlText('Name', bucket.name),
-      xmlText('Prefix', write(prefix) || undefined),
-      xmlText('StartAfter', write(startAfter) || undefined),
+      xmlText('Prefix', encode(prefix) || undefined),
+      xmlText('StartAfter', encode(startAfter) || undefined),
       xmlText('KeyCount', page.objects.length + page.prefixes.length),
       xmlText('MaxKeys', max),
-      xmlText('Delimiter', write(delimiter) || undefined),
+      xmlText('Delimiter', encode(delimiter) || undefined),
       xmlText('EncodingType', query.get('encoding-type')),
       xmlText('IsTruncated', page.next !== undefined),
       xmlText('ContinuationToken', token || undefined),
       xmlText('NextContinuationToken', page.next === undefined ? undefined : urlEncoded(page.next)),
-      ...page.objects.map((object) => objectXml(object, write, owner)),
-      prefixesXml(page.prefixes, write),
+      ...page.objects.map((object) => objectXml(object, encode, owner)),
+      prefixesXml(page.prefixes, encode),
     ),
   };
 };
@@ -73,11 +73,11 @@ function readToken(token: string): string {
 
 const later = (a: string, b: string): string => (Buffer.compare(Buffer.from(a), Buffer.from(b)) < 0 ? b : a);
 
-function objectXml(object: ObjectVersion, write: (key: string) => string, owner: string | undefined): string {
+function objectXml(object: ObjectVersion, encode: (key: string) => string, owner: string | undefined): string {
   const { checksum } = object.details;
   return xmlGroup(
     'Contents',
-    xmlText('Key', write(object.key)),
+    xmlText('Key', encode(object.key)),
     xmlText('LastModified', isoSeconds(object.modifiedAtMs)),
     xmlText('ETag', `"${object.etag}"`),
     checksum ? xmlText('ChecksumAlgorithm', checksum.algorithm) + xmlText('ChecksumType', checksum.type) : '',

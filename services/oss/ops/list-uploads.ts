@@ -3,11 +3,11 @@ import { parsePageSize } from '../core/page-size.ts';
 import { xmlDocument, xmlGroup, xmlText } from '../core/xml.ts';
 import type { Upload } from '../store-contract.ts';
 import type { BucketCall, Operation } from './operation.ts';
-import { isoSeconds, keyWriter, ownerXml, prefixesXml } from './response-xml.ts';
+import { isoSeconds, keyEncoder, ownerXml, prefixesXml } from './response-xml.ts';
 
 export const listUploads: Operation<BucketCall> = async ({ request, store, bucket }) => {
   const { query } = request;
-  const write = keyWriter(query.get('encoding-type'));
+  const encode = keyEncoder(query.get('encoding-type'));
   const max = parsePageSize('max-uploads', query.get('max-uploads'));
   const [prefix, delimiter] = [query.get('prefix') ?? '', query.get('delimiter') ?? ''];
   const keyMarker = query.get('key-marker') ?? '';
@@ -24,16 +24,16 @@ export const listUploads: Operation<BucketCall> = async ({ request, store, bucke
     body: xmlDocument(
       'ListMultipartUploadsResult',
       xmlText('Bucket', bucket.name),
-      xmlText('KeyMarker', write(keyMarker)),
+      xmlText('KeyMarker', encode(keyMarker)),
       xmlText('UploadIdMarker', idMarker),
-      page.next ? xmlText('NextKeyMarker', write(page.next.key)) + xmlText('NextUploadIdMarker', page.next.id) : '',
-      xmlText('Prefix', write(prefix)),
-      delimiter ? xmlText('Delimiter', write(delimiter)) : '',
+      page.next ? xmlText('NextKeyMarker', encode(page.next.key)) + xmlText('NextUploadIdMarker', page.next.id) : '',
+      xmlText('Prefix', encode(prefix)),
+      delimiter ? xmlText('Delimiter', encode(delimiter)) : '',
       xmlText('EncodingType', query.get('encoding-type')),
       xmlText('MaxUploads', max),
       xmlText('IsTruncated', page.next !== undefined),
-      ...page.uploads.map((upload) => uploadXml(upload, write(upload.key), bucket.owner)),
-      prefixesXml(page.prefixes, write),
+      ...page.uploads.map((upload) => uploadXml(upload, encode(upload.key), bucket.owner)),
+      prefixesXml(page.prefixes, encode),
     ),
   };
 };

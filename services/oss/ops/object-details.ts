@@ -7,7 +7,7 @@ import type { ObjectCall } from './operation.ts';
 
 /** Headers that are stored with an object. */
 const STORED = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'] as const;
-export const REDIRECT = 'x-amz-website-redirect-location';
+export const REDIRECT_HEADER = 'x-amz-website-redirect-location';
 const DEFAULT_TYPE = 'binary/octet-stream';
 /** Some clients show objects like `photos/` as directories. */
 const DIRECTORY_TYPE = 'application/x-directory';
@@ -26,7 +26,7 @@ const METADATA = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
 
 /** Reads a new object's headers, metadata, tags and lock from the request. */
-export function readDetails(call: ObjectCall, nowMs: number): ObjectDetails {
+export function readObjectDetails(call: ObjectCall, nowMs: number): ObjectDetails {
   const { request, bucket, key } = call;
   checkAcl(call);
   const tagging = request.headers['x-amz-tagging'] as string | undefined;
@@ -66,10 +66,10 @@ export function readHeaders({ headers, key }: Incoming): Record<string, string> 
     if (rest.length > 0) stored['content-encoding'] = rest.join(',').trim();
     else delete stored['content-encoding'];
   }
-  const redirect = headers[REDIRECT] as string | undefined;
+  const redirect = headers[REDIRECT_HEADER] as string | undefined;
   if (redirect) {
     if (!/^(\/|https?:\/\/)/.test(redirect)) throw new S3Error('InvalidRedirectLocation');
-    stored[REDIRECT] = redirect;
+    stored[REDIRECT_HEADER] = redirect;
   }
   return stored;
 }
@@ -104,11 +104,11 @@ export function readMetadata(raw: readonly string[]): Record<string, string> | u
   return metadata;
 }
 
-export const lockOf = (bucket: Bucket): LockSettings | undefined => bucket.settings.lock as LockSettings | undefined;
+export const lockSettingsOf = (bucket: Bucket): LockSettings | undefined => bucket.settings.lock as LockSettings | undefined;
 
 export function readLock({ request, bucket, key, allow }: ObjectCall, nowMs: number): Pick<ObjectDetails, 'retention' | 'legalHold'> {
   const lock = parseLockHeaders(request.headers, nowMs);
-  const settings = lockOf(bucket);
+  const settings = lockSettingsOf(bucket);
   if (!settings) {
     if (lock.retention || lock.legalHold !== undefined) throw new S3Error('InvalidRequest', 'Bucket is missing ObjectLockConfiguration');
     return lock;

@@ -2,7 +2,7 @@ import { lockSettingsXml, parseLockSettings } from '../core/lock.ts';
 import { xmlDocument } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import { readXml } from '../http/read-xml.ts';
-import { lockOf } from './object-details.ts';
+import { lockSettingsOf } from './object-details.ts';
 import type { BucketCall, Operation } from './operation.ts';
 import { readText } from './read-document.ts';
 
@@ -19,7 +19,7 @@ export const putObjectLock: Operation<BucketCall> = async ({ request, store, buc
 };
 
 export const getObjectLock: Operation<BucketCall> = async ({ bucket }) => {
-  const lock = lockOf(bucket);
+  const lock = lockSettingsOf(bucket);
   if (!lock) throw new S3Error('ObjectLockConfigurationNotFoundError');
   return { body: xmlDocument('ObjectLockConfiguration', lockSettingsXml(lock)) };
 };

@@ -1,9 +1,9 @@
 import { checkRetentionChange, parseRetention } from '../core/lock.ts';
 import { xmlDocument, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
-import { mayBypass } from './delete-object.ts';
+import { bypassesGovernance } from './delete-object.ts';
 import { findVersion } from './find-version.ts';
-import { lockOf } from './object-details.ts';
+import { lockSettingsOf } from './object-details.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 import { readDocument } from './read-document.ts';
 
@@ -14,7 +14,7 @@ export const putObjectRetention: Operation<ObjectCall> = async (call) => {
   const { versionId } = await findVersion(store, bucket, key, request.query.get('versionId'));
   checkLockable(call);
   await store.changeDetails(bucket.name, key, versionId, ({ details }) => {
-    checkRetentionChange(details.retention, retention, nowMs, () => mayBypass(call, key));
+    checkRetentionChange(details.retention, retention, nowMs, () => bypassesGovernance(call, key));
     return { ...details, retention };
   });
   return {};
@@ -30,5 +30,5 @@ export const getObjectRetention: Operation<ObjectCall> = async (call) => {
 };
 
 export function checkLockable({ bucket }: ObjectCall): void {
-  if (!lockOf(bucket)) throw new S3Error('InvalidRequest', 'Bucket is missing Object Lock Configuration');
+  if (!lockSettingsOf(bucket)) throw new S3Error('InvalidRequest', 'Bucket is missing Object Lock Configuration');
 }

@@ -1,11 +1,11 @@
 import { writeCondition } from '../core/conditions.ts';
-import { readDetails } from './object-details.ts';
+import { readObjectDetails } from './object-details.ts';
 import { checksumHeaders, newVersionId } from './object-headers.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
 export const putObject: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
-  const details = readDetails(call, Date.now());
+  const details = readObjectDetails(call, Date.now());
   const condition = writeCondition(request.headers);
   const { body } = request;
   body.calculate('CRC64NVME');

@@ -16,9 +16,9 @@ export const putPart: Operation<ObjectCall> = async ({ request, store, bucket, k
 
   const { algorithm } = expected ?? DEFAULT_CHECKSUM;
   body.calculate(algorithm);
-  const second = body.checksumAlgorithm === algorithm ? undefined : new Hashed(body, algorithm);
-  const content = await store.writeBytes(second ?? body, { isPart: true });
-  const checksum = second ? second.checksum : body.checksum;
+  const hashingBody = body.checksumAlgorithm === algorithm ? undefined : new HashingBody(body, algorithm);
+  const content = await store.writeBytes(hashingBody ?? body, { isPart: true });
+  const checksum = hashingBody ? hashingBody.checksum : body.checksum;
   const part = await store.putPart(upload, { number, etag: body.md5, content, ...(checksum ? { checksum } : {}) });
   const { 'x-amz-checksum-type': _, ...headers } = checksumHeaders(body.checksum);
   return { headers: { etag: `"${part.etag}"`, ...headers } };
@@ -34,7 +34,7 @@ function checkAlgorithm({ checksumAlgorithm: actual }: Body, expected: ChecksumA
 }
 
 /** Wraps a body to compute a second checksum, besides the one that the client sends. */
-class Hashed implements AsyncIterable<Buffer> {
+class HashingBody implements AsyncIterable<Buffer> {
   checksum: Checksum | undefined;
   readonly #body: Body;
   readonly #algorithm: ChecksumAlgorithm;

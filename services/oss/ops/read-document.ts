@@ -1,10 +1,10 @@
 import type { XmlElement } from '../core/xml.ts';
-import { DOCUMENT_BYTES_MAX, readPieces } from '../http/payload.ts';
+import { DOCUMENT_BYTES_MAX, readBuffers } from '../http/payload.ts';
 import { readXml } from '../http/read-xml.ts';
 import type { Body } from '../http/request.ts';
 
 export async function readText(body: Body, bytesMax = DOCUMENT_BYTES_MAX): Promise<string> {
-  return Buffer.concat(await readPieces(body, bytesMax)).toString('utf8');
+  return Buffer.concat(await readBuffers(body, bytesMax)).toString('utf8');
 }
 
 export async function readDocument(body: Body, bytesMax?: number): Promise<XmlElement> {

@@ -14,7 +14,7 @@ export const checksumXml = (checksum: Checksum | undefined): string =>
 export const ownerXml = (id: string, name = 'Owner'): string => xmlGroup(name, xmlText('ID', id), xmlText('DisplayName', id));
 
 /** The encoder for keys in a listing. `encoding-type=url` is for keys that XML can't hold. */
-export function keyWriter(encodingType: string | undefined): (key: string) => string {
+export function keyEncoder(encodingType: string | undefined): (key: string) => string {
   if (!encodingType) return (key) => key;
   if (encodingType === 'url') return urlEncoded;
   throw new S3Error('InvalidArgument', 'Invalid Encoding Method specified in Request', {
@@ -23,5 +23,5 @@ export function keyWriter(encodingType: string | undefined): (key: string) => st
   });
 }
 
-export const prefixesXml = (prefixes: readonly string[], write: (key: string) => string): string =>
-  prefixes.map((prefix) => xmlGroup('CommonPrefixes', xmlText('Prefix', write(prefix)))).join('');
+export const prefixesXml = (prefixes: readonly string[], encode: (key: string) => string): string =>
+  prefixes.map((prefix) => xmlGroup('CommonPrefixes', xmlText('Prefix', encode(prefix)))).join('');

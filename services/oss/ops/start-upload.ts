@@ -1,16 +1,16 @@
 import { parseChecksumAlgorithm, unsupportedAlgorithm } from '../core/checksum-headers.ts';
 import type { UploadChecksum } from '../core/complete-upload.ts';
-import { allowsType, type ChecksumType, defaultType } from '../core/part-checksums.ts';
+import { allowsChecksumType, type ChecksumType, defaultChecksumType } from '../core/part-checksums.ts';
 import { xmlDocument, xmlText } from '../core/xml.ts';
 import { S3Error } from '../error.ts';
 import type { Incoming } from '../http/request.ts';
-import { readDetails } from './object-details.ts';
+import { readObjectDetails } from './object-details.ts';
 import type { ObjectCall, Operation } from './operation.ts';
 
 export const startUpload: Operation<ObjectCall> = async (call) => {
   const { request, store, bucket, key } = call;
   const checksum = readChecksum(request);
-  const details = readDetails(call, Date.now());
+  const details = readObjectDetails(call, Date.now());
   const { id } = await store.startUpload({
     bucket: bucket.name,
     key,
@@ -32,10 +32,10 @@ function readChecksum({ headers }: Incoming): UploadChecksum | undefined {
     if (!type) return undefined;
     throw new S3Error('InvalidRequest', 'The x-amz-checksum-type header can only be used with the x-amz-checksum-algorithm header.');
   }
-  if (type && !allowsType(algorithm, type)) {
+  if (type && !allowsChecksumType(algorithm, type)) {
     throw new S3Error('InvalidRequest', `The ${type} checksum type cannot be used with the ${algorithm.toLowerCase()} checksum algorithm.`);
   }
-  return { algorithm, type: type ?? defaultType(algorithm) };
+  return { algorithm, type: type ?? defaultChecksumType(algorithm) };
 }
 
 export function readChecksumType(text: string | undefined): ChecksumType | undefined {

@@ -1,27 +1,27 @@
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, sqlState } from '../../base/database.ts';
-import { Gather } from '../../base/gather.ts';
+import { Batcher } from '../../base/batcher.ts';
 import { S3Error } from '../error.ts';
 import type { Bucket, ObjectStore } from '../store-contract.ts';
 import { buckets, parts, uploads, versions } from '../tables.ts';
-import { References } from './files.ts';
+import { FileReferences } from './files.ts';
 
 type BucketRow = typeof buckets.$inferSelect;
 const UNIQUE_VIOLATION = '23505';
 /** TTL of the bucket cache: other processes may miss a change for this long. Object writes read the bucket's row instead. */
 const CACHE_TTL_MS = 1_000;
 
-/** The table of buckets, with a short-lived cache. `Gather` batches concurrent lookups into one statement. */
+/** The table of buckets, with a short-lived cache. `Batcher` batches concurrent lookups into one statement. */
 export class Buckets {
   readonly #db: Database;
-  readonly #lookUps: Gather<string, BucketRow | undefined>;
+  readonly #lookUps: Batcher<string, BucketRow | undefined>;
   readonly #cache = new Map<string, { row: BucketRow; untilMs: number }>();
   /** Counts this process's bucket changes, so that a lookup that overlaps one is not cached. */
   #changes = 0;
 
   constructor(db: Database) {
     this.#db = db;
-    this.#lookUps = new Gather({
+    this.#lookUps = new Batcher({
       concurrency: 2,
       batchSizeMax: 500,
       work: async (names) => {
@@ -96,15 +96,15 @@ export class Buckets {
       await tx.select({ id: buckets.id }).from(buckets).where(eq(buckets.id, id)).for('update');
       const [version] = await tx.select({ key: versions.key }).from(versions).where(eq(versions.bucket, id)).limit(1);
       if (version) throw new S3Error('BucketNotEmpty', undefined, { BucketName: name });
-      await forgetParts(tx, id);
+      await releaseUploadParts(tx, id);
       await tx.delete(buckets).where(eq(buckets.id, id));
     });
     this.#changed(name);
   }
 }
 
-async function forgetParts(tx: Queryable, bucket: number): Promise<void> {
-  const references = new References();
+async function releaseUploadParts(tx: Queryable, bucket: number): Promise<void> {
+  const references = new FileReferences();
   const found = await tx
     .select({ extents: parts.extents })
     .from(parts)

@@ -1,20 +1,20 @@
 import { type Database, inTransaction } from '../../base/database.ts';
-import { Gather } from '../../base/gather.ts';
-import { type Outcome, type Replacement, replaceLatest } from './replace.ts';
+import { Batcher } from '../../base/batcher.ts';
+import { type WriteOutcome, type Replacement, replaceLatest } from './replace.ts';
 
 const AT_ONCE = 2;
 const BATCH_MAX = 200;
 
 /** Group commit: concurrent object writes (`Replacement`s) are batched into one transaction. `shard`: the usage counter row to update. */
-export class Changes {
+export class WriteBatcher {
   readonly #db: Database;
   readonly #shard: number;
-  readonly #gather: Gather<Replacement, Outcome>;
+  readonly #gather: Batcher<Replacement, WriteOutcome>;
 
   constructor(db: Database, shard: number) {
     this.#db = db;
     this.#shard = shard;
-    this.#gather = new Gather({
+    this.#gather = new Batcher({
       concurrency: AT_ONCE,
       batchSizeMax: BATCH_MAX,
       work: (replacements) => this.#inTurns(replacements),
@@ -23,26 +23,26 @@ export class Changes {
   }
 
   /** Errors: NoSuchBucket, QuotaExceeded, those of the condition. */
-  async submit(replacement: Replacement): Promise<Exclude<Outcome, { refused: unknown }>> {
+  async submit(replacement: Replacement): Promise<Exclude<WriteOutcome, { refused: unknown }>> {
     const outcome = await this.#gather.add(replacement);
     if ('refused' in outcome) throw outcome.refused;
     return outcome;
   }
 
   /** Writes to the same key run one after the other, in separate transactions. */
-  async #inTurns(replacements: readonly Replacement[]): Promise<Outcome[]> {
-    const outcomes = new Map<Replacement, Outcome>();
+  async #inTurns(replacements: readonly Replacement[]): Promise<WriteOutcome[]> {
+    const outcomes = new Map<Replacement, WriteOutcome>();
     for (let left = replacements; left.length > 0; ) {
       const byObject = new Map<string, Replacement>();
       for (const each of left) if (!byObject.has(objectIdOf(each))) byObject.set(objectIdOf(each), each);
-      const turn = [...byObject.values()];
-      for (const [i, outcome] of (await this.#replace(turn)).entries()) outcomes.set(turn[i]!, outcome);
+      const batch = [...byObject.values()];
+      for (const [i, outcome] of (await this.#replace(batch)).entries()) outcomes.set(batch[i]!, outcome);
       left = left.filter((each) => !outcomes.has(each));
     }
     return replacements.map((each) => outcomes.get(each)!);
   }
 
-  #replace(replacements: readonly Replacement[]): Promise<Outcome[]> {
+  #replace(replacements: readonly Replacement[]): Promise<WriteOutcome[]> {
     return inTransaction(this.#db, (tx) => replaceLatest(tx, replacements, { shard: this.#shard }));
   }
 }

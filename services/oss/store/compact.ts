@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, rows } from '../../base/database.ts';
 import type { Extent } from '../store-contract.ts';
-import { References, UNUSED_MS } from './files.ts';
+import { FileReferences, UNUSED_FILE_MS } from './files.ts';
 import { PACK_BYTES_MAX, type Packs } from './packs.ts';
 import type { Reader } from './read.ts';
 import { VERSION_COLUMNS, type VersionRow } from './version-row.ts';
@@ -30,7 +30,7 @@ export async function compact(context: CompactContext): Promise<{ objects: numbe
   );
   const moved = await Promise.all(found.map(async (row) => ({ row, to: await packs.append((await reader.read(row)) as Buffer) })));
   await inTransaction(db, async (tx) => {
-    const references = new References();
+    const references = new FileReferences();
     for (const { row, to } of moved) {
       const extents: readonly Extent[] = [to];
       const changed = await rows(
@@ -55,7 +55,7 @@ export async function emptiestPack({ db, packs }: Pick<CompactContext, 'db' | 'p
   // A killed process never recorded the size of its pack, so assume the maximum.
   await db.execute(sql`
     update oss.files set bytes = ${PACK_BYTES_MAX}
-    where is_pack and bytes is null and reference_count > 0 and touched_at < now() - ${UNUSED_MS} * interval '1 millisecond'`);
+    where is_pack and bytes is null and reference_count > 0 and touched_at < now() - ${UNUSED_FILE_MS} * interval '1 millisecond'`);
   const [pack] = await rows<{ id: number }>(
     db,
     sql`

@@ -1,6 +1,6 @@
 import { eq, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Content } from '../store-contract.ts';
 import { files } from '../tables.ts';
@@ -9,7 +9,7 @@ import { files } from '../tables.ts';
 export const pathOfFile = (id: number): string => `/.oss/${Math.floor(id / 4_096)}/${id}`;
 
 /** An unreferenced file is deleted after this idle time. It exceeds the time between a request's last byte and its transaction. */
-export const UNUSED_MS = 3_600_000;
+export const UNUSED_FILE_MS = 3_600_000;
 
 export async function newFile(db: Queryable, isPack: boolean): Promise<number> {
   const [row] = await db.insert(files).values({ isPack }).returning({ id: files.id });
@@ -21,7 +21,7 @@ export async function touchFile(db: Queryable, id: number): Promise<void> {
 }
 
 /** Collects changes to the reference counts and live bytes of data files. */
-export class References {
+export class FileReferences {
   readonly #changes = new Map<number, { id: number; references: number; bytes: number }>();
 
   add({ extents }: Pick<Content, 'extents'>, sign: 1 | -1): void {
@@ -54,7 +54,7 @@ export class References {
 }
 
 /** Deletes a batch of unreferenced files. @returns how many; 0 if there are none left */
-export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, unusedMs = UNUSED_MS): Promise<number> {
+export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, unusedMs = UNUSED_FILE_MS): Promise<number> {
   return inTransaction(db, async (tx) => {
     const unused = await rows<{ id: number }>(
       tx,
@@ -63,7 +63,7 @@ export function deleteUnused(db: Database, pangu: Pick<PanguClient, 'unlink'>, u
         order by touched_at limit 100 for update skip locked`,
     );
     // Delete the files before their rows, so that no file is leaked.
-    await Promise.all(unused.map(({ id }) => pangu.unlink(pathOfFile(id), { skipTrash: true }).catch(unless('ENOENT'))));
+    await Promise.all(unused.map(({ id }) => pangu.unlink(pathOfFile(id), { skipTrash: true }).catch(ignoreCodes('ENOENT'))));
     for (const { id } of unused) await tx.delete(files).where(eq(files.id, id));
     return unused.length;
   });

@@ -5,7 +5,7 @@ import { startLoop } from '../../base/loop.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { ObjectStore } from '../store-contract.ts';
 import { Buckets } from './buckets.ts';
-import { Changes } from './changes.ts';
+import { WriteBatcher } from './changes.ts';
 import { compact, emptiestPack } from './compact.ts';
 import { deleteUnused } from './files.ts';
 import { listObjects, listUploads, listVersions } from './list.ts';
@@ -14,10 +14,10 @@ import { type ObjectPublication, publishFiles } from './publish.ts';
 import { Reader } from './read.ts';
 import { RecentBytes } from './recent-bytes.ts';
 import { Uploads } from './uploads.ts';
-import { SHARDS } from './usage.ts';
+import { USAGE_SHARDS } from './usage.ts';
 import { toVersion, versionIdOf } from './version-row.ts';
 import { changeDetails, findVersion, LatestVersions, removeVersion } from './versions.ts';
-import { write } from './write.ts';
+import { writeContent } from './write.ts';
 
 const CLEAN_EVERY_MS = 60_000;
 
@@ -42,13 +42,13 @@ export interface OpenStore extends ObjectStore {
  */
 export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): OpenStore {
   const clock = systemClock;
-  const shard = Math.floor(Math.random() * SHARDS);
+  const shard = Math.floor(Math.random() * USAGE_SHARDS);
   const packs = new Packs({ db, pangu });
   const recent = new RecentBytes();
   const reader = new Reader(pangu, recent);
   const buckets = new Buckets(db);
   const latest = new LatestVersions(db);
-  const changes = new Changes(db, shard);
+  const changes = new WriteBatcher(db, shard);
   const idOf = async (name: string): Promise<number> => (await buckets.row(name)).id;
   const uploads = new Uploads(db, { shard, bucketId: idOf });
   const cleaning = startLoop({
@@ -69,7 +69,7 @@ export function openStore({ db, pangu, log = silentLogger }: OpenStoreOptions): 
     changeBucket: (name, change) => buckets.change(name, change),
     removeBucket: (name) => buckets.remove(name),
 
-    writeBytes: (source, options) => write({ db, pangu, packs, recent }, source, options),
+    writeBytes: (source, options) => writeContent({ db, pangu, packs, recent }, source, options),
     readBytes: (content, start, end) => reader.read(content, start, end),
 
     putObject: async ({ bucket, key, condition, ...object }) => toVersion((await changes.submit({ bucket, key, object, condition })).row!),

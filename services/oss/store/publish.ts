@@ -7,7 +7,7 @@ import type { PanguClient } from '../../pangu/contract.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Content, ObjectVersion } from '../store-contract.ts';
 import { publications } from '../tables.ts';
-import { pathOfFile, References } from './files.ts';
+import { pathOfFile, FileReferences } from './files.ts';
 import { listObjects } from './list.ts';
 import { type Replacement, replaceLatest } from './replace.ts';
 
@@ -37,7 +37,7 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
   const { id, bucket, prefix, overwrite, keepsOthers = false, files } = publication;
   const ids = await begin(db, id, files.length);
   if (!ids) return;
-  const contents = await takeFiles(context, files, ids);
+  const contents = await moveFiles(context, files, ids);
   await inTransaction(db, async (tx) => {
     const [state] = await tx.select({ isDone: publications.isDone }).from(publications).where(eq(publications.id, id)).for('update');
     if (state!.isDone) return;
@@ -57,13 +57,13 @@ export async function publishFiles(context: PublishContext, publication: ObjectP
       if (page.next === undefined) break;
       after = page.next;
     }
-    const references = new References();
+    const references = new FileReferences();
     hold(references, ids, -1);
     const refused = (await replaceLatest(tx, [...fresh, ...old], { shard, references })).find((outcome) => 'refused' in outcome);
     if (refused) throw refused.refused;
     await tx.update(publications).set({ isDone: true }).where(eq(publications.id, id));
   });
-  await forgetOld(db);
+  await deleteOldPublications(db);
 }
 
 function refuseExisting(current: ObjectVersion | undefined, bucket: string): void {
@@ -71,17 +71,17 @@ function refuseExisting(current: ObjectVersion | undefined, bucket: string): voi
 }
 
 /** An unfinished publication holds a reference to each of its files, so that they are not garbage-collected. */
-function hold(references: References, files: readonly number[], sign: 1 | -1): void {
+function hold(references: FileReferences, files: readonly number[], sign: 1 | -1): void {
   for (const id of files) references.add({ extents: [[id, 0, 0]] }, sign);
 }
 
-function forgetOld(db: Database): Promise<void> {
+function deleteOldPublications(db: Database): Promise<void> {
   return inTransaction(db, async (tx) => {
     const old = await tx
       .delete(publications)
       .where(lt(publications.startedAt, new Date(Date.now() - KEPT_MS)))
       .returning();
-    const references = new References();
+    const references = new FileReferences();
     for (const { files, isDone } of old) if (!isDone) hold(references, files, -1);
     await references.apply(tx);
   });
@@ -106,7 +106,7 @@ async function newFiles(tx: Queryable, count: number): Promise<number[]> {
   return made.map(({ id }) => id);
 }
 
-async function takeFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<Content[]> {
+async function moveFiles({ pangu }: PublishContext, files: ObjectPublication['files'], ids: readonly number[]): Promise<Content[]> {
   const contents: Content[] = [];
   const directories = new Set(ids.map((id) => pathOfFile(id).replace(/\/\d+$/, '')));
   for (const directory of directories) await pangu.mkdir(directory, { recursive: true });

@@ -2,8 +2,8 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { S3Error } from '../error.ts';
 import type { Condition, Content, ObjectDetails, Versioning } from '../store-contract.ts';
-import { References } from './files.ts';
-import { checkQuota, Usage } from './usage.ts';
+import { FileReferences } from './files.ts';
+import { checkQuota, UsageChanges } from './usage.ts';
 import { asBytea, toVersion, VERSION_COLUMNS, type VersionRow } from './version-row.ts';
 
 /** A write to one key of a bucket: a new object, or a delete if `object` is absent. */
@@ -15,7 +15,7 @@ export interface Replacement {
 }
 
 /** The new and the previous row, if any; or the error of a failed precondition or quota. */
-export type Outcome = { row?: VersionRow; before?: VersionRow } | { refused: unknown };
+export type WriteOutcome = { row?: VersionRow; before?: VersionRow } | { refused: unknown };
 
 interface LockedKey {
   /** Index in the list of replacements. */
@@ -34,11 +34,11 @@ interface LockedKey {
 export async function replaceLatest(
   tx: Queryable,
   replacements: readonly Replacement[],
-  { shard, references = new References() }: { shard: number; references?: References },
-): Promise<Outcome[]> {
-  const outcomes: Outcome[] = replacements.map(() => ({ refused: new S3Error('NoSuchBucket') }));
+  { shard, references = new FileReferences() }: { shard: number; references?: FileReferences },
+): Promise<WriteOutcome[]> {
+  const outcomes: WriteOutcome[] = replacements.map(() => ({ refused: new S3Error('NoSuchBucket') }));
   const lockedKeys = await lockKeys(tx, replacements);
-  const usage = new Usage(shard);
+  const usage = new UsageChanges(shard);
   const accepted = await keepAllowed(tx, lockedKeys, replacements, outcomes);
 
   const old = accepted.filter(({ current }) => current !== undefined);
@@ -51,7 +51,7 @@ export async function replaceLatest(
     references.add(row, -1);
     usage.add(bucket, row, -1);
   }
-  await demote(
+  await markNoncurrent(
     tx,
     old.filter(({ versioning }) => versioning !== 'off'),
   );
@@ -73,7 +73,7 @@ async function keepAllowed(
   tx: Queryable,
   lockedKeys: readonly LockedKey[],
   replacements: readonly Replacement[],
-  outcomes: Outcome[],
+  outcomes: WriteOutcome[],
 ): Promise<LockedKey[]> {
   const accepted: LockedKey[] = [];
   for (const lockedKey of lockedKeys) {
@@ -125,7 +125,7 @@ async function removeNullVersions(tx: Queryable, lockedKeys: readonly LockedKey[
   );
 }
 
-async function demote(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<void> {
+async function markNoncurrent(tx: Queryable, lockedKeys: readonly LockedKey[]): Promise<void> {
   if (lockedKeys.length === 0) return;
   const asked = lockedKeys.map(({ bucket, current }) => ({
     bucket,

@@ -4,13 +4,13 @@ import { newId } from '../../base/ids.ts';
 import { S3Error } from '../error.ts';
 import type { Content, ObjectStore, ObjectVersion, Part, Upload } from '../store-contract.ts';
 import { parts, uploads } from '../tables.ts';
-import { References } from './files.ts';
+import { FileReferences } from './files.ts';
 import { replaceLatest } from './replace.ts';
 import { toVersion } from './version-row.ts';
 
 const FOREIGN_KEY_VIOLATION = '23503';
 
-/** Multipart uploads and their parts, as rows in Postgres. `References` counts their uses of data files; `shard` is a usage counter row. */
+/** Multipart uploads and their parts, as rows in Postgres. `FileReferences` counts their uses of data files; `shard` is a usage counter row. */
 export class Uploads {
   readonly #db: Database;
   readonly #shard: number;
@@ -48,7 +48,7 @@ export class Uploads {
       const [upload] = await tx.select({ id: uploads.id }).from(uploads).where(eq(uploads.id, id)).for('key share');
       if (!upload) throw noSuchUpload(id);
       const isThis = and(eq(parts.upload, id), eq(parts.number, part.number));
-      const references = new References();
+      const references = new FileReferences();
       for (const old of await tx.delete(parts).where(isThis).returning({ extents: parts.extents })) references.add(old, -1);
       references.add(content, 1);
       const row = { upload: id, number: part.number, etag: part.etag, size, extents, checksum: part.checksum ?? null };
@@ -79,7 +79,7 @@ export class Uploads {
         if (!part) throw new S3Error('InvalidPart');
         return part;
       });
-      const references = new References();
+      const references = new FileReferences();
       for (const { content } of all) references.add(content, -1);
       const { condition, ...rest } = object;
       const replacement = { bucket, key, object: { ...rest, content: joined(chosen) }, condition };
@@ -94,7 +94,7 @@ export class Uploads {
     return inTransaction(this.#db, async (tx) => {
       const [upload] = await tx.select({ id: uploads.id }).from(uploads).where(eq(uploads.id, id)).for('update');
       if (!upload) throw noSuchUpload(id);
-      const references = new References();
+      const references = new FileReferences();
       for (const { content } of await partsOf(tx, id)) references.add(content, -1);
       await references.apply(tx);
       await tx.delete(uploads).where(eq(uploads.id, id));

@@ -6,10 +6,10 @@ import { buckets, usage } from '../tables.ts';
 import type { VersionRow } from './version-row.ts';
 
 /** A bucket's count of objects and bytes is split over this many rows (shards). Processes that use the same shard contend for its row. */
-export const SHARDS = 16;
+export const USAGE_SHARDS = 16;
 
 /** How many objects and bytes a transaction adds to each bucket. */
-export class Usage {
+export class UsageChanges {
   readonly #shard: number;
   readonly #changes = new Map<number, { objects: number; bytes: number }>();
 

@@ -1,10 +1,10 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../base/database.ts';
-import { Gather } from '../../base/gather.ts';
+import { Batcher } from '../../base/batcher.ts';
 import { S3Error } from '../error.ts';
 import type { Condition, ObjectDetails, ObjectVersion, Removed } from '../store-contract.ts';
-import { References } from './files.ts';
-import { Usage } from './usage.ts';
+import { FileReferences } from './files.ts';
+import { UsageChanges } from './usage.ts';
 import { asBytea, parseVersionId, toVersion, VERSION_COLUMNS, type VersionRow, versionIdOf } from './version-row.ts';
 
 interface ObjectId {
@@ -14,10 +14,10 @@ interface ObjectId {
 
 /** Looks up the latest versions of objects. Concurrent lookups are batched into one statement. */
 export class LatestVersions {
-  readonly #gather: Gather<ObjectId, ObjectVersion | undefined>;
+  readonly #gather: Batcher<ObjectId, ObjectVersion | undefined>;
 
   constructor(db: Database) {
-    this.#gather = new Gather({
+    this.#gather = new Batcher({
       concurrency: 2,
       batchSizeMax: 500,
       work: (ids) => findLatest(db, ids),
@@ -87,7 +87,7 @@ export function removeVersion(
         update oss.versions set is_latest = true where bucket = ${bucket} and key = ${key} and sequence = (
           select sequence from oss.versions where bucket = ${bucket} and key = ${key} order by sequence desc limit 1
         )`);
-    const [references, usage] = [new References(), new Usage(shard)];
+    const [references, usage] = [new FileReferences(), new UsageChanges(shard)];
     references.add(row, -1);
     usage.add(bucket, row, -1);
     await references.apply(tx);

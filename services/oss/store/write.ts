@@ -1,7 +1,7 @@
 import type { Database } from '../../base/database.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Content, Extent } from '../store-contract.ts';
-import { newFile, pathOfFile, touchFile, UNUSED_MS } from './files.ts';
+import { newFile, pathOfFile, touchFile, UNUSED_FILE_MS } from './files.ts';
 import type { RecentBytes } from './recent-bytes.ts';
 
 /** Larger objects get a file of their own. */
@@ -15,7 +15,7 @@ export interface WriteContext {
 }
 
 /** Stores a small object in a pack (a shared log file), others in their own file. Parts always get one, so an object has at most one pack range. */
-export async function write(
+export async function writeContent(
   { db, pangu, packs, recent }: WriteContext,
   source: AsyncIterable<Uint8Array>,
   { isPart = false }: { isPart?: boolean } = {},
@@ -44,7 +44,7 @@ export async function write(
     for (; !piece.done; piece = await pieces.next()) {
       await file.write(piece.value);
       size += piece.value.length;
-      if (performance.now() - touchedAtMs < UNUSED_MS / 6) continue;
+      if (performance.now() - touchedAtMs < UNUSED_FILE_MS / 6) continue;
       touchedAtMs = performance.now();
       await touchFile(db, id);
     }

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import type { Logger } from '../../base/log.ts';
-import type { Pace } from '../../base/pace.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import type { OpenStore } from '../store/open-store.ts';
 import type { credentialsSchema, OssStep, OssWork } from '../work-contract.ts';
 
@@ -18,6 +18,6 @@ export interface WorkContext {
 export type WorkStepRunner = (
   context: WorkContext,
   work: OssWork,
-  pace: Pace,
+  pace: StepPacer,
   cursor: string | undefined,
 ) => Promise<Pick<OssStep, 'done'> & Partial<Pick<OssStep, 'cursor' | 'message'>>>;

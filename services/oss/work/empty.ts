@@ -10,7 +10,7 @@ const PAGE = 200;
 /** One step of `ossEmpty`: removes a bucket's versions and uploads, except those under Object Lock. `pace` limits the step's time and rate. */
 export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBucket }, pace, cursor) => {
   let after = cursor === undefined ? undefined : (JSON.parse(cursor) as { key: string; versionId?: string; left: number });
-  let left = after?.left ?? 0;
+  let lockedCount = after?.left ?? 0;
   // Without versioning, every version is the latest, and such deletes can be batched into shared transactions.
   const isUnversioned = (await store.bucket(bucket!)).versioning === 'off';
   while (pace.hasTime) {
@@ -23,7 +23,7 @@ export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBu
       async ({ key, versionId, content, details }) => {
         started++;
         if (isLocked(details, nowMs())) {
-          left++;
+          lockedCount++;
           return;
         }
         await store.remove(bucket!, key, isUnversioned ? {} : { versionId });
@@ -32,13 +32,13 @@ export const empty: WorkStepRunner = async ({ store, nowMs }, { bucket, removeBu
     );
     const resumeAfter = started < versions.length ? versions[started - 1] : next;
     if (resumeAfter) {
-      after = { key: resumeAfter.key, versionId: resumeAfter.versionId, left };
+      after = { key: resumeAfter.key, versionId: resumeAfter.versionId, left: lockedCount };
       continue;
     }
     for (const upload of (await store.uploads(bucket!, { max: PAGE })).uploads) await endUpload(store, upload);
     if ((await store.uploads(bucket!, { max: 1 })).uploads.length > 0) continue;
     const message =
-      left > 0 ? quantity(left, 'version is locked against deletion and stays', 'versions are locked against deletion and stay') : '';
+      lockedCount > 0 ? quantity(lockedCount, 'version is locked against deletion and stays', 'versions are locked against deletion and stay') : '';
     if (message && removeBucket) throw new OssWorkError('WorkFailed', `${bucket} is not removed: ${message}`);
     if (removeBucket) await store.removeBucket(bucket!);
     return { done: true, message };

@@ -1,10 +1,10 @@
-import { Pace } from '../../base/pace.ts';
+import { StepPacer } from '../../base/pace.ts';
 import { S3Error } from '../error.ts';
 import { type OssStep, OssWorkError, type OssWorkKind, type StepRequest } from '../work-contract.ts';
 import type { Credentials, WorkContext, WorkStepRunner } from './context.ts';
 import { empty } from './empty.ts';
 import { failureOfService } from './import-failures.ts';
-import { lifecycle, rulesOf } from './lifecycle.ts';
+import { lifecycle, lifecycleRulesOf } from './lifecycle.ts';
 
 const compact: WorkStepRunner = async ({ store }, _, pace) => {
   while (pace.hasTime) {
@@ -26,7 +26,7 @@ const STEP_RUNNERS: Readonly<Record<OssWorkKind, () => Promise<WorkStepRunner>>>
 /** RPC handlers for the workflows of long work on objects, which call `step` repeatedly. `obstacle` makes the workflow wait and retry. */
 export const workHandlers = (context: WorkContext) => ({
   step: async ({ kind, work, cursor, ...limits }: StepRequest): Promise<OssStep> => {
-    const pace = new Pace(limits);
+    const pace = new StepPacer(limits);
     try {
       const runStep = await STEP_RUNNERS[kind]();
       const { message = '', ...rest } = await runStep(context, work, pace, cursor);
@@ -50,7 +50,7 @@ export const workHandlers = (context: WorkContext) => ({
   seal: async (credentials: Credentials) => ({ credentials: context.sealCredentials(credentials) }),
   wanted: async (): Promise<{ kinds: OssWorkKind[] }> => {
     const kinds: OssWorkKind[] = [];
-    if ((await context.store.buckets()).some((bucket) => rulesOf(bucket))) kinds.push('lifecycle');
+    if ((await context.store.buckets()).some((bucket) => lifecycleRulesOf(bucket))) kinds.push('lifecycle');
     if (await context.store.needsCompaction()) kinds.push('compact');
     return { kinds };
   },

@@ -51,7 +51,7 @@ export function failureOfService(error: unknown): { reason: string; isTemporary:
 }
 
 /** Why this one object can't be copied. Undefined if the error concerns all objects, or is temporary. */
-export function reasonOf(error: unknown): string | undefined {
+export function objectFailureReason(error: unknown): string | undefined {
   if (error instanceof ObjectFailure) return error.message;
   const { name = '', $metadata } = error as ServiceError;
   const status = $metadata?.httpStatusCode ?? 500;

@@ -12,7 +12,7 @@ import { quantity } from '../../base/units.ts';
 import type { ObjectDetails } from '../store-contract.ts';
 import { type OssWork, OssWorkError } from '../work-contract.ts';
 import type { WorkContext, WorkStepRunner } from './context.ts';
-import { ObjectFailure, reasonOf } from './import-failures.ts';
+import { ObjectFailure, objectFailureReason } from './import-failures.ts';
 
 const AT_ONCE = 8;
 /** Without a timeout, an unresponsive address would delay the error message for minutes. The client tries three times. */
@@ -64,7 +64,7 @@ export const importObjects: WorkStepRunner = async (context, work, pace, cursor)
           try {
             await copy(context, client, { work, ...object });
           } catch (error) {
-            const reason = reasonOf(error);
+            const reason = objectFailureReason(error);
             if (reason === undefined) throw error;
             context.log.warn({ bucket: from.bucket, key: object.key, reason }, 'oss.import_failed');
             failed++;

@@ -1,5 +1,5 @@
-import type { Pace } from '../../base/pace.ts';
-import { type Expired, expired, expiredUpload, type LifecycleRule } from '../core/lifecycle.ts';
+import type { StepPacer } from '../../base/pace.ts';
+import { type ExpiredVersion, expiredVersions, expiredUpload, type LifecycleRule } from '../core/lifecycle.ts';
 import { isLocked } from '../core/lock.ts';
 import { S3Error } from '../core/s3-error.ts';
 import type { Bucket, ObjectVersion } from '../store-contract.ts';
@@ -20,10 +20,10 @@ export const lifecycle: WorkStepRunner = async (context, { bucket: only }, pace,
   const at = cursor === undefined ? undefined : (JSON.parse(cursor) as Cursor);
   const all = only === undefined ? await store.buckets() : [await store.bucket(only)];
   for (const { name, ...bucket } of all) {
-    const rules = rulesOf(bucket);
+    const rules = lifecycleRulesOf(bucket);
     if (!rules || (at && name < at.bucket)) continue;
     try {
-      const rest = await inBucket(context, { bucket: name, rules, after: at?.bucket === name ? at.key : undefined }, pace);
+      const rest = await applyRulesToBucket(context, { bucket: name, rules, after: at?.bucket === name ? at.key : undefined }, pace);
       if (rest) return { done: false, cursor: JSON.stringify(rest) };
     } catch (error) {
       const isRemoved = error instanceof S3Error && error.code === 'NoSuchBucket';
@@ -34,15 +34,15 @@ export const lifecycle: WorkStepRunner = async (context, { bucket: only }, pace,
 };
 
 /** @returns the cursor to resume from, if the step's time is up */
-async function inBucket(
+async function applyRulesToBucket(
   context: WorkContext,
   { bucket, rules, after }: { bucket: string; rules: readonly LifecycleRule[]; after: string | undefined },
-  pace: Pace,
+  pace: StepPacer,
 ): Promise<Cursor | undefined> {
   for (let last = after; ; ) {
     const page = await nextKeys(context.store, bucket, last);
     for (const versions of page.keys) {
-      await removeExpired(context, bucket, expired(rules, versions, context.nowMs()), pace);
+      await removeExpired(context, bucket, expiredVersions(rules, versions, context.nowMs()), pace);
       if (!pace.hasTime) return { bucket, key: versions[0]!.key };
     }
     if (page.last === undefined) break;
@@ -52,7 +52,7 @@ async function inBucket(
   return undefined;
 }
 
-export const rulesOf = ({ settings }: Pick<Bucket, 'settings'>): readonly LifecycleRule[] | undefined => {
+export const lifecycleRulesOf = ({ settings }: Pick<Bucket, 'settings'>): readonly LifecycleRule[] | undefined => {
   const rules = settings.lifecycle as readonly LifecycleRule[] | undefined;
   return rules?.some(({ enabled }) => enabled) ? rules : undefined;
 };
@@ -78,7 +78,7 @@ async function nextKeys(
   return { keys, last: keys.at(-1)![0]!.key };
 }
 
-async function removeExpired({ store, log, nowMs }: WorkContext, bucket: string, all: readonly Expired[], pace: Pace): Promise<void> {
+async function removeExpired({ store, log, nowMs }: WorkContext, bucket: string, all: readonly ExpiredVersion[], pace: StepPacer): Promise<void> {
   for (const { version, rule, how } of all) {
     const { key, versionId, content, details } = version;
     if (how === 'remove' && isLocked(details, nowMs())) continue;

@@ -1,14 +1,14 @@
 import type { Frontend } from '../frontend.ts';
 import { listTables } from '../store/catalogue.ts';
 import { findExpired } from '../store/expire.ts';
-import { openTasks } from '../store/tasks.ts';
+import { listOpenTasks } from '../store/tasks.ts';
 import type { OtsWorkDocument, OtsWorkKind, OtsWorkPort } from '../work-contract.ts';
 
 /** Starts workflows for pending tasks, index backfills and TTL expiry. All OTS servers repeat this, in case one dies or Temporal is down. */
-export async function startWantedWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
+export async function startPendingWork({ store: { db }, nowMs }: Frontend, workflows: () => Promise<OtsWorkPort>): Promise<void> {
   const start = async (kind: OtsWorkKind, subject: OtsWorkDocument): Promise<void> =>
     (await workflows()).startOtsWork(kind, { user: 'ots', ...subject });
-  for (const { id, kind } of await openTasks(db)) await start(kind, { task: id });
+  for (const { id, kind } of await listOpenTasks(db)) await start(kind, { task: id });
   for (const table of await listTables(db)) {
     if (table.isCreating) continue;
     if (table.indexes.some(({ isFilled }) => !isFilled)) await start('addIndex', { table: table.name });

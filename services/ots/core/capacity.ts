@@ -34,20 +34,20 @@ export function writeCharges(table: Table, before: Item | undefined, after: Item
 /** The `ConsumedCapacity` of each table; undefined if not requested. Transactions also report the `kind` of their units. */
 export function consumedCapacity(mode: CapacityMode | undefined, charges: () => Charge[], kind?: 'Read' | 'Write'): object[] | undefined {
   if (mode === undefined || mode === 'NONE') return undefined;
-  const total = (some: Charge[]): object => {
-    const units = some.reduce((sum, each) => sum + each.units, 0);
+  const total = (charged: Charge[]): object => {
+    const units = charged.reduce((sum, each) => sum + each.units, 0);
     return { CapacityUnits: units, ...(kind ? { [`${kind}CapacityUnits`]: units } : {}) };
   };
-  const byIndex = (some: Charge[], indexKind: Index['kind']): object | undefined => {
-    const names = new Set(some.flatMap(({ index }) => (index?.kind === indexKind ? [index.name] : [])));
+  const byIndex = (charged: Charge[], indexKind: Index['kind']): object | undefined => {
+    const names = new Set(charged.flatMap(({ index }) => (index?.kind === indexKind ? [index.name] : [])));
     if (names.size === 0) return undefined;
-    return Object.fromEntries([...names].map((name) => [name, total(some.filter(({ index }) => index?.name === name))]));
+    return Object.fromEntries([...names].map((name) => [name, total(charged.filter(({ index }) => index?.name === name))]));
   };
   const all = charges();
   return [...new Set(all.map(({ table }) => table))].sort().map((TableName) => {
-    const some = all.filter(({ table }) => table === TableName);
-    if (mode === 'TOTAL') return { TableName, ...total(some) };
-    const indexes = { GlobalSecondaryIndexes: byIndex(some, 'global'), LocalSecondaryIndexes: byIndex(some, 'local') };
-    return { TableName, ...total(some), Table: total(some.filter(({ index }) => !index)), ...indexes };
+    const charged = all.filter(({ table }) => table === TableName);
+    if (mode === 'TOTAL') return { TableName, ...total(charged) };
+    const indexes = { GlobalSecondaryIndexes: byIndex(charged, 'global'), LocalSecondaryIndexes: byIndex(charged, 'local') };
+    return { TableName, ...total(charged), Table: total(charged.filter(({ index }) => !index)), ...indexes };
   });
 }

@@ -36,10 +36,10 @@ export const hasTypes = (item: Item, attributes: readonly KeyAttribute[]): boole
 /** Validates the `Key` of a request, which must have no other attributes. */
 export function checkKey(table: Definition, key: Item): void {
   if (Object.keys(key).length !== keyAttributes(table).length) throw invalid(WRONG_KEY);
-  checkKeyIn(table, key);
+  checkKeyAttributes(table, key);
 }
 
-export function checkKeyIn(table: Definition, item: Item): void {
+export function checkKeyAttributes(table: Definition, item: Item): void {
   const attributes = keyAttributes(table);
   if (!hasTypes(item, attributes)) throw invalid(WRONG_KEY);
   for (const each of attributes) checkNotEmpty(each, item[each.name]!);
@@ -56,7 +56,7 @@ export function checkItem(table: Definition, item: Item): void {
     if (!value) throw invalidParameter(`Missing the key ${name} in the item`);
     if (typeOf(value) !== type) throw invalidParameter(`Type mismatch for key ${name} expected: ${type} actual: ${typeOf(value)}`);
   }
-  checkKeyIn(table, item);
+  checkKeyAttributes(table, item);
   checkIndexKeys(table, item);
 }
 

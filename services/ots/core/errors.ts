@@ -25,7 +25,7 @@ export function violationsText(violations: readonly string[]): string {
 }
 
 /** Runs `read`, and prefixes its errors with "1 validation error detected", as some calls such as `PutItem` do. */
-export function asViolation<T>(read: () => T): T {
+export function withViolationPrefix<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

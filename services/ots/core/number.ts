@@ -50,7 +50,7 @@ function aligned(a: string, b: string): { x: bigint; y: bigint; power: number } 
 }
 
 /** Rejects a result that would have to be rounded. */
-export function calculate(a: string, operator: '+' | '-', b: string): string {
+export function addOrSubtract(a: string, operator: '+' | '-', b: string): string {
   const { x, y, power } = aligned(a, b);
   return normalizeNumber(`${operator === '+' ? x + y : x - y}e${power}`);
 }

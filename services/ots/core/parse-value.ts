@@ -16,9 +16,9 @@ const EMPTY_SET: Readonly<Record<SetType, string>> = {
 };
 
 /** DynamoDB words a few errors differently if the request is a batch or a transaction. */
-export type Wording = 'single' | 'batch';
+export type ErrorWording = 'single' | 'batch';
 
-export function parseItem(json: unknown, wording: Wording = 'single', level = 1): Item {
+export function parseItem(json: unknown, wording: ErrorWording = 'single', level = 1): Item {
   const entries = Object.entries(asObject(json)).map(([name, value]): [string, Value] => {
     if (name === '') throw invalid('Empty attribute name');
     return [asText(name), parseValue(value, wording, level)];
@@ -26,7 +26,7 @@ export function parseItem(json: unknown, wording: Wording = 'single', level = 1)
   return Object.fromEntries(entries);
 }
 
-export function parseValue(json: unknown, wording: Wording = 'single', level = 1): Value {
+export function parseValue(json: unknown, wording: ErrorWording = 'single', level = 1): Value {
   if (level > NESTING_MAX) throw invalid(`${TOO_DEEP}: Attributes in the item have nested levels beyond supported limit`);
   const fields = asObject(json ?? {});
   const [type, other] = Object.keys(fields).filter((each) => VALUE_TYPES.includes(each as ValueType) && fields[each] !== null);
@@ -54,7 +54,7 @@ export function parseValue(json: unknown, wording: Wording = 'single', level = 1
   }
 }
 
-function parseNumber(json: unknown, wording: Wording): string {
+function parseNumber(json: unknown, wording: ErrorWording): string {
   if (json === '' && wording === 'batch') throw invalid('The parameter cannot be converted to a numeric value');
   return normalizeNumber(asText(json));
 }
@@ -67,7 +67,7 @@ function parseBytes(json: unknown): string {
   return text;
 }
 
-function parseSet(type: SetType, list: readonly unknown[], wording: Wording): Value {
+function parseSet(type: SetType, list: readonly unknown[], wording: ErrorWording): Value {
   if (list.length === 0) throw invalidParameter(EMPTY_SET[type]);
   const members = list.map((each) => (type === 'SS' ? asText(each) : type === 'NS' ? parseNumber(each, wording) : parseBytes(each)));
   const set = setOf(type, members);

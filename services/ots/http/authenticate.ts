@@ -12,14 +12,14 @@ export async function authenticate(message: IncomingMessage, body: Buffer, findK
   const [rawPath = '/', rawQuery = ''] = message.url!.split('?');
   const request = { message, method: message.method!, rawPath, rawQuery, query: NO_QUERY };
   const signer = await checkSignature(request, { service: 'dynamodb', nowMs, findKey, payloadHash: () => hash('sha256', body) }).catch(
-    refuse,
+    throwAsOtsError,
   );
   if (!signer) throw new OtsError('MissingAuthenticationTokenException', 'Request is missing Authentication Token');
   const { name, accessKeyId, capabilities } = signer.holder;
   return { name, accessKeyId, may: (operation, resource) => coveringCapability(capabilities, operation, resource) !== undefined };
 }
 
-function refuse(error: unknown): never {
+function throwAsOtsError(error: unknown): never {
   if (!(error instanceof SignatureError)) throw error;
   switch (error.code) {
     case 'InvalidAccessKeyId':

@@ -7,7 +7,7 @@ import { type Database, inTransaction, type Queryable, rows } from '../../base/d
 import { quantity } from '../../base/units.ts';
 import { OtsError } from '../contract.ts';
 import type { Store } from '../store/open-store.ts';
-import { openTasks } from '../store/tasks.ts';
+import { listOpenTasks } from '../store/tasks.ts';
 import { limits, tables } from '../tables.ts';
 
 const MOVED = 'The tables are moving to another database. Try again. If this lasts, see: feitian ots use';
@@ -27,7 +27,7 @@ async function assertEmpty(db: Queryable, what: string): Promise<void> {
       'ResourceInUseException',
       `${what} has ${quantity(names.length, 'table')} (${shown}), and a switch moves none. Export each, try the import under another name, and only then delete them, switch, and import them. Streams, times to live and tags are not exported`,
     );
-  if ((await openTasks(db)).length > 0) throw new OtsError('ResourceInUseException', 'an export is still running; wait until it has ended');
+  if ((await listOpenTasks(db)).length > 0) throw new OtsError('ResourceInUseException', 'an export is still running; wait until it has ended');
 }
 
 /** Installs the fence, if the database has no tables. `what` names the database in messages. Errors: ResourceInUseException. */
@@ -57,7 +57,7 @@ export async function copyKeyLimits(from: Queryable, to: Database): Promise<void
 }
 
 /** Wraps a store so that a fenced one never reports "no such table", because the table may be in the new database. */
-export function watchingFence(store: Store, onFenced: () => void): Store {
+export function withFenceCheck(store: Store, onFenced: () => void): Store {
   return {
     ...store,
     async findTable(name) {

@@ -14,8 +14,8 @@ import { RequestLimits } from '../request-limits.ts';
 import type { TableArchive } from '../restore/archive.ts';
 import { ownArchive } from '../restore/own-archive.ts';
 import { openItemsDatabase, openStore, type Store } from '../store/open-store.ts';
-import { watchingFence } from './fence.ts';
-import { archiveOf, locate, readSetting } from './locate.ts';
+import { withFenceCheck } from './fence.ts';
+import { archiveOf, locateDatabase, readLocationSetting } from './locate.ts';
 
 /** Poll interval while the tables are in RDS, whose record can change too. A changed setting, or a fenced database, triggers a poll at once. */
 const RDS_POLL_MS = 2_000;
@@ -52,13 +52,13 @@ export async function followLocation(
   { cluster, nuwa, host, own, log, pangu }: LocationServices,
   { countRefusal, onConnected }: { countRefusal(limit: Limit): void; onConnected(): void },
 ): Promise<LocationFollower> {
-  const connectedTo = (db: Database, archive: DatabaseBinding['archive']): DatabaseBinding => ({
-    store: watchingFence(openStore(db), () => loop.wake()),
+  const bindingFor = (db: Database, archive: DatabaseBinding['archive']): DatabaseBinding => ({
+    store: withFenceCheck(openStore(db), () => loop.wake()),
     limits: new RequestLimits(db, systemClock, countRefusal),
     archive,
   });
-  const ownDatabase = connectedTo(own.db, () => ownArchive(host, { cluster, ...own }));
-  let current = (await readSetting(nuwa)).location ? unavailable('the frontend is starting') : ownDatabase;
+  const ownDatabase = bindingFor(own.db, () => ownArchive(host, { cluster, ...own }));
+  let current = (await readLocationSetting(nuwa)).location ? unavailableBinding('the frontend is starting') : ownDatabase;
   let opened: { url: string; close(): Promise<void> } | undefined;
   const switchTo = async (next: DatabaseBinding, database?: typeof opened): Promise<void> => {
     const before = opened;
@@ -67,28 +67,28 @@ export async function followLocation(
   };
 
   const connect = async (location: RdsLocation): Promise<boolean> => {
-    const url = (await locate(nuwa, location)).urlOf(location.database);
+    const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
     if (url === opened?.url) return false;
-    if (opened || current === ownDatabase) await switchTo(unavailable(`the frontend is connecting to ${describeTablesLocation(location)}`));
+    if (opened || current === ownDatabase) await switchTo(unavailableBinding(`the frontend is connecting to ${describeTablesLocation(location)}`));
     // A new database with the name of a removed one must not look as if the tables had been deleted.
     if (!(await host.migrate(url, { mayCreate: false })))
       throw new OtsError('ServiceUnavailable', `${describeTablesLocation(location)} is not the one that had them; see: feitian ots use`);
     const { db, close } = await openItemsDatabase(url);
     await switchTo(
-      connectedTo(db, async () => archiveOf(await locate(nuwa, location), await pangu())),
+      bindingFor(db, async () => archiveOf(await locateDatabase(nuwa, location), await pangu())),
       { url, close },
     );
     return true;
   };
 
   const follow = async (): Promise<void> => {
-    const { location } = await readSetting(nuwa);
+    const { location } = await readLocationSetting(nuwa);
     try {
       if (location ? !(await connect(location)) : current === ownDatabase) return;
     } catch (error) {
       // If only Nuwa fails, keep the current connections.
-      if (error instanceof OtsError) await switchTo(unavailable(error.reason));
-      else if (!opened) await switchTo(unavailable(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
+      if (error instanceof OtsError) await switchTo(unavailableBinding(error.reason));
+      else if (!opened) await switchTo(unavailableBinding(`${describeTablesLocation(location)} does not answer: ${messageOf(error)}`));
       throw error;
     }
     if (!location) await switchTo(ownDatabase);
@@ -119,12 +119,12 @@ export async function followLocation(
       stopping.abort();
       await loop.stop();
       await queue.catch(() => {});
-      await switchTo(unavailable('the frontend is stopping'));
+      await switchTo(unavailableBinding('the frontend is stopping'));
     },
   };
 }
 
-function unavailable(why: string): DatabaseBinding {
+function unavailableBinding(why: string): DatabaseBinding {
   const refuse = (): never => {
     throw new OtsError('ServiceUnavailable', `The tables cannot be reached: ${why}`);
   };

@@ -1,4 +1,4 @@
-import { may } from '../../access-keys/client.ts';
+import { isAllowed } from '../../access-keys/client.ts';
 import { quantity } from '../../base/units.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { applicationOf } from '../../rds/contract.ts';
@@ -7,14 +7,14 @@ import { describeTablesLocation, type LocationStatus, type otsLocationService } 
 import { toOtsError } from '../ops/calls.ts';
 import { isFenced, tableNames } from './fence.ts';
 import { isTransientFailure, type LocationFollower, type LocationServices } from './follow-location.ts';
-import { readSetting } from './locate.ts';
+import { readLocationSetting } from './locate.ts';
 import { switchLocation } from './switch-location.ts';
 
 /** RPC handlers behind `feitian ots use`: they report and switch the database (`own` or one of RDS) that stores the OTS tables. */
 export function locationHandlers(services: LocationServices, follower: LocationFollower): ServiceHandlers<typeof otsLocationService> {
   const { cluster, nuwa, own, log } = services;
   const status = async (): Promise<LocationStatus> => {
-    const { location } = await readSetting(nuwa);
+    const { location } = await readLocationSetting(nuwa);
     await follower.refresh().catch(() => {}); // the store reports the error below
     // This can happen after restoring the cluster's own database to a time before the switch.
     const hidden = location ? (await tableNames(own.db)).length : 0;
@@ -36,7 +36,7 @@ export function locationHandlers(services: LocationServices, follower: LocationF
     status,
     async use({ place: location, force }, { caller }) {
       const service = location && `dayu://${cluster}/${applicationOf(location.database)}`;
-      if (service && !may(caller, 'admin', service))
+      if (service && !isAllowed(caller, 'admin', service))
         throw new OtsError('AccessDeniedException', `${caller.name} needs the right ${service}:admin`);
       await switchLocation(services, location, force).catch((error) => {
         throw toOtsError(error, { action: 'use', log });

@@ -13,7 +13,7 @@ import { describeTablesLocation, TABLES_LOCATION_LOCK_PATH, type TablesLocation 
 import { openItemsDatabase } from '../store/open-store.ts';
 import { copyKeyLimits, fence, unfence } from './fence.ts';
 import type { LocationServices } from './follow-location.ts';
-import { locate, readSetting, writeSetting } from './locate.ts';
+import { locateDatabase, readLocationSetting, writeLocationSetting } from './locate.ts';
 
 const isSame = (a: TablesLocation, b: TablesLocation): boolean => a?.database === b?.database;
 
@@ -24,24 +24,24 @@ export async function switchLocation(services: LocationServices, wanted: TablesL
   try {
     const lock = await nuwa.lock(TABLES_LOCATION_LOCK_PATH);
     closers.add(() => lock.release().catch(() => {})); // the lock also ends with the session
-    const before = await readSetting(nuwa);
-    const stays = isSame(before.location, wanted);
+    const before = await readLocationSetting(nuwa);
+    const isSameDatabase = isSame(before.location, wanted);
     // If the database stays the same, use the new address, in case the router has moved.
-    const present = stays ? wanted : before.location;
+    const present = isSameDatabase ? wanted : before.location;
     const from = await openLocation(services, present, closers, { mayCreate: false }).catch((error) => {
-      if (stays || !hasCode(error, 'ResourceNotFoundException')) throw error;
+      if (isSameDatabase || !hasCode(error, 'ResourceNotFoundException')) throw error;
     });
     if (!from && !force) {
       const advice = `To get them back, restore it under its name; see: feitian rds ls --removed. With --force, the cluster goes on without them`;
       throw invalid(`the tables were in ${describeTablesLocation(present)}, which was removed. ${advice}`);
     }
-    const to = stays && from ? from : (await openLocation(services, wanted, closers, { mayCreate: true }))!;
-    if (from && !stays) {
+    const to = isSameDatabase && from ? from : (await openLocation(services, wanted, closers, { mayCreate: true }))!;
+    if (from && !isSameDatabase) {
       await copyKeyLimits(from, to);
       await fence(from, describeTablesLocation(present));
     }
     faultPoint('ots.switch.fenced');
-    await writeSetting(nuwa, before, wanted);
+    await writeLocationSetting(nuwa, before, wanted);
     lock.lost.throwIfAborted();
     await unfence(to);
     log.info({ from: before.location?.database ?? null, to: wanted?.database ?? null }, 'ots.database_switched');
@@ -58,7 +58,7 @@ async function openLocation(
   options: { mayCreate: boolean },
 ): Promise<Database | undefined> {
   if (!location) return own.db;
-  const url = (await locate(nuwa, location)).urlOf(location.database);
+  const url = (await locateDatabase(nuwa, location)).urlOf(location.database);
   const isReady = await host.migrate(url, options).catch((cause) => {
     const why = `${describeTablesLocation(location)}, at the router on ${location.router}`;
     if (isDatabaseUnavailable(cause)) throw new OtsError('ServiceUnavailable', `${why}, does not answer: ${messageOf(cause)}`, { cause });

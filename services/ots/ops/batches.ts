@@ -1,7 +1,7 @@
 /** DynamoDB's calls `BatchGetItem` and `BatchWriteItem`. */
 import type { Item } from '../contract.ts';
 import { type Charge, consumedCapacity, readUnits, writeCharges } from '../core/capacity.ts';
-import { checkIndexKeys, checkKey, checkKeyIn } from '../core/check-keys.ts';
+import { checkIndexKeys, checkKey, checkKeyAttributes } from '../core/check-keys.ts';
 import { invalid } from '../core/errors.ts';
 import { project } from '../core/expressions/path.ts';
 import { Fields, isName, tableNameIn } from '../core/fields.ts';
@@ -12,7 +12,7 @@ import { parseWholeItem } from '../core/requests/item-write.ts';
 import { itemBytes } from '../core/value.ts';
 import { addressOf, areDistinct } from '../store/keys.ts';
 import { readItems } from '../store/read.ts';
-import { type Operation, tablesOfItems } from './call.ts';
+import { type Operation, tablesForItemCall } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
 const [GETS_MAX, WRITES_MAX] = [100, 25];
@@ -21,7 +21,7 @@ const ANSWER_BYTES_MAX = 16 * 2 ** 20;
 const DUPLICATES = 'Provided list of item keys contains duplicates';
 
 /** The entries of `RequestItems`, each with the table name or ARN as the client gave it. */
-function partsOf(fields: Fields): [given: string, json: unknown][] {
+function requestsByTable(fields: Fields): [given: string, json: unknown][] {
   const parts = Object.entries(asObject(fields.raw('RequestItems') ?? {}));
   const wrong = parts.find(([given]) => !isName(tableNameIn(given)));
   if (wrong)
@@ -34,7 +34,7 @@ function partsOf(fields: Fields): [given: string, json: unknown][] {
 }
 
 export const batchGetItem: Operation = async (call, fields) => {
-  const parts = partsOf(fields).map(([given, json]) => ({ given, json: asObject(json), keys: new Fields(json).list('Keys') ?? [] }));
+  const parts = requestsByTable(fields).map(([given, json]) => ({ given, json: asObject(json), keys: new Fields(json).list('Keys') ?? [] }));
   const noteLength = (at: string, bound: string): void =>
     fields.note(`Value at '${at}' failed to satisfy constraint: Member must have length ${bound}`);
   if (parts.length === 0) noteLength('RequestItems', 'greater than or equal to 1');
@@ -58,7 +58,7 @@ export const batchGetItem: Operation = async (call, fields) => {
     } as const;
     return keys.map((key) => ({ ...common, key: parseItem(key) }));
   });
-  const tables = await tablesOfItems(call, gets);
+  const tables = await tablesForItemCall(call, gets);
   for (const [i, { key }] of gets.entries()) checkKey(tables[i]!, key);
   const addresses = gets.map(({ key }, i) => addressOf(tables[i]!, key));
   if (!areDistinct(addresses)) throw invalid(DUPLICATES);
@@ -87,7 +87,7 @@ export const batchGetItem: Operation = async (call, fields) => {
 
 /** Unlike in DynamoDB, a batch is written atomically. So `UnprocessedItems` is always empty. */
 export const batchWriteItem: Operation = async (call, fields) => {
-  const parts = partsOf(fields).map(([given, json]) => ({ tableName: tableNameIn(given), requests: asList(json) }));
+  const parts = requestsByTable(fields).map(([given, json]) => ({ tableName: tableNameIn(given), requests: asList(json) }));
   if (parts.length === 0) throw invalid('The requestItems parameter is required for BatchWriteItem');
   if (parts.some(({ requests }) => requests.length === 0) || parts.reduce((sum, { requests }) => sum + requests.length, 0) > WRITES_MAX)
     fields.violate(
@@ -100,10 +100,10 @@ export const batchWriteItem: Operation = async (call, fields) => {
   const parsed = parts.flatMap(({ tableName, requests }) =>
     requests.map((json) => ({ tableName, right: 'write', ...parseRequest(json) }) as const),
   );
-  const tables = await tablesOfItems(call, parsed);
+  const tables = await tablesForItemCall(call, parsed);
   const writes = parsed.map(({ item, isPut }, i) => ({ table: tables[i]!, item, isPut }));
   for (const { table, item, isPut } of writes) {
-    (isPut ? checkKeyIn : checkKey)(table, item);
+    (isPut ? checkKeyAttributes : checkKey)(table, item);
     if (isPut) checkIndexKeys(table, item);
   }
   const addresses = writes.map(({ table, item }) => addressOf(table, item));

@@ -49,7 +49,7 @@ export async function tableFor(call: Call, rights: readonly Right[], name: strin
 }
 
 /** Like `tableFor`, for calls on items. Also charges `count` requests against the rate limits of the table and the access key. */
-export async function tableOfItems(call: Call, right: 'read' | 'write', name: string, count = 1): Promise<Table> {
+export async function tableForItemCall(call: Call, right: 'read' | 'write', name: string, count = 1): Promise<Table> {
   requireRight(call, [right], name);
   const table = await call.store.findTable(name);
   if (!table || table.isCreating) throw notFound();
@@ -58,12 +58,12 @@ export async function tableOfItems(call: Call, right: 'read' | 'write', name: st
 }
 
 /** Like `tableForItemCall`, for calls on many items. @returns the table of each */
-export async function tablesOfItems(call: Call, uses: readonly { tableName: string; right: 'read' | 'write' }[]): Promise<Table[]> {
+export async function tablesForItemCall(call: Call, uses: readonly { tableName: string; right: 'read' | 'write' }[]): Promise<Table[]> {
   const found = new Map<string, Promise<Table>>();
   const tableOf = ({ tableName, right }: (typeof uses)[number]): Promise<Table> => {
     const id = `${right} ${tableName}`;
     if (!found.has(id))
-      found.set(id, tableOfItems(call, right, tableName, uses.filter((use) => use.tableName === tableName && use.right === right).length));
+      found.set(id, tableForItemCall(call, right, tableName, uses.filter((use) => use.tableName === tableName && use.right === right).length));
     return found.get(id)!;
   };
   return Promise.all(uses.map(tableOf));

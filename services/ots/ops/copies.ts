@@ -11,7 +11,7 @@ import { findTask, listTasks, type Task } from '../store/tasks.ts';
 import { type Call, may, type Right, requireRight } from './call.ts';
 
 const NAMES = { export: 'Export', import: 'Import' } as const;
-const TOKEN_MS = 8 * 3_600_000;
+const CLIENT_TOKEN_KEPT_MS = 8 * 3_600_000;
 const PAGE_MAX = 25;
 /** The errors of a failed import quote parts of its items, so `write` is not enough. */
 const VIEW_RIGHTS: readonly Right[] = ['read', 'admin'];
@@ -47,10 +47,10 @@ export async function startOnce<State extends CopyState>(
   const token = fields.text('ClientToken', { min: 1, max: 1_000 });
   fields.check();
   const fingerprint = hash('sha256', JSON.stringify(request));
-  for (let use = 0; ; use++) {
-    const id = hash('sha256', JSON.stringify([kind, caller.accessKeyId ?? caller.name, token ?? randomUUID(), use])).slice(0, 20);
+  for (let generation = 0; ; generation++) {
+    const id = hash('sha256', JSON.stringify([kind, caller.accessKeyId ?? caller.name, token ?? randomUUID(), generation])).slice(0, 20);
     let task = await findTask<State>(store.db, kind, id);
-    if (task && call.nowMs() - task.createdAt.getTime() > TOKEN_MS) continue;
+    if (task && call.nowMs() - task.createdAt.getTime() > CLIENT_TOKEN_KEPT_MS) continue;
     if (!task) {
       await insert(id, { token, fingerprint, items: 0, bytes: 0 });
       task = (await findTask<State>(store.db, kind, id))!;

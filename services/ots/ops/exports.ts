@@ -3,14 +3,14 @@ import { OtsError } from '../contract.ts';
 import { asDirectory, describeExport, type ExportState, summarizeExport } from '../core/copies/export.ts';
 import { exportedTable } from '../core/copies/exported-table.ts';
 import { parseExport } from '../core/copies/requests.ts';
-import { objectsOf } from '../objects.ts';
+import { ossClientOf } from '../objects.ts';
 import { insertTask } from '../store/tasks.ts';
 import { holdExportSnapshot } from '../work/export-snapshot.ts';
 import { type Operation, requireRight } from './call.ts';
 import { findCopy, listCopies, requireObjectRight, startOnce, translateStorageError } from './copies.ts';
 
 /** An `ExportTime` this close to the frontend's clock means now. */
-const NOW_MS = 5_000;
+const NOW_TOLERANCE_MS = 5_000;
 
 const exportTable: Operation = async (call, fields) => {
   const request = parseExport(fields);
@@ -18,7 +18,7 @@ const exportTable: Operation = async (call, fields) => {
   requireRight(call, ['read'], tableName);
   requireObjectRight(call, 'write', bucket, asDirectory(prefix));
   const task = await startOnce<ExportState>(call, 'export', { fields, request }, async (id, initialState) => {
-    if (atMs !== undefined && Math.abs(atMs - call.nowMs()) > NOW_MS)
+    if (atMs !== undefined && Math.abs(atMs - call.nowMs()) > NOW_TOLERANCE_MS)
       throw new OtsError(
         'InvalidExportTimeException',
         'Feitian exports a table only as it is now. For an earlier time, restore the table to that time and export the copy',
@@ -26,7 +26,7 @@ const exportTable: Operation = async (call, fields) => {
     const found = await call.store.findTable(tableName);
     if (!found || found.isCreating)
       throw new OtsError('TableNotFoundException', `${found ? 'Table is being created' : 'Table not found'}: ${tableName}`);
-    await objectsOf(call)
+    await ossClientOf(call)
       .list({ bucket, prefix: `${asDirectory(prefix)}AWSDynamoDB/${id}/` })
       .catch(translateStorageError(bucket));
     const table = { id: found.id, name: found.name, uuid: found.uuid };

@@ -2,20 +2,20 @@ import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { checkKey } from '../core/check-keys.ts';
 import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
-import { capacityMode, onlyProjectionOf, tableNameOfItems } from '../core/requests/common.ts';
+import { capacityMode, onlyProjectionOf, itemCallTableName } from '../core/requests/common.ts';
 import { itemBytes } from '../core/value.ts';
 import { addressOf } from '../store/keys.ts';
-import { type Operation, tableOfItems } from './call.ts';
+import { type Operation, tableForItemCall } from './call.ts';
 
 export const getItem: Operation = async (call, fields) => {
-  const [name, mode] = [tableNameOfItems(fields), capacityMode(fields.need('Key'))];
+  const [name, mode] = [itemCallTableName(fields), capacityMode(fields.need('Key'))];
   fields.check();
   const [key, projection, isConsistent = false] = [
     parseItem(fields.raw('Key')),
     onlyProjectionOf(fields),
     fields.boolean('ConsistentRead'),
   ];
-  const table = await tableOfItems(call, 'read', name);
+  const table = await tableForItemCall(call, 'read', name);
   checkKey(table, key);
   const item = await call.store.readItem(addressOf(table, key));
   return {

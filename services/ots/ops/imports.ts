@@ -8,12 +8,12 @@ import { SUMMARY_MANIFEST } from '../core/copies/export.ts';
 import { type ExportedTable, exportedTableSchema, featuresOf } from '../core/copies/exported-table.ts';
 import { describeImport, EMPTY_TALLY, type ImportState, type SourceFile, summarizeImport } from '../core/copies/import.ts';
 import { formatObjectLocation, type ImportSource, parseImportSource } from '../core/copies/requests.ts';
-import { coveringKey, exportOf, hasItems, matchesPrefix } from '../core/copies/source-files.ts';
+import { coveringKey, exportDirectoryOf, hasItems, matchesPrefix } from '../core/copies/source-files.ts';
 import { headerProblem } from '../core/copies/to-item.ts';
 import { invalid } from '../core/errors.ts';
 import { Fields } from '../core/fields.ts';
 import { defineTable } from '../core/requests/define-table.ts';
-import { listObjects, type Objects, objectsOf, readObject } from '../objects.ts';
+import { listObjects, type OssClient, ossClientOf, readObject } from '../objects.ts';
 import { insertTable } from '../store/catalogue.ts';
 import { insertTask, updateTask } from '../store/tasks.ts';
 import { type Operation, requireRight } from './call.ts';
@@ -48,7 +48,7 @@ const importTable: Operation = async (call, fields) => {
     'import',
     { fields, request: { source, parameters: given } },
     async (id, initialState) => {
-      const { exported, ...found } = await surveySource(objectsOf(call), source).catch(translateStorageError(source.bucket));
+      const { exported, ...found } = await inspectSource(ossClientOf(call), source).catch(translateStorageError(source.bucket));
       if (!own && !exported)
         throw invalid(
           `${formatObjectLocation(source)} has no manifest that names the keys. Name the whole directory of an export, or give them with --key and --sort`,
@@ -71,14 +71,14 @@ const importTable: Operation = async (call, fields) => {
 };
 
 /** Lists the source objects, and rejects a source that is empty, too large or ambiguous. */
-async function surveySource(objects: Objects, source: ImportSource): Promise<ImportState['found'] & Partial<Manifest>> {
+async function inspectSource(objects: OssClient, source: ImportSource): Promise<ImportState['found'] & Partial<Manifest>> {
   let [listed, files, newestMs, areAllExported] = [0, 0, 0, true];
   let directory: string | undefined;
   let manifest: SourceFile | undefined;
   for await (const file of listObjects(objects, source)) {
     if (++listed > OBJECTS_MAX) throw invalid(`More than ${OBJECTS_MAX} objects begin with ${formatObjectLocation(source)}`);
     if (!matchesPrefix(source, file.key)) continue;
-    const own = exportOf(file.key);
+    const own = exportDirectoryOf(file.key);
     directory ??= own;
     if (own !== undefined && own !== directory)
       throw invalid(
@@ -99,7 +99,7 @@ async function surveySource(objects: Objects, source: ImportSource): Promise<Imp
   };
 }
 
-async function readManifest(objects: Objects, bucket: string, manifest: SourceFile): Promise<Manifest> {
+async function readManifest(objects: OssClient, bucket: string, manifest: SourceFile): Promise<Manifest> {
   const summary = await json(readObject(objects, bucket, { ...manifest, size: Math.min(manifest.size, MANIFEST_BYTES_MAX) })).catch(
     (error) => {
       if (error instanceof FeitianError) throw error;

@@ -2,7 +2,7 @@
 import type { Item } from '../contract.ts';
 import { consumedCapacity, readUnits } from '../core/capacity.ts';
 import { invalid } from '../core/errors.ts';
-import { holds, pathsOf } from '../core/expressions/condition.ts';
+import { conditionHolds, pathsOf } from '../core/expressions/condition.ts';
 import { project } from '../core/expressions/path.ts';
 import { bindKeyTests, checkStartsWithin } from '../core/requests/key-condition.ts';
 import { boundedInteger, checkPageRequest, type PageRequest, parsePageRequest } from '../core/requests/page-request.ts';
@@ -10,7 +10,7 @@ import { allKeyNames, type Index, keyNames, projectToIndex, type Table } from '.
 import { itemBytes, pick } from '../core/value.ts';
 import { entryKey, itemKey, type Range, rangeAfter, rangeOf, segmentRange } from '../store/keys.ts';
 import { readRange } from '../store/read.ts';
-import { type Call, type Operation, tableOfItems } from './call.ts';
+import { type Call, type Operation, tableForItemCall } from './call.ts';
 
 /** Maximum size of the items read for one page, before filtering. */
 const PAGE_BYTES_MAX = 2 ** 20;
@@ -26,7 +26,7 @@ interface Source {
 export const query: Operation = async (call, fields) => {
   const request = parsePageRequest('Query', fields);
   const isForward = fields.boolean('ScanIndexForward') ?? true;
-  const table = await tableOfItems(call, 'read', request.tableName);
+  const table = await tableForItemCall(call, 'read', request.tableName);
   const index = checkPageRequest(table, request);
   const condition = bindKeyTests(request.keyTests, index ?? table);
   if (request.start) checkStartsWithin(condition, request.start);
@@ -47,7 +47,7 @@ export const scan: Operation = async (call, fields) => {
   if (segment === undefined && total !== undefined)
     throw invalid('The Segment parameter is required but was not present in the request when parameter TotalSegments is present');
   if ((segment ?? 0) >= (total ?? 1)) throw invalid('The Segment parameter is zero-based and must be less than parameter TotalSegments');
-  const table = await tableOfItems(call, 'read', request.tableName);
+  const table = await tableForItemCall(call, 'read', request.tableName);
   return answerPage(call, request, {
     table,
     index: checkPageRequest(table, request),
@@ -62,12 +62,12 @@ async function answerPage(call: Call, request: PageRequest, source: Source): Pro
   const { seen, bytes, isCut } = await readPage(call, { ...source, range: startingAt(source, request.start) }, limit);
   // A local index fetches unprojected attributes from the table.
   const available = ({ item, shown }: ScannedItem): Item => (index?.kind === 'local' ? item : shown);
-  const passed = filter ? seen.filter((each) => holds(filter, available(each))) : seen;
+  const passed = filter ? seen.filter((each) => conditionHolds(filter, available(each))) : seen;
   const selected = (each: ScannedItem): Item =>
     projection ? project(available(each), projection) : select === 'ALL_ATTRIBUTES' ? each.item : each.shown;
   const charge = (read: number, index?: Index) => ({ table: table.name, index, units: readUnits(read, request.isConsistent) });
-  const fetches = select === 'ALL_ATTRIBUTES' && index !== undefined && index.projection.ProjectionType !== 'ALL';
-  const charges = () => [charge(bytes, index), ...(fetches ? [charge(seen.reduce((sum, { item }) => sum + itemBytes(item), 0))] : [])];
+  const fetchesFromTable = select === 'ALL_ATTRIBUTES' && index !== undefined && index.projection.ProjectionType !== 'ALL';
+  const charges = () => [charge(bytes, index), ...(fetchesFromTable ? [charge(seen.reduce((sum, { item }) => sum + itemBytes(item), 0))] : [])];
   return {
     Items: select === 'COUNT' ? undefined : passed.map(selected),
     Count: passed.length,

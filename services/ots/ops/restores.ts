@@ -11,12 +11,12 @@ import { describeTable } from '../core/describe.ts';
 import { tableNameOf } from '../core/requests/common.ts';
 import { parseRestore, restoredDefinition, UNKNOWN_SOURCE } from '../core/requests/restore-table.ts';
 import type { Table } from '../core/table.ts';
-import { flush, newestRestorableRange, pinRestorePoint, type TableArchive } from '../restore/archive.ts';
+import { flushArchive, newestRestorableRange, pinRestorePoint, type TableArchive } from '../restore/archive.ts';
 import type { RestoreState } from '../restore/task.ts';
 import { insertTable } from '../store/catalogue.ts';
-import { insertTask, openTasks } from '../store/tasks.ts';
+import { insertTask, listOpenTasks } from '../store/tasks.ts';
 import { ANY_RIGHT, type Call, type Operation, type Right, requireRight } from './call.ts';
-import { administer } from './tables.ts';
+import { changeTableAsAdmin } from './tables.ts';
 
 const DAY_MS = 86_400_000;
 /** Limit on concurrent restores: each needs a Postgres with a copy of the whole database. */
@@ -72,17 +72,17 @@ const updateContinuousBackups: Operation = async (call, fields) => {
   const days = given?.integer('RecoveryPeriodInDays', { min: 1, max: 35 });
   fields.check();
   await existingTable(call, ['admin'], name);
-  const record = (sinceMs: (table: Table) => number | undefined): Promise<Table> =>
-    administer(call, name, (table) => ({ ...table, recoverySinceMs: sinceMs(table) }));
-  if (!isEnabled) return describeBackups(call, await record(() => undefined));
+  const setRecoverySince = (sinceMs: (table: Table) => number | undefined): Promise<Table> =>
+    changeTableAsAdmin(call, name, (table) => ({ ...table, recoverySinceMs: sinceMs(table) }));
+  if (!isEnabled) return describeBackups(call, await setRecoverySince(() => undefined));
   return withArchive(call, 'ContinuousBackupsUnavailableException', async (archive) => {
     if (days !== undefined && days * DAY_MS > archive.keepMs)
       throw new OtsError(
         'ContinuousBackupsUnavailableException',
         `The archive keeps less than ${days} days. Change that with: ${archive.keepCommand(days)}`,
       );
-    const table = await record(({ recoverySinceMs }) => recoverySinceMs ?? call.nowMs());
-    await flush(archive);
+    const table = await setRecoverySince(({ recoverySinceMs }) => recoverySinceMs ?? call.nowMs());
+    await flushArchive(archive);
     return describeBackups(call, table);
   });
 };
@@ -92,14 +92,14 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
   requireRight(call, ['read', 'admin'], source);
   requireRight(call, ['admin'], target);
   const { store } = call;
-  const isTaken = (): OtsError => new OtsError('TableAlreadyExistsException', `Table already exists: ${target}`);
-  if (await store.findTable(target)) throw isTaken();
+  const nameTakenError = (): OtsError => new OtsError('TableAlreadyExistsException', `Table already exists: ${target}`);
+  if (await store.findTable(target)) throw nameTakenError();
   const present = await store.findTable(source);
   if (!present && wanted === 'latest')
     throw new OtsError('TableNotFoundException', `Table not found: ${source}. To restore a deleted table, give a time before its deletion`);
   if (wanted !== 'latest' && wanted > call.nowMs())
     throw new OtsError('InvalidRestoreTimeException', `${new Date(wanted).toISOString()} is in the future`);
-  if ((await openTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
+  if ((await listOpenTasks(store.db)).filter(({ kind }) => kind === 'restore').length >= RESTORES_MAX)
     throw new OtsError('LimitExceededException', `${RESTORES_MAX} tables are being restored. Wait until one of them is done`);
   const restorePoint = await withArchive(call, 'PointInTimeRecoveryUnavailableException', (archive) => pinRestorePoint(archive, wanted));
   // Only the replay shows which keys and indexes the table had. Until then, the new table has the source's current keys.
@@ -118,7 +118,7 @@ const restoreTableToPointInTime: Operation = async (call, fields) => {
     } satisfies RestoreState);
     return made;
   }).catch((error) => {
-    throw hasCode(error, 'ResourceInUseException') ? isTaken() : error;
+    throw hasCode(error, 'ResourceInUseException') ? nameTakenError() : error;
   });
   call.log.info({ source, table: target, momentMs: restorePoint.ms, task: table.uuid, by: call.caller.name }, 'ots.restore_begun');
   call.wakeWork();

@@ -5,7 +5,7 @@ import { describeKeys, streamArn } from '../core/describe.ts';
 import { invalid, invalidParameter, notFound } from '../core/errors.ts';
 import { describeRecord, formatSequence, parseSequence } from '../core/stream-record.ts';
 import type { StreamSettings } from '../core/table.ts';
-import { isPosition, positionBefore, readRecords, type Stream } from '../store/streams.ts';
+import { canResumeAfter, positionBefore, readRecords, type Stream } from '../store/streams.ts';
 import { streams } from '../tables.ts';
 import { type Call, may, type Operation, requireRight } from './call.ts';
 
@@ -30,7 +30,7 @@ async function streamFor(call: Call, arn: string): Promise<Stream> {
 }
 
 /** Tells a reader that it has missed trimmed (expired) records, or that records it has read were lost in a restore. */
-const lostPosition = ({ trimmed }: Stream, sequence: number): OtsError =>
+const lostPositionError = ({ trimmed }: Stream, sequence: number): OtsError =>
   new OtsError(
     'TrimmedDataAccessException',
     sequence <= trimmed
@@ -39,7 +39,7 @@ const lostPosition = ({ trimmed }: Stream, sequence: number): OtsError =>
   );
 
 async function checkPosition(call: Call, stream: Stream, after: number): Promise<void> {
-  if (!(await isPosition(call.store.db, stream.id, after))) throw lostPosition(stream, after);
+  if (!(await canResumeAfter(call.store.db, stream.id, after))) throw lostPositionError(stream, after);
 }
 
 export const listStreams: Operation = async (call, fields) => {
@@ -95,7 +95,7 @@ export const getShardIterator: Operation = async (call, fields) => {
   // The shard's `StartingSequenceNumber` belongs to no record.
   if (sequence === stream.trimmed + 1 && type === 'AT_SEQUENCE_NUMBER') return { ShardIterator: iteratorOf(stream, stream.trimmed) };
   const after = type === 'AT_SEQUENCE_NUMBER' ? await positionBefore(call.store.db, stream.id, sequence) : sequence;
-  if (after === undefined) throw lostPosition(stream, sequence);
+  if (after === undefined) throw lostPositionError(stream, sequence);
   await checkPosition(call, stream, after);
   return { ShardIterator: iteratorOf(stream, after) };
 };

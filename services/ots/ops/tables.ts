@@ -37,7 +37,7 @@ export const listTables: Operation = async (call, fields) => {
 };
 
 /** Changes a table's definition, which needs `admin`, and wakes the background work. */
-export async function administer<Changed extends Table | undefined>(
+export async function changeTableAsAdmin<Changed extends Table | undefined>(
   call: Call,
   name: string,
   change: (table: Table) => Changed,
@@ -54,13 +54,13 @@ export async function administer<Changed extends Table | undefined>(
 
 export const updateTable: Operation = async (call, fields) => {
   const name = tableNameOf(fields);
-  const table = await administer(call, name, parseTableChange(fields, call.nowMs()));
+  const table = await changeTableAsAdmin(call, name, parseTableChange(fields, call.nowMs()));
   return { TableDescription: describe(table, await readUsage(call.store.db, table.id)) };
 };
 
 export const deleteTable: Operation = async (call, fields) => {
   let deleted: Table | undefined;
-  await administer(call, tableNameOf(fields), (table) => {
+  await changeTableAsAdmin(call, tableNameOf(fields), (table) => {
     if (table.isProtected)
       throw invalid('Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first.');
     deleted = table;

@@ -5,19 +5,19 @@ import { asText } from '../core/json.ts';
 import { tableNameOfArn } from '../core/requests/common.ts';
 import { withTags } from '../core/requests/table-settings.ts';
 import { ANY_RIGHT, type Operation, tableFor } from './call.ts';
-import { administer } from './tables.ts';
+import { changeTableAsAdmin } from './tables.ts';
 
 export const tagResource: Operation = async (call, fields) => {
   const name = tableNameOfArn(fields);
   if (withTags([], fields).length === 0) throw invalid('Atleast one Tag needs to be provided as Input.');
-  await administer(call, name, (table) => ({ ...table, tags: withTags(table.tags, fields) }));
+  await changeTableAsAdmin(call, name, (table) => ({ ...table, tags: withTags(table.tags, fields) }));
   return {};
 };
 
 export const untagResource: Operation = async (call, fields) => {
   const [name, keys] = [tableNameOfArn(fields), new Set(fields.list('TagKeys')?.map(asText))];
   if (keys.size === 0) throw invalid('Atleast one Tag Key needs to be provided as Input.');
-  await administer(call, name, (table) => ({ ...table, tags: table.tags.filter(({ Key }) => !keys.has(Key)) }));
+  await changeTableAsAdmin(call, name, (table) => ({ ...table, tags: table.tags.filter(({ Key }) => !keys.has(Key)) }));
   return {};
 };
 

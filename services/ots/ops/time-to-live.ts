@@ -2,7 +2,7 @@ import { invalid } from '../core/errors.ts';
 import { tableNameOf } from '../core/requests/common.ts';
 import { expiryIndex, expiryIndexOn, visibleIndexes } from '../core/table.ts';
 import { ANY_RIGHT, type Operation, tableFor } from './call.ts';
-import { administer } from './tables.ts';
+import { changeTableAsAdmin } from './tables.ts';
 
 /** DynamoDB's call. A table's TTL setting is a hidden index on the expiry attribute, so this adds or removes that index. */
 export const updateTimeToLive: Operation = async (call, fields) => {
@@ -10,7 +10,7 @@ export const updateTimeToLive: Operation = async (call, fields) => {
   const given = fields.need('TimeToLiveSpecification').object('TimeToLiveSpecification')?.need('AttributeName', 'Enabled');
   const [AttributeName, Enabled] = [given?.text('AttributeName', { min: 1, max: 255 }), given?.boolean('Enabled')];
   fields.check();
-  await administer(call, name, (table) => {
+  await changeTableAsAdmin(call, name, (table) => {
     if (!Enabled) return { ...table, indexes: visibleIndexes(table) };
     const present = expiryIndex(table)?.sort[0]?.name;
     if (present === AttributeName) return table;

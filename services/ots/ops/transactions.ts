@@ -8,13 +8,13 @@ import { project } from '../core/expressions/path.ts';
 import { parseItem } from '../core/parse-value.ts';
 import { capacityMode, onlyProjectionOf, wantsCollectionSizes } from '../core/requests/common.ts';
 import { applyWrite, checkWrite } from '../core/requests/item-write.ts';
-import { allOrCancel, canonicalJson, parseTransaction, readActions } from '../core/requests/transaction.ts';
+import { runAllOrCancel, canonicalJson, parseTransaction, readActions } from '../core/requests/transaction.ts';
 import type { Table } from '../core/table.ts';
 import { itemBytes } from '../core/value.ts';
-import { TOKENS } from '../store/catalogue.ts';
+import { TOKENS_TABLE } from '../store/catalogue.ts';
 import { addressOf, areDistinct, type ItemAddress } from '../store/keys.ts';
 import { readItems } from '../store/read.ts';
-import { type Operation, tablesOfItems } from './call.ts';
+import { type Operation, tablesForItemCall } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
 /** How long a `ClientRequestToken` makes retries idempotent, as in DynamoDB. Its receipt is stored as an item of a hidden table. */
@@ -35,8 +35,8 @@ export const transactGetItems: Operation = async (call, fields) => {
     (part, i) =>
       ({ tableName: names[i]!, right: 'read', key: parseItem(part!.raw('Key'), 'batch'), projection: onlyProjectionOf(part!) }) as const,
   );
-  const tables = await tablesOfItems(call, gets);
-  allOrCancel(gets, ({ key }, i) => checkKey(tables[i]!, key));
+  const tables = await tablesForItemCall(call, gets);
+  runAllOrCancel(gets, ({ key }, i) => checkKey(tables[i]!, key));
   const addresses = gets.map(({ key }, i) => addressOf(tables[i]!, key));
   checkDistinct(addresses);
   const items = await readItems(call.store.db, addresses);
@@ -55,8 +55,8 @@ export const transactWriteItems: Operation = async (call, fields) => {
   ];
   const writes = parseTransaction(fields);
   const uses = writes.map(({ tableName, kind }) => ({ tableName, right: kind === 'ConditionCheck' ? 'read' : 'write' }) as const);
-  const tables = await tablesOfItems(call, uses);
-  allOrCancel(writes, (write, i) => checkWrite(tables[i]!, write), { refusesEmptyKeys: true });
+  const tables = await tablesForItemCall(call, uses);
+  runAllOrCancel(writes, (write, i) => checkWrite(tables[i]!, write), { refusesEmptyKeys: true });
   const addresses = writes.map(({ item }, i) => addressOf(tables[i]!, item));
   checkDistinct(addresses);
 
@@ -73,10 +73,10 @@ export const transactWriteItems: Operation = async (call, fields) => {
         ];
   const isRepeated = (receipt: Item | undefined): boolean => Number(receipt?.until?.N) > nowS;
   const { before, after } = await call.store.write({
-    addresses: [...addresses, ...receipts.map((receipt) => addressOf(TOKENS, receipt))],
+    addresses: [...addresses, ...receipts.map((receipt) => addressOf(TOKENS_TABLE, receipt))],
     decide(found, present) {
       const receipt = found[addresses.length];
-      if (!isRepeated(receipt)) return [...allOrCancel(writes, (write, i) => applyWrite(present[i]!, write, found[i])), ...receipts];
+      if (!isRepeated(receipt)) return [...runAllOrCancel(writes, (write, i) => applyWrite(present[i]!, write, found[i])), ...receipts];
       if (receipt!.digest!.S === receipts[0]!.digest!.S) return found;
       throw new OtsError(
         'IdempotentParameterMismatchException',

@@ -1,12 +1,12 @@
 /** DynamoDB's calls `PutItem`, `UpdateItem` and `DeleteItem`. */
 import type { Item } from '../contract.ts';
 import { consumedCapacity, writeCharges } from '../core/capacity.ts';
-import { asViolation } from '../core/errors.ts';
+import { withViolationPrefix } from '../core/errors.ts';
 import { type Path, project } from '../core/expressions/path.ts';
-import { capacityMode, tableNameOfItems, wantsCollectionSizes } from '../core/requests/common.ts';
-import { applyWrite, checkWrite, type ItemWrite, noteWriteFields, parseWrite } from '../core/requests/item-write.ts';
+import { capacityMode, itemCallTableName, wantsCollectionSizes } from '../core/requests/common.ts';
+import { applyWrite, checkWrite, type ItemWrite, validateWriteFields, parseWrite } from '../core/requests/item-write.ts';
 import { addressOf } from '../store/keys.ts';
-import { type Operation, tableOfItems } from './call.ts';
+import { type Operation, tableForItemCall } from './call.ts';
 import { collectionSizes } from './collection-sizes.ts';
 
 const RETURNS = ['NONE', 'ALL_OLD', 'UPDATED_OLD', 'ALL_NEW', 'UPDATED_NEW'];
@@ -14,16 +14,16 @@ const RETURNS = ['NONE', 'ALL_OLD', 'UPDATED_OLD', 'ALL_NEW', 'UPDATED_NEW'];
 export const writeItem =
   (kind: 'Put' | 'Update' | 'Delete'): Operation =>
   async (call, fields) => {
-    const name = tableNameOfItems(fields);
-    noteWriteFields(kind, fields);
+    const name = itemCallTableName(fields);
+    validateWriteFields(kind, fields);
     const [mode, returns = 'NONE'] = [capacityMode(fields), fields.text('ReturnValues')];
     if (!RETURNS.includes(returns))
       fields.note('Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]');
     else if (kind !== 'Update' && returns !== 'NONE' && returns !== 'ALL_OLD') fields.note('ReturnValues can only be ALL_OLD or NONE');
     const wantsSizes = wantsCollectionSizes(fields);
     fields.check();
-    const write = asViolation(() => parseWrite(kind, fields, 'single'));
-    const table = await tableOfItems(call, 'write', name);
+    const write = withViolationPrefix(() => parseWrite(kind, fields, 'single'));
+    const table = await tableForItemCall(call, 'write', name);
     checkWrite(table, write);
     const written = await call.store.write({
       addresses: [addressOf(table, write.item)],
@@ -31,13 +31,13 @@ export const writeItem =
     });
     const [before, after] = [written.before[0], written.after[0]];
     return {
-      Attributes: returned(returns, write, returns.endsWith('OLD') ? before : after),
+      Attributes: returnValuesOf(returns, write, returns.endsWith('OLD') ? before : after),
       ConsumedCapacity: consumedCapacity(mode, () => writeCharges(table, before, after))?.[0],
       ItemCollectionMetrics: wantsSizes ? (await collectionSizes(call, [{ table, item: write.item }]))?.[name]?.[0] : undefined,
     };
   };
 
-function returned(returns: string, { actions }: ItemWrite, item: Item | undefined): Item | undefined {
+function returnValuesOf(returns: string, { actions }: ItemWrite, item: Item | undefined): Item | undefined {
   if (returns === 'NONE' || !item) return undefined;
   if (returns.startsWith('ALL')) return item;
   // List indexes may have shifted, so the whole attribute is returned.

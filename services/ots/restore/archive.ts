@@ -39,7 +39,7 @@ export const newestRestorableRange = async (archive: TableArchive): Promise<{ fr
   mergeSpans(spansOf(await seriesOf(archive))).at(-1);
 
 /** Makes Postgres archive its newest WAL now, rather than within a minute. @returns whether all commits so far are in the archive */
-export async function flush(archive: TableArchive): Promise<boolean> {
+export async function flushArchive(archive: TableArchive): Promise<boolean> {
   const { db, close } = openDatabase(archive.adminUrl, { connectionsMax: 1 });
   const closeSegment = async (): Promise<string> => {
     // Without a write, Postgres would not switch the segment.
@@ -58,7 +58,7 @@ export async function flush(archive: TableArchive): Promise<boolean> {
 export async function pinRestorePoint(archive: TableArchive, wanted: number | 'latest'): Promise<RestorePoint> {
   const isLatest = wanted === 'latest';
   const isBeyond = isLatest || wanted > ((await newestRestorableRange(archive))?.toMs ?? Number.POSITIVE_INFINITY);
-  const isFlushed = isBeyond && (await flush(archive));
+  const isFlushed = isBeyond && (await flushArchive(archive));
   // A file's modification time lags the clock by some milliseconds, so a very recent time may seem to be missing even after a flush.
   const series = await seriesOf(archive);
   const isAtEnd = isLatest || (isFlushed && wanted > spanFor(series, 'latest').toMs);
@@ -68,7 +68,7 @@ export async function pinRestorePoint(archive: TableArchive, wanted: number | 'l
 }
 
 /** The base backup and WAL files that a restore point has pinned. Errors: NoMoment. */
-export async function spanOf(archive: TableArchive, { ms, series, base, lastSegment }: RestorePoint): Promise<Span> {
+export async function pinnedSpanOf(archive: TableArchive, { ms, series, base, lastSegment }: RestorePoint): Promise<Span> {
   const span = spansOf(await seriesOf(archive)).find((each) => each.series.id === series && each.base.id === base);
   const count = (span?.segments.findIndex(({ file }) => file === lastSegment) ?? -1) + 1;
   if (!span || count === 0) throw new ArchiveError('NoMoment', `${archive.store.location} no longer has all files for ${inUtc(ms)}`);

@@ -1,5 +1,5 @@
 import { type Queryable, sqlState } from '../../base/database.ts';
-import type { Pace } from '../../base/pace.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import { quantity } from '../../base/units.ts';
 import { restoredDefinition } from '../core/requests/restore-table.ts';
 import type { Table } from '../core/table.ts';
@@ -10,7 +10,7 @@ import { readRange } from '../store/read.ts';
 import { updateTask } from '../store/tasks.ts';
 import { type Write, writeAll } from '../store/write.ts';
 import { ITEMS_AT_ONCE } from '../work/work.ts';
-import { doneWith, failed, type RestoreState, type Step, timeOf } from './task.ts';
+import { finalStepOf, restoreError, type RestoreState, type Step, restoreTimeOf } from './task.ts';
 
 const UNDEFINED_TABLE = '42P01';
 
@@ -19,8 +19,8 @@ async function sourceIn(past: Queryable, state: RestoreState): Promise<Table> {
     if (sqlState(error) === UNDEFINED_TABLE) return [];
     throw error;
   });
-  if (!source) throw failed(`there was no table ${state.source} at ${timeOf(state)}; check its name, or choose another time`);
-  if (source.isCreating) throw failed(`${state.source} was still being filled at ${timeOf(state)}; choose a later time`);
+  if (!source) throw restoreError(`there was no table ${state.source} at ${restoreTimeOf(state)}; check its name, or choose another time`);
+  if (source.isCreating) throw restoreError(`${state.source} was still being filled at ${restoreTimeOf(state)}; choose a later time`);
   return source;
 }
 
@@ -32,7 +32,7 @@ export async function copyTable(
   { store: { db }, log }: Frontend,
   { id, state, past }: { id: string; state: RestoreState; past: Queryable },
   cursor: string | undefined,
-  pace: Pace,
+  pace: StepPacer,
 ): Promise<Step> {
   const { target } = state;
   const source = await sourceIn(past, state);
@@ -63,10 +63,10 @@ export async function copyTable(
     if (!table.isCreating) return table;
     // After a failover or a restore of the database, the new table may lack items that earlier steps wrote.
     const items = (await readUsage(tx, target.id)).get(0)?.items ?? 0;
-    if (items !== wanted) throw failed(`the new table has ${quantity(items, 'item')} and not ${wanted}; restore it again`);
+    if (items !== wanted) throw restoreError(`the new table has ${quantity(items, 'item')} and not ${wanted}; restore it again`);
     await updateTask(tx, id, { ends: true });
     return { ...table, isCreating: undefined };
   });
   log.info({ task: id, table: target.name, items: wanted }, 'ots.table_restored');
-  return doneWith(state);
+  return finalStepOf(state);
 }

@@ -9,7 +9,7 @@ import { newId } from '../../base/ids.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import type { OtsHost } from '../host.ts';
-import { type RestorePoint, spanOf, type TableArchive } from './archive.ts';
+import { type RestorePoint, pinnedSpanOf, type TableArchive } from './archive.ts';
 
 const POLL_MS = 1_000;
 /** A restore that is paused for longer frees its disk space, and has to replay again. */
@@ -84,7 +84,7 @@ export class Replays {
     const archive = await request.archive();
     const { username, pathname } = new URL(archive.adminUrl);
     const login = { user: decodeURIComponent(username), database: decodeURIComponent(pathname.slice(1)) };
-    const span = await spanOf(archive, moment);
+    const span = await pinnedSpanOf(archive, moment);
     return this.#host.openReplay({ store: archive.store, span, moment: moment.isLatest ? 'latest' : moment.ms, ...login, signal });
   }
 

@@ -15,11 +15,11 @@ export interface RestoreState {
 
 export type Step = Awaited<ReturnType<Work['step']>>;
 
-export const failed = (reason: string): OtsWorkError => new OtsWorkError('WorkFailed', reason);
+export const restoreError = (reason: string): OtsWorkError => new OtsWorkError('WorkFailed', reason);
 
-export const timeOf = ({ moment }: RestoreState): string => new Date(moment.ms).toISOString();
+export const restoreTimeOf = ({ moment }: RestoreState): string => new Date(moment.ms).toISOString();
 
-export const doneWith = (state: RestoreState): Step => ({
+export const finalStepOf = (state: RestoreState): Step => ({
   done: true,
-  message: `${state.target.name} has what ${state.source} had at ${timeOf(state)}`,
+  message: `${state.target.name} has what ${state.source} had at ${restoreTimeOf(state)}`,
 });

@@ -6,14 +6,14 @@ import type { Usage } from '../core/describe.ts';
 import { notFound } from '../core/errors.ts';
 import { type Definition, expiryIndexOn, type Table } from '../core/table.ts';
 import { leftovers, limits, tables } from '../tables.ts';
-import { integers, texts } from './columns.ts';
+import { intArray, textArray } from './columns.ts';
 import { syncStream } from './streams.ts';
 
 /** The first key of our advisory locks; the second is a table id. Arbitrary, but the same in every version. */
-const LOCKS = sql.raw('7203682');
+const LOCK_NAMESPACE = sql.raw('7203682');
 
 /** The idempotency tokens of transactions are items of this hidden table. So they are locked, written and expired like all other items. */
-export const TOKENS: Table = {
+export const TOKENS_TABLE: Table = {
   id: 0,
   name: 'tokens of transactions',
   uuid: '',
@@ -36,7 +36,7 @@ const toText = ({ id: _id, name: _name, ...definition }: Partial<Table>): string
 export const noSuchTable = (name: string): OtsError => notFound(`Table: ${name} not found`);
 
 export async function findTables(db: Queryable, names: readonly string[]): Promise<(Table | undefined)[]> {
-  const found = await rows<Row>(db, sql`select id, name, definition from ots.tables where name = any(${texts([...new Set(names)])})`);
+  const found = await rows<Row>(db, sql`select id, name, definition from ots.tables where name = any(${textArray([...new Set(names)])})`);
   const byName = new Map(found.map((row) => [row.name, toTable(row)]));
   return names.map((name) => byName.get(name));
 }
@@ -49,18 +49,18 @@ export async function listTables(db: Queryable, after = ''): Promise<Table[]> {
 
 /** Takes shared locks, so that these definitions cannot change until the transaction ends. @returns the tables that still exist */
 export async function lockTablesShared(tx: Queryable, ids: readonly number[]): Promise<Map<number, Table>> {
-  const sorted = integers([...new Set(ids)].sort((a, b) => a - b));
+  const sorted = intArray([...new Set(ids)].sort((a, b) => a - b));
   // Unlike a row lock, an advisory lock is fair: a stream of writers cannot starve a change of the definition.
-  await tx.execute(sql`select pg_advisory_xact_lock_shared(${LOCKS}, id) from unnest(${sorted}) as id`);
+  await tx.execute(sql`select pg_advisory_xact_lock_shared(${LOCK_NAMESPACE}, id) from unnest(${sorted}) as id`);
   const found = await rows<Row>(tx, sql`select id, name, definition from ots.tables where id = any(${sorted})`);
-  return new Map([TOKENS, ...found.map(toTable)].map((table) => [table.id, table]));
+  return new Map([TOKENS_TABLE, ...found.map(toTable)].map((table) => [table.id, table]));
 }
 
 /** Call it in a transaction. Errors: ResourceInUseException. */
 export async function insertTable(tx: Queryable, name: string, definition: Definition): Promise<Table> {
   const [row] = await tx
     .insert(tables)
-    .values({ name, definition: toText(allFilled(definition)) })
+    .values({ name, definition: toText(withIndexesFilled(definition)) })
     .onConflictDoNothing()
     .returning();
   if (!row) throw new OtsError('ResourceInUseException', `Table already exists: ${name}`);
@@ -76,12 +76,12 @@ export function changeTable<Changed extends Table | undefined>(
   change: (table: Table, tx: Queryable) => Changed | Promise<Changed>,
 ): Promise<Changed> {
   return inTransaction(db, async (tx) => {
-    await tx.execute(sql`select pg_advisory_xact_lock(${LOCKS}, ${id}::int)`);
+    await tx.execute(sql`select pg_advisory_xact_lock(${LOCK_NAMESPACE}, ${id}::int)`);
     const [row] = await tx.select().from(tables).where(eq(tables.id, id));
     if (!row) throw noSuchTable(name);
     const before = toTable(row);
     const changed = await change(before, tx);
-    const after = changed && !(await readUsage(tx, id)).get(0)?.items ? allFilled<Table>(changed) : changed;
+    const after = changed && !(await readUsage(tx, id)).get(0)?.items ? withIndexesFilled<Table>(changed) : changed;
     if (after)
       await tx
         .update(tables)
@@ -100,7 +100,7 @@ export function changeTable<Changed extends Table | undefined>(
 }
 
 /** Marks all indexes as backfilled, which is correct for an empty table. */
-const allFilled = <T extends Definition>(table: T): T => ({
+const withIndexesFilled = <T extends Definition>(table: T): T => ({
   ...table,
   indexes: table.indexes.map((index) => ({ ...index, isFilled: true })),
 });

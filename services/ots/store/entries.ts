@@ -4,10 +4,10 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
 import { type Index, projectToIndex, type Table } from '../core/table.ts';
 import { itemBytes } from '../core/value.ts';
-import { integers, texts } from './columns.ts';
+import { intArray, textArray } from './columns.ts';
 import { entryKey } from './keys.ts';
 
-export interface Entry {
+export interface IndexEntry {
   readonly tableId: number;
   readonly indexId: number;
   readonly key: string;
@@ -26,18 +26,18 @@ export interface UsageDelta {
 /** Rows per counter in `usage`. More slots reduce lock contention between writers, but slow down reads. */
 const SLOTS = 16;
 
-export function entryOf(table: Table, index: Index, itemKey: string, item: Item | undefined): Entry | undefined {
+export function indexEntryOf(table: Table, index: Index, itemKey: string, item: Item | undefined): IndexEntry | undefined {
   const projected = projectToIndex(index, table, item);
   return (
     projected && { tableId: table.id, indexId: index.id, key: entryKey(index, projected, itemKey), itemKey, bytes: itemBytes(projected) }
   );
 }
 
-const keyColumns = (entries: readonly Entry[]) =>
-  sql`${integers(entries.map(({ tableId }) => tableId))}, ${integers(entries.map(({ indexId }) => indexId))}, ${texts(entries.map(({ key }) => key))}`;
+const keyColumns = (entries: readonly IndexEntry[]) =>
+  sql`${intArray(entries.map(({ tableId }) => tableId))}, ${intArray(entries.map(({ indexId }) => indexId))}, ${textArray(entries.map(({ key }) => key))}`;
 
 /** An index that is backfilling may lack an entry, or have it already. So this and `addEntries` count only the rows that they change. */
-export async function removeEntries(tx: Queryable, entries: readonly Entry[]): Promise<UsageDelta[]> {
+export async function removeEntries(tx: Queryable, entries: readonly IndexEntry[]): Promise<UsageDelta[]> {
   if (entries.length === 0) return [];
   return rows<UsageDelta>(
     tx,
@@ -47,13 +47,13 @@ export async function removeEntries(tx: Queryable, entries: readonly Entry[]): P
   );
 }
 
-export async function addEntries(tx: Queryable, entries: readonly Entry[]): Promise<UsageDelta[]> {
+export async function addEntries(tx: Queryable, entries: readonly IndexEntry[]): Promise<UsageDelta[]> {
   if (entries.length === 0) return [];
   return rows<UsageDelta>(
     tx,
     sql`insert into ots.entries (table_id, index_id, key, item_key, bytes)
         select table_id, index_id, decode(key, 'hex'), decode(item_key, 'hex'), bytes
-        from unnest(${keyColumns(entries)}, ${texts(entries.map(({ itemKey }) => itemKey))}, ${integers(entries.map(({ bytes }) => bytes))})
+        from unnest(${keyColumns(entries)}, ${textArray(entries.map(({ itemKey }) => itemKey))}, ${intArray(entries.map(({ bytes }) => bytes))})
           as u(table_id, index_id, key, item_key, bytes)
         on conflict do nothing
         returning table_id as "tableId", index_id as "indexId", 1 as items, bytes`,
@@ -63,7 +63,7 @@ export async function addEntries(tx: Queryable, entries: readonly Entry[]): Prom
 export async function addUsage(tx: Queryable, all: readonly UsageDelta[]): Promise<void> {
   const deltas = all.filter(({ items, bytes }) => items !== 0 || bytes !== 0);
   if (deltas.length === 0) return;
-  const column = (name: keyof UsageDelta) => integers(deltas.map((delta) => delta[name]));
+  const column = (name: keyof UsageDelta) => intArray(deltas.map((delta) => delta[name]));
   await tx.execute(
     sql`insert into ots.usage as old (table_id, index_id, slot, items, bytes)
         select table_id, index_id, ${Math.floor(Math.random() * SLOTS)}::smallint, sum(items), sum(bytes)

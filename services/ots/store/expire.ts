@@ -4,14 +4,14 @@ import type { Item } from '../contract.ts';
 import { expiryIndex, type Table } from '../core/table.ts';
 import { attribute, itemBytes } from '../core/value.ts';
 import { addressOf, rangeOf } from './keys.ts';
-import { type Found, readRange } from './read.ts';
+import { type FoundItem, readRange } from './read.ts';
 import { type MaybeItem, type Write, writeAll } from './write.ts';
 
 /** As in DynamoDB, an older expiry time is treated as a mistake, such as a duration or 0, and its item stays. */
 const AGE_S_MAX = 5 * 365 * 86_400;
 
 /** Up to `limit` expired items, oldest first. */
-export async function findExpired(db: Queryable, table: Table, nowMs: number, limit: number): Promise<Found[]> {
+export async function findExpired(db: Queryable, table: Table, nowMs: number, limit: number): Promise<FoundItem[]> {
   const index = expiryIndex(table);
   if (!index) return [];
   const nowS = Math.floor(nowMs / 1_000);

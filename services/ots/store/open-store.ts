@@ -1,19 +1,19 @@
 import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../base/database.ts';
-import { Gather } from '../../base/gather.ts';
+import { Batcher } from '../../base/batcher.ts';
 import type { Item, OtsError } from '../contract.ts';
 import type { Table } from '../core/table.ts';
 import { findTables } from './catalogue.ts';
 import type { ItemAddress } from './keys.ts';
 import { readItems } from './read.ts';
-import { UnknownOutcome, type Write, type Written, writeAll } from './write.ts';
+import { UnknownOutcome, type Write, type WriteResult, writeAll } from './write.ts';
 
-/** The OTS tables in Postgres. Concurrent requests are batched by `Gather`, so they share statements and commits. */
+/** The OTS tables in Postgres. Concurrent requests are batched by `Batcher`, so they share statements and commits. */
 export interface Store {
   readonly db: Database;
   findTable(name: string): Promise<Table | undefined>;
   readItem(address: ItemAddress): Promise<Item | undefined>;
   /** Resolves when the change is durable. Errors: ResourceNotFoundException, and those of `write.decide`. */
-  write(write: Write): Promise<Written>;
+  write(write: Write): Promise<WriteResult>;
 }
 
 const SETTINGS = {
@@ -35,15 +35,15 @@ export async function openItemsDatabase(url: string): Promise<OpenDatabase> {
 
 export function openStore(db: Database): Store {
   const fail = (_each: unknown, error: unknown): Promise<never> => Promise.reject(error);
-  const tables = new Gather({ work: (names: string[]) => findTables(db, names), onItemFailed: fail, concurrency: 2, batchSizeMax: 1_000 });
-  const reads = new Gather({
+  const tables = new Batcher({ work: (names: string[]) => findTables(db, names), onItemFailed: fail, concurrency: 2, batchSizeMax: 1_000 });
+  const reads = new Batcher({
     work: (addresses: ItemAddress[]) => readItems(db, addresses),
     onItemFailed: fail,
     concurrency: 2,
     batchSizeMax: 100,
   });
-  const writers = (most: number): Gather<Write, Written | OtsError> =>
-    new Gather({
+  const writers = (most: number): Batcher<Write, WriteResult | OtsError> =>
+    new Batcher({
       work: (writes) => writeAll(db, writes),
       // A write that may have been committed must not run again.
       onItemFailed: async (write, error) =>

@@ -2,14 +2,14 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { Item } from '../contract.ts';
-import { integers, keyOf, texts } from './columns.ts';
+import { intArray, hexToBytea, textArray } from './columns.ts';
 import { type ItemAddress, type Range, rangeAfter } from './keys.ts';
 
 export async function readItems(db: Queryable, addresses: readonly ItemAddress[]): Promise<(Item | undefined)[]> {
   const found = await rows<{ item: string | null }>(
     db,
     sql`select (select item from ots.items i where i.table_id = u.table_id and i.key = decode(u.key, 'hex')) as item
-        from unnest(${integers(addresses.map(({ tableId }) => tableId))}, ${texts(addresses.map(({ key }) => key))}) as u(table_id, key)`,
+        from unnest(${intArray(addresses.map(({ tableId }) => tableId))}, ${textArray(addresses.map(({ key }) => key))}) as u(table_id, key)`,
   );
   return found.map(({ item }) => (item === null ? undefined : JSON.parse(item)));
 }
@@ -25,7 +25,7 @@ export interface RangeRequest {
   readonly limit?: number;
 }
 
-export interface Found {
+export interface FoundItem {
   /** The key in the table or index that is read. */
   readonly key: string;
   readonly item: Item;
@@ -36,11 +36,11 @@ export interface Found {
 const [ROWS_MAX, BYTES_MAX] = [1_000, 2 ** 20];
 
 /** The first items of a range, with all attributes. @returns also the `rest` of the range, if it may have more items */
-export async function readRange(db: Queryable, request: RangeRequest): Promise<{ found: Found[]; rest?: Range }> {
+export async function readRange(db: Queryable, request: RangeRequest): Promise<{ found: FoundItem[]; rest?: Range }> {
   const { tableId, indexId, range, isForward = true } = request;
   const limit = Math.min(request.limit ?? ROWS_MAX, ROWS_MAX);
   const order = sql.raw(isForward ? 'key' : 'key desc');
-  const first = sql`key >= ${keyOf(range.from)} and key < ${keyOf(range.to)} order by ${order} limit ${limit}`;
+  const first = sql`key >= ${hexToBytea(range.from)} and key < ${hexToBytea(range.to)} order by ${order} limit ${limit}`;
   const source =
     indexId === undefined
       ? sql`select key, item, bytes from ots.items where table_id = ${tableId} and ${first}`
@@ -59,9 +59,9 @@ export async function readRange(db: Queryable, request: RangeRequest): Promise<{
 }
 
 /** All items of a range, in batches. They come from one snapshot only if `db` is a `repeatable read` transaction. */
-export async function* readAll(db: Queryable, request: RangeRequest): AsyncIterable<Found[]> {
+export async function* readAll(db: Queryable, request: RangeRequest): AsyncIterable<FoundItem[]> {
   for (let range: Range | undefined = request.range; range; ) {
-    const { found, rest }: { found: Found[]; rest?: Range } = await readRange(db, { ...request, range });
+    const { found, rest }: { found: FoundItem[]; rest?: Range } = await readRange(db, { ...request, range });
     if (found.length > 0) yield found;
     range = rest;
   }
@@ -70,7 +70,7 @@ export async function* readAll(db: Queryable, request: RangeRequest): AsyncItera
 export async function bytesInRange(db: Queryable, tableId: number, { from, to }: Range): Promise<number> {
   const [row] = await rows<{ bytes: number }>(
     db,
-    sql`select coalesce(sum(bytes), 0)::bigint as bytes from ots.items where table_id = ${tableId} and key >= ${keyOf(from)} and key < ${keyOf(to)}`,
+    sql`select coalesce(sum(bytes), 0)::bigint as bytes from ots.items where table_id = ${tableId} and key >= ${hexToBytea(from)} and key < ${hexToBytea(to)}`,
   );
   return row!.bytes;
 }

@@ -15,13 +15,13 @@ const POLL_MS = 500;
 const LOST = ['22023', '42704', '55000'];
 const REPEATABLE_READ = sql`set transaction isolation level repeatable read, read only`;
 
-const heldBy = new WeakMap<Database, number>();
+const heldCounts = new WeakMap<Database, number>();
 
 export class SnapshotLost extends Error {
   override readonly name = 'SnapshotLost';
 }
 
-export interface Holder<T> {
+export interface SnapshotHooks<T> {
   /** Stores the snapshot where steps can find it. `tx` reads from the snapshot. If this throws, the snapshot is released. */
   begin(snapshot: Snapshot, tx: Queryable): Promise<T>;
   /** Polled; the snapshot is released once this returns false. */
@@ -31,9 +31,9 @@ export interface Holder<T> {
 }
 
 /** Takes a snapshot, and holds it in the background. @returns the result of `begin`; undefined if this frontend holds too many */
-export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: Holder<T>): Promise<T | undefined> {
-  const count = (more: number): void => void heldBy.set(db, (heldBy.get(db) ?? 0) + more);
-  if ((heldBy.get(db) ?? 0) >= SNAPSHOTS_MAX) return Promise.resolve(undefined);
+export function holdSnapshot<T>(db: Database, { begin, isNeeded, onLost }: SnapshotHooks<T>): Promise<T | undefined> {
+  const count = (more: number): void => void heldCounts.set(db, (heldCounts.get(db) ?? 0) + more);
+  if ((heldCounts.get(db) ?? 0) >= SNAPSHOTS_MAX) return Promise.resolve(undefined);
   count(1);
   return new Promise((resolve, reject) => {
     let onError = reject;

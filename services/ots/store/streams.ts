@@ -4,7 +4,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { StreamRecord } from '../core/stream-record.ts';
 import type { Table } from '../core/table.ts';
 import { streams } from '../tables.ts';
-import { texts } from './columns.ts';
+import { textArray } from './columns.ts';
 
 export type Stream = typeof streams.$inferSelect;
 
@@ -32,13 +32,13 @@ export async function appendRecords(tx: Queryable, all: readonly { tableId: numb
       sql`with stream as (update ots.streams set last = greatest(last, (extract(epoch from clock_timestamp()) * 1e6)::bigint) + ${records.length}
                           where table_id = ${id} and ended_at is null returning id, last)
           insert into ots.records (stream_id, sequence, record)
-          select id, last - ${records.length} + number, record from stream, unnest(${texts(records)}) with ordinality as u(record, number)`,
+          select id, last - ${records.length} + number, record from stream, unnest(${textArray(records)}) with ordinality as u(record, number)`,
     );
   }
 }
 
 /** Whether a reader can resume after this sequence number: it belongs to a stored record, or to the last trimmed one. */
-export async function isPosition(db: Queryable, streamId: number, sequence: number): Promise<boolean> {
+export async function canResumeAfter(db: Queryable, streamId: number, sequence: number): Promise<boolean> {
   const found = await rows(
     db,
     sql`select 1 from ots.streams where id = ${streamId}

@@ -3,8 +3,8 @@ import { and, eq, gt, isNotNull, lt, or, sql } from 'drizzle-orm';
 import { type Database, rows } from '../../base/database.ts';
 import { RECORDS_KEPT_MS } from '../core/stream-record.ts';
 import { leftovers, streams, tasks, usage } from '../tables.ts';
-import { TOKENS } from './catalogue.ts';
-import { keyOf } from './columns.ts';
+import { TOKENS_TABLE } from './catalogue.ts';
+import { hexToBytea } from './columns.ts';
 import { expire } from './expire.ts';
 
 /** Rows per transaction. */
@@ -14,7 +14,7 @@ const TASKS_KEPT_MS = 90 * 86_400_000;
 
 export async function sweep(db: Database, nowMs: number, signal?: AbortSignal): Promise<void> {
   const isRunning = (): boolean => !signal?.aborted;
-  while (isRunning() && (await expire(db, TOKENS, nowMs, ROWS_MAX)));
+  while (isRunning() && (await expire(db, TOKENS_TABLE, nowMs, ROWS_MAX)));
   await db.delete(tasks).where(lt(tasks.endedAt, new Date(nowMs - TASKS_KEPT_MS)));
   const oldest = sql`to_timestamp(${(nowMs - RECORDS_KEPT_MS) / 1_000})`;
   const hasWork = or(gt(streams.last, streams.trimmed), isNotNull(streams.endedAt));
@@ -48,8 +48,8 @@ async function purge(db: Database, tableId: number, indexId: number, after: stri
     indexId === 0 ? sql`ots.items where table_id = ${tableId}` : sql`ots.entries where table_id = ${tableId} and index_id = ${indexId}`;
   const [row] = await rows<{ last: string }>(
     db,
-    sql`with next as (select key from (select key from ${all} and key > ${keyOf(after)} order by key limit ${ROWS_MAX}) page order by key desc limit 1),
-             gone as (delete from ${all} and key > ${keyOf(after)} and key <= (select key from next))
+    sql`with next as (select key from (select key from ${all} and key > ${hexToBytea(after)} order by key limit ${ROWS_MAX}) page order by key desc limit 1),
+             gone as (delete from ${all} and key > ${hexToBytea(after)} and key <= (select key from next))
         select encode(key, 'hex') as last from next`,
   );
   return row?.last;

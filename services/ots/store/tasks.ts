@@ -35,7 +35,7 @@ export async function listTasks<State>(db: Queryable, kind: TaskKind): Promise<T
   return (await db.select().from(tasks).where(eq(tasks.kind, kind)).orderBy(desc(tasks.createdAt), tasks.id)).map(toTask<State>);
 }
 
-export const openTasks = (db: Queryable): Promise<Pick<Row, 'id' | 'kind'>[]> =>
+export const listOpenTasks = (db: Queryable): Promise<Pick<Row, 'id' | 'kind'>[]> =>
   db.select({ id: tasks.id, kind: tasks.kind }).from(tasks).where(isNull(tasks.endedAt));
 
 /** @returns false if the task had ended before; then nothing is changed */

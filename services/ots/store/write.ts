@@ -13,8 +13,8 @@ import { recordOf, type StreamRecord } from '../core/stream-record.ts';
 import type { Table } from '../core/table.ts';
 import { isSameItem, itemBytes } from '../core/value.ts';
 import { lockTablesShared } from './catalogue.ts';
-import { integers, texts } from './columns.ts';
-import { addEntries, addUsage, type Entry, entryOf, removeEntries } from './entries.ts';
+import { intArray, textArray } from './columns.ts';
+import { addEntries, addUsage, type IndexEntry, indexEntryOf, removeEntries } from './entries.ts';
 import { type ItemAddress, idOf } from './keys.ts';
 import { appendRecords } from './streams.ts';
 
@@ -30,7 +30,7 @@ export interface Write {
   readonly isExpiry?: true;
 }
 
-export interface Written {
+export interface WriteResult {
   readonly before: readonly MaybeItem[];
   readonly after: readonly MaybeItem[];
 }
@@ -43,7 +43,7 @@ interface LockedItem extends ItemAddress {
 }
 
 const columnsOf = (addresses: readonly ItemAddress[]) =>
-  sql`${integers(addresses.map(({ tableId }) => tableId))}, ${texts(addresses.map(({ key }) => key))}`;
+  sql`${intArray(addresses.map(({ tableId }) => tableId))}, ${textArray(addresses.map(({ key }) => key))}`;
 
 /** The commit was sent, but no answer came. */
 export class UnknownOutcome extends Error {
@@ -55,11 +55,11 @@ export class UnknownOutcome extends Error {
 }
 
 /** After any error but UnknownOutcome, nothing has changed. @returns the result of each write, or why it was rejected */
-export async function writeAll(db: Database, writes: readonly Write[]): Promise<(Written | OtsError)[]> {
+export async function writeAll(db: Database, writes: readonly Write[]): Promise<(WriteResult | OtsError)[]> {
   let isCommitting = false;
   const results = await inTransaction(db, async (tx) => {
     isCommitting = false;
-    const written = await writeIn(tx, writes);
+    const written = await writeInTransaction(tx, writes);
     isCommitting = true;
     return written;
   }).catch((error) => {
@@ -70,7 +70,7 @@ export async function writeAll(db: Database, writes: readonly Write[]): Promise<
 }
 
 /** Like `writeAll`, in the caller's transaction, which must not lock items or usage in any other way. */
-export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<(Written | OtsError)[]> {
+export async function writeInTransaction(tx: Queryable, writes: readonly Write[]): Promise<(WriteResult | OtsError)[]> {
   const addresses = writes.flatMap((write) => write.addresses);
   const tables = await lockTablesShared(
     tx,
@@ -78,7 +78,7 @@ export async function writeIn(tx: Queryable, writes: readonly Write[]): Promise<
   );
   const locked = await lockItems(tx, addresses);
   const records: { tableId: number; record: StreamRecord }[] = [];
-  const apply = ({ addresses, decide, isExpiry }: Write): Written => {
+  const apply = ({ addresses, decide, isExpiry }: Write): WriteResult => {
     if (addresses.some(({ tableId }) => !tables.has(tableId))) throw notFound();
     const targets = addresses.map((address) => locked.get(idOf(address))!);
     const before = targets.map(({ present }) => present);
@@ -136,7 +136,7 @@ async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: 
   if (kept.length > 0)
     await tx.execute(
       sql`update ots.items i set item = u.item, bytes = u.bytes
-          from unnest(${columnsOf(kept)}, ${texts(kept.map(({ present }) => JSON.stringify(present)))}, ${integers(kept.map(({ bytes }) => bytes))})
+          from unnest(${columnsOf(kept)}, ${textArray(kept.map(({ present }) => JSON.stringify(present)))}, ${intArray(kept.map(({ bytes }) => bytes))})
             as u(table_id, key, item, bytes)
           where i.table_id = u.table_id and i.key = decode(u.key, 'hex')`,
     );
@@ -145,11 +145,11 @@ async function storeItems(tx: Queryable, locked: readonly LockedItem[], tables: 
       sql`delete from ots.items i using unnest(${columnsOf(absent)}) as u(table_id, key) where i.table_id = u.table_id and i.key = decode(u.key, 'hex')`,
     );
   faultPoint('ots.write.items-stored');
-  const [removed, added]: [Entry[], Entry[]] = [[], []];
+  const [removed, added]: [IndexEntry[], IndexEntry[]] = [[], []];
   for (const { tableId, key, stored, present } of changed) {
     const table = tables.get(tableId)!;
     for (const index of table.indexes) {
-      const [old, now] = [entryOf(table, index, key, stored), entryOf(table, index, key, present)];
+      const [old, now] = [indexEntryOf(table, index, key, stored), indexEntryOf(table, index, key, present)];
       if (old?.key === now?.key && old?.bytes === now?.bytes) continue;
       if (old) removed.push(old);
       if (now) added.push(now);

@@ -3,7 +3,7 @@
  * items and bytes that the workflow has counted. An obstacle is a message that says why the task has to wait.
  */
 import { hasCode } from '../../base/errors.ts';
-import type { Pace } from '../../base/pace.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import type { CopyKind, CopyState } from '../core/copies/task.ts';
 import type { Frontend } from '../frontend.ts';
 import { TaskConflict } from '../store/advance-task.ts';
@@ -17,15 +17,15 @@ const FATAL_CODES = ['NoSuchBucket', 'ObjectExists', 'QuotaExceeded', 'TableNotF
 
 export const workFailed = (message: string, cause?: unknown): OtsWorkError => new OtsWorkError('WorkFailed', message, { cause });
 
-export interface Copying<State> {
+export interface CopyHandlers<State> {
   /** Does some work, and stores the progress in the task. @returns why the task has to wait, if it does */
-  advance(frontend: Frontend, task: Task<State>, pace: Pace): Promise<string | undefined>;
+  advance(frontend: Frontend, task: Task<State>, pace: StepPacer): Promise<string | undefined>;
   /** Called after the task has ended. @returns the final message for the user */
   conclude(frontend: Frontend, task: Task<State>): Promise<string>;
 }
 
 export const copyStep =
-  <State extends CopyState>(kind: CopyKind, { advance, conclude }: Copying<State>): Work['step'] =>
+  <State extends CopyState>(kind: CopyKind, { advance, conclude }: CopyHandlers<State>): Work['step'] =>
   async (frontend, work, cursor, pace) => {
     const read = async (): Promise<Task<State>> => {
       const task = await findTask<State>(frontend.store.db, kind, work.task!);

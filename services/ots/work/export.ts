@@ -8,10 +8,10 @@ import { gunzip, gzip } from 'node:zlib';
 import type { Queryable } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
-import type { Pace } from '../../base/pace.ts';
-import { type DataFile, directoryOf, type ExportState, exportMessage, manifestsOf, type Staged } from '../core/copies/export.ts';
+import type { StepPacer } from '../../base/pace.ts';
+import { type DataFile, directoryOf, type ExportState, exportMessage, manifestsOf, type StagedFile } from '../core/copies/export.ts';
 import type { Frontend } from '../frontend.ts';
-import { objectsOf } from '../objects.ts';
+import { ossClientOf } from '../objects.ts';
 import { advanceTask, TaskConflict } from '../store/advance-task.ts';
 import { FULL_RANGE, type Range, rangeAfter } from '../store/keys.ts';
 import { readRange } from '../store/read.ts';
@@ -27,7 +27,7 @@ type Export = Task<ExportState>;
 const [FILE_BYTES_MIN, FILE_BYTES_MAX] = [2 ** 20, 32 * 2 ** 20];
 const PUBLISH_MS = 600_000;
 
-export const stagingOf = (id: string): string => `/.ots/exports/${id}`;
+export const stagingDirectoryOf = (id: string): string => `/.ots/exports/${id}`;
 
 const remove = async (frontend: Frontend, path: string): Promise<void> =>
   (await frontend.pangu()).rm(path, { recursive: true, force: true, skipTrash: true });
@@ -43,7 +43,7 @@ export const exportTable: Work = {
       });
     },
     async conclude(frontend, task) {
-      await remove(frontend, stagingOf(task.id));
+      await remove(frontend, stagingDirectoryOf(task.id));
       return task.failure ?? exportMessage(task);
     },
   }),
@@ -52,7 +52,7 @@ export const exportTable: Work = {
     if (!task) return;
     const failure = isCancelled ? 'the export was cancelled' : reason;
     await updateTask(frontend.store.db, id, { state: { ...task.state, files: [], isCancelled }, failure });
-    await remove(frontend, stagingOf(id));
+    await remove(frontend, stagingDirectoryOf(id));
   },
 };
 
@@ -68,24 +68,24 @@ async function restartExport(frontend: Frontend, task: Export): Promise<string |
   return undefined;
 }
 
-async function addFile(frontend: Frontend, task: Export, pace: Pace): Promise<undefined> {
+async function addFile(frontend: Frontend, task: Export, pace: StepPacer): Promise<undefined> {
   const pangu = await frontend.pangu();
   const { state } = task;
   const { parts, items, bytes, after, isLast } = await inSnapshot(frontend.store.db, state.snapshot!, (tx) => readSome(tx, state, pace));
   const written: string[] = [];
-  const stage = async (name: string, content: Buffer | string): Promise<Staged> => {
-    const from = `${stagingOf(task.id)}/${newId()}`;
+  const stage = async (name: string, content: Buffer | string): Promise<StagedFile> => {
+    const from = `${stagingDirectoryOf(task.id)}/${newId()}`;
     await pangu.writeFile(from, content, { parents: true });
     written.push(from);
     return { from, name };
   };
-  const small = state.files.slice(-1).find(({ textBytes }) => textBytes < FILE_BYTES_MIN);
-  const text = Buffer.concat(small ? [await promisify(gunzip)(await pangu.readFile(small.from)), ...parts] : parts);
+  const undersized = state.files.slice(-1).find(({ textBytes }) => textBytes < FILE_BYTES_MIN);
+  const text = Buffer.concat(undersized ? [await promisify(gunzip)(await pangu.readFile(undersized.from)), ...parts] : parts);
   const compressed = await promisify(gzip)(text);
-  const kept = state.files.filter((each) => each !== small);
+  const kept = state.files.filter((each) => each !== undersized);
   const file: DataFile = {
     ...(await stage(`data/${String(kept.length).padStart(6, '0')}.json.gz`, compressed)),
-    items: items + (small?.items ?? 0),
+    items: items + (undersized?.items ?? 0),
     textBytes: text.length,
     md5: hash('md5', compressed, 'base64'),
   };
@@ -99,10 +99,10 @@ async function addFile(frontend: Frontend, task: Export, pace: Pace): Promise<un
     if (error instanceof TaskConflict) for (const path of written) await remove(frontend, path);
     throw error;
   });
-  if (small) await remove(frontend, small.from);
+  if (undersized) await remove(frontend, undersized.from);
 }
 
-async function readSome(tx: Queryable, { table, after: start }: ExportState, pace: Pace) {
+async function readSome(tx: Queryable, { table, after: start }: ExportState, pace: StepPacer) {
   const parts: Buffer[] = [];
   let [after, textBytes] = [start, 0];
   let range: Range | undefined = after === undefined ? FULL_RANGE : rangeAfter(FULL_RANGE, after);
@@ -124,6 +124,6 @@ async function publish(frontend: Frontend, task: Export): Promise<undefined> {
   const { bucket, files, manifests } = task.state;
   const all = [...files, ...manifests!].map(({ from, name }) => ({ from, name }));
   const publication = { id: `ots-export-${task.id}`, bucket, prefix: directoryOf(task), overwrite: false, files: all };
-  await objectsOf(frontend).publish(publication, { timeoutMs: PUBLISH_MS });
+  await ossClientOf(frontend).publish(publication, { timeoutMs: PUBLISH_MS });
   await advanceTask(frontend.store.db, task, { ...task.state, files: [] }, {});
 }

@@ -1,5 +1,5 @@
 import { DrizzleQueryError } from 'drizzle-orm';
-import { Pace } from '../../base/pace.ts';
+import { StepPacer } from '../../base/pace.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import type { Frontend } from '../frontend.ts';
 import type { OtsWorkKind, otsWorkService } from '../work-contract.ts';
@@ -19,16 +19,16 @@ const WORKS: Readonly<Record<OtsWorkKind, Work>> = {
 };
 
 /** Throws the cause, because a query error quotes its parameters, which are users' items. */
-function withoutItems(error: unknown): never {
+function rethrowWithoutItems(error: unknown): never {
   throw error instanceof DrizzleQueryError ? error.cause : error;
 }
 
-/** RPC handlers through which workflows run long work on tables in steps. `Pace` limits a step's time and rate, and counts its items. */
+/** RPC handlers through which workflows run long work on tables in steps. `StepPacer` limits a step's time and rate, and counts its items. */
 export function workHandlers(frontend: Frontend): ServiceHandlers<typeof otsWorkService> {
   return {
     async step({ kind, work, cursor, ...pacing }) {
-      const pace = new Pace(pacing);
-      const { message = '', ...result } = await WORKS[kind].step(frontend, work, cursor, pace).catch(withoutItems);
+      const pace = new StepPacer(pacing);
+      const { message = '', ...result } = await WORKS[kind].step(frontend, work, cursor, pace).catch(rethrowWithoutItems);
       return { objects: pace.objects, bytes: pace.bytes, message, ...result };
     },
     async abandon({ kind, ...request }) {

@@ -8,7 +8,7 @@ import { formatObjectLocation } from '../core/copies/requests.ts';
 import { hasItems, matchesPrefix } from '../core/copies/source-files.ts';
 import type { Definition } from '../core/table.ts';
 import type { Frontend } from '../frontend.ts';
-import { listObjects, type Objects, objectsOf, readObject } from '../objects.ts';
+import { listObjects, type OssClient, ossClientOf, readObject } from '../objects.ts';
 import { workFailed } from './copy-step.ts';
 import { csvRecords, type FileRecord, jsonRecords } from './read-records.ts';
 import { readText, UnreadableFile } from './read-text.ts';
@@ -19,11 +19,11 @@ const BYTES_AT_ONCE = 4 * 2 ** 20;
 const CACHE_MS = 60_000;
 
 export class ImportReader {
-  readonly #objects: Objects;
+  readonly #objects: OssClient;
   #listing: { after: string | undefined; files: AsyncIterator<SourceFile> } | undefined;
   #open: { key: string; read: number; records: AsyncIterator<FileRecord> } | undefined;
 
-  constructor(objects: Objects) {
+  constructor(objects: OssClient) {
     this.#objects = objects;
   }
 
@@ -77,7 +77,7 @@ export async function withReader(frontend: Frontend, task: string, use: (reader:
     readers.delete(task);
     return reader;
   };
-  const reader = take() ?? new ImportReader(objectsOf(frontend));
+  const reader = take() ?? new ImportReader(ossClientOf(frontend));
   await use(reader);
   take();
   readers.set(task, { reader, timer: setTimeout(take, CACHE_MS).unref() });

@@ -3,8 +3,8 @@
  * exactly once. An invalid record is counted and skipped. An unreadable file fails the import, and the table is removed.
  */
 import { inTransaction } from '../../base/database.ts';
-import { unless } from '../../base/errors.ts';
-import type { Pace } from '../../base/pace.ts';
+import { ignoreCodes } from '../../base/errors.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import { quantity } from '../../base/units.ts';
 import { type Item, OtsError } from '../contract.ts';
 import { checkItem } from '../core/check-keys.ts';
@@ -17,7 +17,7 @@ import { advanceTask, TaskConflict } from '../store/advance-task.ts';
 import { changeTable } from '../store/catalogue.ts';
 import { addressOf } from '../store/keys.ts';
 import { findTask, type Task, updateTask } from '../store/tasks.ts';
-import { writeIn } from '../store/write.ts';
+import { writeInTransaction } from '../store/write.ts';
 import { copyStep, workFailed } from './copy-step.ts';
 import { type ImportReader, withReader } from './import-reader.ts';
 import type { FileRecord } from './read-records.ts';
@@ -50,12 +50,12 @@ export const importTable: Work = {
     await changeTable(db, task.state.table, async (table, tx) => {
       const { state } = (await findTask<ImportState>(tx, 'import', id))!;
       return (await updateTask(tx, id, { state: { ...state, isCancelled }, failure })) ? undefined : table;
-    }).catch(unless('ResourceNotFoundException'));
+    }).catch(ignoreCodes('ResourceNotFoundException'));
     await updateTask(db, id, { failure });
   },
 };
 
-async function importSome(frontend: Frontend, table: Table, task: Import, reader: ImportReader, pace: Pace): Promise<Import> {
+async function importSome(frontend: Frontend, table: Table, task: Import, reader: ImportReader, pace: StepPacer): Promise<Import> {
   let { state } = task;
   if (state.records === undefined) {
     const file = await reader.nextFile(state);
@@ -71,7 +71,7 @@ async function importSome(frontend: Frontend, table: Table, task: Import, reader
     records,
   );
   const next = await inTransaction(frontend.store.db, async (tx) => {
-    const results = await writeIn(
+    const results = await writeInTransaction(
       tx,
       items.map(({ item }) => ({ addresses: [addressOf(table, item)], decide: () => [item] })),
     );

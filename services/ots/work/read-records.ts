@@ -20,7 +20,7 @@ const [LINE_BYTES_MAX, ROW_BYTES_MAX] = [32 * MIB, 4 * MIB];
 const NOT_UTF_8 = 'it is not UTF-8 text. Save the file as UTF-8, or convert it with iconv';
 const NEWLINE = 0x0a;
 
-const refused = (problem: string) => (): never => {
+const throwsInvalid = (problem: string) => (): never => {
   throw invalid(problem);
 };
 
@@ -34,9 +34,9 @@ export async function* jsonRecords(text: Blocks): AsyncGenerator<FileRecord> {
   const endLine = (): FileRecord[] => {
     const [whole, position] = [Buffer.concat(parts), { where: `line ${++line}`, bytes }];
     [parts, bytes] = [[], 0];
-    if (position.bytes > LINE_BYTES_MAX) return [{ ...position, toItem: refused(`it is longer than ${LINE_BYTES_MAX / MIB} MiB`) }];
+    if (position.bytes > LINE_BYTES_MAX) return [{ ...position, toItem: throwsInvalid(`it is longer than ${LINE_BYTES_MAX / MIB} MiB`) }];
     if (whole.every((byte) => byte === 0x20 || byte === 0x09 || byte === 0x0d)) return [];
-    return [{ ...position, toItem: isUtf8(whole) ? () => itemOfLine(whole.toString()) : refused(NOT_UTF_8) }];
+    return [{ ...position, toItem: isUtf8(whole) ? () => itemOfLine(whole.toString()) : throwsInvalid(NOT_UTF_8) }];
   };
   for await (const block of text) {
     let at = 0;
@@ -52,10 +52,10 @@ export async function* jsonRecords(text: Blocks): AsyncGenerator<FileRecord> {
 
 /** Errors: UnreadableFile. */
 export async function* csvRecords(text: Blocks, table: Definition, { delimiter, header }: ImportSource): AsyncGenerator<FileRecord> {
-  const { CSV_START_BYTES, CsvRows, csvStart, rowProblem } = await import('../../datasets/client.ts');
+  const { CSV_START_BYTES, CsvRows, sniffCsv, rowProblem } = await import('../../datasets/client.ts');
   const { start, all } = await peek(text, MIB);
-  const named = new Set(keyNames(table).map((name) => name.toLowerCase()));
-  const sniff = (bytes: number) => csvStart(start.subarray(0, bytes), start.length < bytes, named, { delimiter });
+  const keyColumns = new Set(keyNames(table).map((name) => name.toLowerCase()));
+  const sniff = (bytes: number) => sniffCsv(start.subarray(0, bytes), start.length < bytes, keyColumns, { delimiter });
   const short = sniff(CSV_START_BYTES);
   const { syntax, titles, skip } = short.rows.length > 1 ? short : sniff(MIB);
   // If the request gives the column names, every row is an item.
@@ -67,19 +67,19 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
   if (syntax.backslash) yield { note: 'a backslash marks quotes in cells' };
 
   const ready: FileRecord[] = [];
-  let [names, unread] = [header, 0];
+  let [names, bytesSinceRow] = [header, 0];
   const rows = new CsvRows({ ...syntax, delimiter: delimiter ?? syntax.delimiter }, (block) => {
     const { cells, row } = rows;
-    const [own, texts] = [block.subarray(cells.starts[0], cells.ends[cells.count - 1]), cells.texts(block)];
-    const problem = isUtf8(own) ? rowProblem(cells, names?.length ?? cells.count) : NOT_UTF_8;
-    unread = 0;
+    const [rowBytes, texts] = [block.subarray(cells.starts[0], cells.ends[cells.count - 1]), cells.texts(block)];
+    const problem = isUtf8(rowBytes) ? rowProblem(cells, names?.length ?? cells.count) : NOT_UTF_8;
+    bytesSinceRow = 0;
     if (!cells.problem && texts.every((cell) => cell === '')) return;
     if (names) {
       // After a stray quote, the row boundaries in these lines are unknown.
       const isMisquoted = rowProblem(cells, names.length) && texts.some((cell) => /[\r\n]./s.test(cell.trimEnd()));
       if (isMisquoted) throw new UnreadableFile(`row ${row} runs over several lines, and ${problem}. Perhaps it has a stray quote`);
-      const toItem = problem ? refused(problem) : itemOfRow.bind(null, table, names, texts);
-      ready.push({ where: `row ${row}`, bytes: own.length, toItem });
+      const toItem = problem ? throwsInvalid(problem) : itemOfRow.bind(null, table, names, texts);
+      ready.push({ where: `row ${row}`, bytes: rowBytes.length, toItem });
       return;
     }
     names = texts.map((name) => name.trim());
@@ -87,11 +87,11 @@ export async function* csvRecords(text: Blocks, table: Definition, { delimiter, 
     if (wrong) throw new UnreadableFile(`its first row must name the columns, but ${wrong}`);
   });
   for await (const block of sliced(all, CSV_START_BYTES)) {
-    unread += block.length;
+    bytesSinceRow += block.length;
     rows.push(block, Math.min(skipped, block.length));
     skipped = Math.max(0, skipped - block.length);
     yield* ready.splice(0);
-    if (unread > ROW_BYTES_MAX)
+    if (bytesSinceRow > ROW_BYTES_MAX)
       throw new UnreadableFile(`row ${rows.row + 1} is far longer than an item can be. Perhaps a quote is never closed`);
   }
   rows.push(Buffer.alloc(0), 0, 0, true);

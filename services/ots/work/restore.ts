@@ -3,10 +3,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ArchiveError } from '../../archive/contract.ts';
 import { BackupError } from '../../backup/client.ts';
 import { hasCode } from '../../base/errors.ts';
-import type { Pace } from '../../base/pace.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import type { Frontend } from '../frontend.ts';
 import { copyTable } from '../restore/copy-table.ts';
-import { doneWith, failed, type RestoreState } from '../restore/task.ts';
+import { finalStepOf, restoreError, type RestoreState } from '../restore/task.ts';
 import { changeTable } from '../store/catalogue.ts';
 import { findTask, updateTask } from '../store/tasks.ts';
 import type { Work } from './work.ts';
@@ -19,10 +19,10 @@ export const restoreTable: Work = {
   async step(frontend, work, cursor, pace) {
     const [{ store, replays, nowMs }, id] = [frontend, work.task!];
     const task = await findTask<RestoreState>(store.db, 'restore', id);
-    if (!task || !replays) throw failed(`there is no restore ${id}`);
-    if (task.failure !== null) throw failed(task.failure);
+    if (!task || !replays) throw restoreError(`there is no restore ${id}`);
+    if (task.failure !== null) throw restoreError(task.failure);
     const { state } = task;
-    if (task.endedAt) return doneWith(state);
+    if (task.endedAt) return finalStepOf(state);
     const { holder } = state;
     if (holder && holder.front !== replays.frontendId && holder.untilMs > nowMs()) return delay(WAIT_MS, { done: false, cursor });
     await updateTask(store.db, id, { state: { ...state, holder: { front: replays.frontendId, untilMs: nowMs() + LEASE_MS } } });
@@ -35,7 +35,7 @@ export const restoreTable: Work = {
       await replays.dropIfBroken(id);
       const isFinal =
         error instanceof ArchiveError || error instanceof BackupError || hasCode(error, 'ProgramMissing', 'ValidationException');
-      if (isFinal) throw failed(error.reason);
+      if (isFinal) throw restoreError(error.reason);
       throw error;
     }
   },
@@ -52,12 +52,12 @@ export const restoreTable: Work = {
 
 const replayOf = (frontend: Frontend, id: string, { moment }: RestoreState) => ({
   moment,
-  archive: async () => (await frontend.archive?.()) ?? Promise.reject(failed('the database of the tables is no longer archived')),
+  archive: async () => (await frontend.archive?.()) ?? Promise.reject(restoreError('the database of the tables is no longer archived')),
   isOver: async () => (await findTask(frontend.store.db, 'restore', id))?.endedAt !== null,
 });
 
 /** Waits for `work`. @returns undefined if the step's time is up first */
-async function waitWithinStep<T>(pace: Pace, work: Promise<T>): Promise<T | undefined> {
+async function waitWithinStep<T>(pace: StepPacer, work: Promise<T>): Promise<T | undefined> {
   let result: T | undefined;
   do result = await Promise.race([work, delay(WAIT_MS, undefined)]);
   while (result === undefined && pace.hasTime);

@@ -1,4 +1,4 @@
-import type { Pace } from '../../base/pace.ts';
+import type { StepPacer } from '../../base/pace.ts';
 import type { WorkStep } from '../../base/stepped-state.ts';
 import type { Frontend } from '../frontend.ts';
 import type { OtsWork } from '../work-contract.ts';
@@ -13,7 +13,7 @@ export interface Work {
     frontend: Frontend,
     work: OtsWork,
     cursor: string | undefined,
-    pace: Pace,
+    pace: StepPacer,
   ): Promise<Pick<WorkStep, 'done' | 'cursor' | 'obstacle'> & { message?: string }>;
   /** Ends a task whose workflow has failed or was cancelled, and removes its partial results. */
   abandon?(frontend: Frontend, request: { task: string; reason: string; isCancelled: boolean }): Promise<void>;

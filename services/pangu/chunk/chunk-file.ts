@@ -3,11 +3,11 @@ import { assertInvariant } from '../../base/assert.ts';
 import { recycleAttachment, takeAttachmentBuffer } from '../../kuafu/client.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { BLOCK_BYTES } from '../contract.ts';
-import { cutAtBlocks, findBadBlock, findMismatch, sumBlocks } from '../core/blocks.ts';
+import { cutAtBlocks, findBadBlock, findMismatch, updateBlockCrcs } from '../core/blocks.ts';
 import { type ChunkRecord, dataOffset, decodeIdent, fullBlocks, readableRecords, TABLE_OFFSET } from '../core/chunk-format.ts';
 import type { ChunkOrigin } from '../core/chunk-origin.ts';
 import { crc } from '../crc.ts';
-import { isBadChecksum } from './bad-checksum.ts';
+import { falseIfBadChecksum } from './bad-checksum.ts';
 import { ChunkRecords } from './chunk-records.ts';
 import { type DiskCalls, nodeDisk } from './disk.ts';
 import { EarlyAppends } from './early-appends.ts';
@@ -246,7 +246,7 @@ export class ChunkFile {
 
   async #write(offset: number, bytes: Uint8Array, crcs: readonly number[], finish: Finish): Promise<void> {
     assertInvariant(offset === this.#length, 'appends are written in order');
-    const tailCrc = sumBlocks(this.#table, offset, bytes, this.#tailCrc, crc, crcs);
+    const tailCrc = updateBlockCrcs(this.#table, offset, bytes, this.#tailCrc, crc, crcs);
     const length = offset + bytes.length;
     try {
       if (this.#records.headerWritten) await this.#disk.pwrite(this.#fd, [bytes], this.#dataOffset + offset);
@@ -311,7 +311,7 @@ export class ChunkFile {
     let valid: ChunkRecord | undefined;
     for (const record of records) {
       this.#applyRecord(record);
-      if (trusted || (await this.verify(this.#length).then(() => true, isBadChecksum))) {
+      if (trusted || (await this.verify(this.#length).then(() => true, falseIfBadChecksum))) {
         valid = record;
         break;
       }
@@ -350,7 +350,7 @@ export class ChunkFile {
   async #verifiedBlocks(record: ChunkRecord): Promise<number> {
     for (let block = 0; block < fullBlocks(record.length); block++) {
       this.#applyRecord({ ...record, sealed: false, length: (block + 1) * BLOCK_BYTES, tailCrc: 0 });
-      const right = await this.read(block * BLOCK_BYTES, BLOCK_BYTES).then(() => true, isBadChecksum);
+      const right = await this.read(block * BLOCK_BYTES, BLOCK_BYTES).then(() => true, falseIfBadChecksum);
       if (!right) return block;
     }
     return fullBlocks(record.length);

@@ -1,11 +1,11 @@
 import { hasCode } from '../../base/errors.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { dataOffset } from '../core/chunk-format.ts';
-import { smallest } from '../core/smallest.ts';
+import { firstSortedNames } from '../core/smallest.ts';
 import { ChunkFile } from './chunk-file.ts';
 import type { ChunkDisk } from './disks/chunk-disk.ts';
 import { DiskSet, type DiskSetOptions } from './disks/disk-set.ts';
-import { keepBest } from './disks/keep-best.ts';
+import { keepBestCopy } from './disks/keep-best.ts';
 import { inspectFile, inspectOpenFile } from './inspect-file.ts';
 import { recheckFile } from './recheck-file.ts';
 
@@ -149,7 +149,7 @@ export class ChunkStore {
 
   async list(after: string, limit: number): Promise<{ chunks: string[]; more: boolean }> {
     const names = await Promise.all(this.disks.usable.map((disk) => disk.names()));
-    const found = smallest(laterThan(after, names), limit + 1);
+    const found = firstSortedNames(namesAfter(after, names), limit + 1);
     return { chunks: found.slice(0, limit), more: found.length > limit };
   }
 
@@ -196,7 +196,7 @@ export class ChunkStore {
   async #find(chunk: string): Promise<OpenChunk> {
     const holders = await this.disks.find(chunk);
     if (holders.length === 0) throw new ChunkError('NoChunk', `chunk ${chunk} does not exist on this server`);
-    const disk = holders.length === 1 ? holders[0]! : await keepBest(chunk, holders);
+    const disk = holders.length === 1 ? holders[0]! : await keepBestCopy(chunk, holders);
     try {
       const file = await ChunkFile.open(disk.pathOf(chunk), chunk, disk.syncDirectory, disk.calls);
       this.disks.remember(chunk, disk);
@@ -290,7 +290,7 @@ export class ChunkStore {
   }
 }
 
-function* laterThan(after: string, lists: readonly string[][]): Iterable<string> {
+function* namesAfter(after: string, lists: readonly string[][]): Iterable<string> {
   for (const names of lists) for (const name of names) if (name > after) yield name;
 }
 

@@ -4,7 +4,7 @@ import type { ServiceClient } from '../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../chunk-contract.ts';
 import type { ChunkStore } from './chunk-store.ts';
 import type { Draining } from './draining.ts';
-import type { Logs } from './log/logs.ts';
+import type { OpenLogChunks } from './log/logs.ts';
 import type { ChunkPermission } from './permission.ts';
 import type { RandomStore } from './random/random-store.ts';
 
@@ -15,7 +15,7 @@ export type Attributes = Record<string, number | boolean | string>;
 export interface ChunkServerContext {
   readonly node: string;
   readonly store: ChunkStore;
-  readonly logs: Logs;
+  readonly logs: OpenLogChunks;
   readonly random: RandomStore;
   readonly draining: Draining;
   /** Absent if callers are not authenticated. */

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { ChunkError } from '../chunk-contract.ts';
 
-export function diskError(error: unknown, doing: string): ChunkError {
+export function toDiskError(error: unknown, doing: string): ChunkError {
   const { code, message } = error as NodeJS.ErrnoException;
   const noSpace = code === 'ENOSPC' || code === 'EDQUOT';
   return new ChunkError(noSpace ? 'NoSpace' : 'DiskFailed', `${doing}: ${message}`, { cause: error });
@@ -14,7 +14,7 @@ export function pwrite(fd: number, pieces: readonly Uint8Array[], position: numb
     const from = (rest: readonly Uint8Array[], at: number): void => {
       if (rest.length === 0) return resolve();
       fs.writev(fd, rest, at, (error, written) => {
-        if (error) reject(diskError(error, 'write'));
+        if (error) reject(toDiskError(error, 'write'));
         else from(skipBytes(rest, written), at + written);
       });
     };
@@ -39,7 +39,7 @@ export function pread(fd: number, into: Uint8Array, position: number): Promise<n
     const from = (start: number): void => {
       if (start === into.length) return resolve(start);
       fs.read(fd, into, start, into.length - start, position + start, (error, read) => {
-        if (error) reject(diskError(error, 'read'));
+        if (error) reject(toDiskError(error, 'read'));
         else if (read === 0) resolve(start);
         else from(start + read);
       });
@@ -53,7 +53,7 @@ export function openFile(path: string, flags: number): Promise<number> {
     fs.open(path, flags, 0o640, (error, fd) => {
       if (!error) resolve(fd);
       else if (error.code === 'ENOENT') reject(new ChunkError('NoChunk', `${path} does not exist`, { cause: error }));
-      else reject(diskError(error, `open ${path}`));
+      else reject(toDiskError(error, `open ${path}`));
     });
   });
 }
@@ -69,14 +69,14 @@ export function createFile(path: string): Promise<number | undefined> {
     fs.open(path, fs.constants.O_RDWR | fs.constants.O_CREAT | fs.constants.O_EXCL, 0o640, (error, fd) => {
       if (!error) resolve(fd);
       else if (error.code === 'EEXIST') resolve(undefined);
-      else reject(diskError(error, `make ${path}`));
+      else reject(toDiskError(error, `make ${path}`));
     });
   });
 }
 
 export function fileBytes(fd: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    fs.fstat(fd, (error, { size } = {} as fs.Stats) => (error ? reject(diskError(error, 'stat')) : resolve(size)));
+    fs.fstat(fd, (error, { size } = {} as fs.Stats) => (error ? reject(toDiskError(error, 'stat')) : resolve(size)));
   });
 }
 
@@ -86,26 +86,26 @@ export function fileBytesAt(path: string): Promise<number> {
     fs.stat(path, (error, { size } = {} as fs.Stats) => {
       if (!error) resolve(size);
       else if (error.code === 'ENOENT') reject(new ChunkError('NoChunk', `${path} does not exist`, { cause: error }));
-      else reject(diskError(error, `stat ${path}`));
+      else reject(toDiskError(error, `stat ${path}`));
     });
   });
 }
 
 export function fdatasync(fd: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    fs.fdatasync(fd, (error) => (error ? reject(diskError(error, 'sync')) : resolve()));
+    fs.fdatasync(fd, (error) => (error ? reject(toDiskError(error, 'sync')) : resolve()));
   });
 }
 
 export function ftruncate(fd: number, length: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    fs.ftruncate(fd, length, (error) => (error ? reject(diskError(error, 'truncate')) : resolve()));
+    fs.ftruncate(fd, length, (error) => (error ? reject(toDiskError(error, 'truncate')) : resolve()));
   });
 }
 
 export function fsync(fd: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    fs.fsync(fd, (error) => (error ? reject(diskError(error, 'sync of the directory')) : resolve()));
+    fs.fsync(fd, (error) => (error ? reject(toDiskError(error, 'sync of the directory')) : resolve()));
   });
 }
 

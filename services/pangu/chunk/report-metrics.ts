@@ -1,7 +1,7 @@
 import { collectOnScrape, createMetrics, type Metrics } from '../../base/metrics.ts';
 import { DISK_STATES } from '../core/disk-space.ts';
 import { PANGU_CHUNK_METRICS } from '../metrics.ts';
-import { Outcomes } from '../outcomes.ts';
+import { RpcOutcomeCounter } from '../outcomes.ts';
 import type { ChunkStore } from './chunk-store.ts';
 import type { DiskSet } from './disks/disk-set.ts';
 import type { RandomStore } from './random/random-store.ts';
@@ -9,9 +9,9 @@ import type { RandomStore } from './random/random-store.ts';
 type ChunkMetrics = Metrics<typeof PANGU_CHUNK_METRICS>;
 
 /** Adds the metrics of this chunk server to those of its process. `random` is the store for chunks of random-access files. */
-export function reportChunkServer(store: ChunkStore, random: RandomStore): { outcomes: Outcomes; stop(): void } {
+export function registerChunkServerMetrics(store: ChunkStore, random: RandomStore): { outcomes: RpcOutcomeCounter; stop(): void } {
   const metrics = createMetrics(PANGU_CHUNK_METRICS);
-  const outcomes = new Outcomes(metrics.operations);
+  const outcomes = new RpcOutcomeCounter(metrics.operations);
   const unregister = [
     outcomes.stop,
     collectOnScrape(metrics.readBytes, () => [{ value: store.traffic.readBytes }]),

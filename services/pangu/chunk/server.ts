@@ -21,7 +21,7 @@ import { ChunkStore } from './chunk-store.ts';
 import { type Attributes, type ChunkServerContext, checkNode } from './context.ts';
 import type { DiskCalls } from './disk.ts';
 import { Draining } from './draining.ts';
-import { Logs } from './log/logs.ts';
+import { OpenLogChunks } from './log/logs.ts';
 import { append } from './ops/append.ts';
 import { appendBatch, appendRecords } from './ops/append-record.ts';
 import { chunkState } from './ops/chunk-state.ts';
@@ -42,7 +42,7 @@ import { verify } from './ops/verify.ts';
 import { ChunkPermission } from './permission.ts';
 import { randomHandlers } from './random/ops.ts';
 import { RandomStore } from './random/random-store.ts';
-import { reportChunkServer } from './report-metrics.ts';
+import { registerChunkServerMetrics } from './report-metrics.ts';
 
 /** Timeout for asking a master whether a log may continue in a chunk. The log's writers wait for this call once per chunk. */
 const CONFIRM_TIMEOUT_MS = 3_000;
@@ -81,7 +81,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
     const context: ChunkServerContext = {
       node,
       store,
-      logs: new Logs(
+      logs: new OpenLogChunks(
         store,
         chunkServerAt,
         async (chunk, length) => (await masters.confirmLogChunk({ chunk, length }, { timeoutMs: CONFIRM_TIMEOUT_MS })).open,
@@ -97,7 +97,7 @@ export async function startChunkServer(config: RoleConfig, options: ChunkServerO
       log,
     };
     const handle = handlerFor(context);
-    const reporter = reportChunkServer(store, random);
+    const reporter = registerChunkServerMetrics(store, random);
     closing(() => reporter.stop());
     return {
       implementations: [

@@ -14,7 +14,7 @@ import { SortedRuns } from './sorted-runs.ts';
 
 const PAGE = HEADERS_MAX;
 /** Timeout for sealing and verifying a chunk: enough to read 64 MiB from busy disks, on one node after the other. */
-const SECURE_TIMEOUT_MS = 5 * 60_000;
+const SEAL_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
 const FILES_AT_ONCE = 8;
 /** Errors that end the whole run, because every other file would get them too. */
@@ -97,7 +97,7 @@ export interface AdoptOptions {
 }
 
 /** Without a `path` the file was not restored, because of `missing` or `error`. */
-export interface Adopted {
+export interface AdoptOutcome {
   path?: string;
   /** Ranges without a valid replica. */
   missing: Gap[];
@@ -112,7 +112,7 @@ export async function adoptLostFiles(
   kuafu: KuafuClient,
   cluster: string,
   options: AdoptOptions & LostFilesOptions,
-  onResult: (file: StrayFile, outcome: Adopted) => void | Promise<void>,
+  onResult: (file: StrayFile, outcome: AdoptOutcome) => void | Promise<void>,
 ): Promise<void> {
   /** Running restores, by path. Files with the same path run in order, so that the first one gets the path. */
   const running = new Map<string, Promise<void>>();
@@ -138,7 +138,7 @@ export async function adoptLostFiles(
 }
 
 /** Restores one lost file. Errors: those of `adoptFile` (adopt-contract.ts). */
-export async function adoptLostFile(kuafu: KuafuClient, cluster: string, lost: StrayFile, options: AdoptOptions): Promise<Adopted> {
+export async function adoptLostFile(kuafu: KuafuClient, cluster: string, lost: StrayFile, options: AdoptOptions): Promise<AdoptOutcome> {
   const { into, partial = false, replicas = REPLICAS_DEFAULT } = options;
   const masters = connectMasters(kuafu, cluster);
   const missing = gapsOf(lost.chunks);
@@ -146,7 +146,7 @@ export async function adoptLostFile(kuafu: KuafuClient, cluster: string, lost: S
   for (const { chunk, offset, length, isEnded, nodes } of lost.chunks) {
     if (missing.length > 0 && !partial) return { missing };
     const request = { chunk, nodes: [...nodes], ...(isEnded ? { length } : {}) };
-    const { damaged, ...secured } = await masters.secureChunk(request, { timeoutMs: SECURE_TIMEOUT_MS });
+    const { damaged, ...secured } = await masters.secureChunk(request, { timeoutMs: SEAL_TIMEOUT_MS });
     if (damaged || secured.nodes.length === 0) missing.push({ offset, length });
     if (secured.nodes.length > 0) chunks.push({ chunk, offset, ...secured });
   }

@@ -27,7 +27,7 @@ export function checkNewFile({ chunkBytes, replicas = REPLICAS_DEFAULT, minRepli
 
 const KINDS_BY_MODE: Record<string, readonly FileKind[]> = { w: ['append', 'random'], wx: ['append', 'random'], a: ['append'] };
 
-export function checkOpening(mode: string, kind: FileKind = 'append'): void {
+export function checkOpenMode(mode: string, kind: FileKind = 'append'): void {
   if (mode === 'r' || mode === 'r+') return;
   const kinds = Object.hasOwn(KINDS_BY_MODE, mode) ? KINDS_BY_MODE[mode]! : undefined;
   if (!kinds) throw new PanguError('EINVAL', `unknown mode to open a file: ${mode}`);

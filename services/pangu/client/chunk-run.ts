@@ -31,7 +31,7 @@ export interface WritePiece extends Piece {
 }
 
 /** What a `ChunkRangeWriter` needs from the writer of the file. */
-export interface RunOwner {
+export interface ChunkRangeOwner {
   readonly context: ClientContext;
   readonly file: string;
   /** The current or future path of the file. */
@@ -72,8 +72,8 @@ interface Attempt {
  * at the length that all of them acknowledged, and the rest of the range goes to a new chunk on other nodes. Each chunk is an `Attempt`. The range
  * fails only if no node has the acknowledged bytes any more, or if there is no node left to write to.
  */
-export class ChunkRun {
-  readonly #owner: RunOwner;
+export class ChunkRangeWriter {
+  readonly #owner: ChunkRangeOwner;
   readonly #window: SendWindow<WritePiece>;
   readonly #full = new Set<string>();
   #attempt: Attempt | undefined;
@@ -81,7 +81,7 @@ export class ChunkRun {
   #emptyAttempts = 0;
   #stopped = false;
 
-  constructor(owner: RunOwner, start: number, allocation: Promise<Allocation>) {
+  constructor(owner: ChunkRangeOwner, start: number, allocation: Promise<Allocation>) {
     this.#owner = owner;
     this.#window = new SendWindow(start);
     this.#begin(allocation);
@@ -132,7 +132,7 @@ export class ChunkRun {
     try {
       await this.#withTicket(attempt, () => this.#appendPiece(attempt, piece));
     } catch (error) {
-      if (!attempt.broken && !this.#stopped) this.#break(attempt, [culpritOf(error, first!.node)], error);
+      if (!attempt.broken && !this.#stopped) this.#break(attempt, [failedNodeOf(error, first!.node)], error);
       return;
     }
     if (!attempt.broken && !this.#stopped) this.#acknowledge(attempt, piece);
@@ -196,21 +196,21 @@ export class ChunkRun {
     }
   }
 
-  #break(attempt: Attempt, culprits: string[], error: unknown): void {
+  #break(attempt: Attempt, failedNodes: string[], error: unknown): void {
     attempt.broken = true;
     attempt.abort.abort();
     const { context } = this.#owner;
-    for (const node of culprits) context.failures.note(node, context.clock.monotonicMs());
-    if (causeOf(error) === 'NoSpace') for (const node of culprits) this.#full.add(node);
-    context.log.warn({ chunk: attempt.chunk, nodes: culprits, error: messageOf(error) }, 'write.chunk.broken');
-    this.#recover(attempt, culprits, error).catch((failure) => this.#fail(failure));
+    for (const node of failedNodes) context.failures.note(node, context.clock.monotonicMs());
+    if (causeOf(error) === 'NoSpace') for (const node of failedNodes) this.#full.add(node);
+    context.log.warn({ chunk: attempt.chunk, nodes: failedNodes, error: messageOf(error) }, 'write.chunk.broken');
+    this.#recover(attempt, failedNodes, error).catch((failure) => this.#fail(failure));
   }
 
-  async #recover(attempt: Attempt, culprits: string[], error: unknown): Promise<void> {
+  async #recover(attempt: Attempt, failedNodes: string[], error: unknown): Promise<void> {
     const length = this.#window.acknowledgedEnd - attempt.base;
     this.#emptyAttempts = length > 0 ? 0 : this.#emptyAttempts + 1;
     if (length > 0) {
-      const survivors = await this.#sealSurvivors(attempt, length, culprits, error);
+      const survivors = await this.#sealSurvivors(attempt, length, failedNodes, error);
       if (this.#onlySealLeft(survivors)) return;
     }
     if (this.#emptyAttempts === ATTEMPTS_MAX)
@@ -237,10 +237,10 @@ export class ChunkRun {
   }
 
   /** @returns the number of replicas that are sealed at `length` */
-  async #sealSurvivors(attempt: Attempt, length: number, culprits: string[], error: unknown): Promise<number> {
+  async #sealSurvivors(attempt: Attempt, length: number, failedNodes: string[], error: unknown): Promise<number> {
     // Skip a node that did not answer, unless there is no other.
     const hopeless = (node: string): boolean =>
-      culprits.includes(node) && !DATA_KEPT_CODES.includes(causeOf(error) ?? '') && attempt.replicas.length > culprits.length;
+      failedNodes.includes(node) && !DATA_KEPT_CODES.includes(causeOf(error) ?? '') && attempt.replicas.length > failedNodes.length;
     const candidates = attempt.replicas.filter(({ node }) => !hopeless(node));
     let { sealed, mayCome: mayRecover } = await this.#seal(attempt, length, candidates);
     for (let tries = 0; sealed.length === 0; tries++) {
@@ -297,7 +297,7 @@ export class ChunkRun {
 }
 
 /** The node to avoid: the one named by a server of the chain, or the first one of the chain. */
-function culpritOf(error: unknown, first: string): string {
+function failedNodeOf(error: unknown, first: string): string {
   if (error instanceof ChunkError && hasCode(error, 'ChainBroken') && typeof error.details.node === 'string') return error.details.node;
   return first;
 }

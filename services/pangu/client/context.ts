@@ -4,8 +4,8 @@ import type { Random } from '../../base/random.ts';
 import type { ServiceClient } from '../../kuafu/contract.ts';
 import type { ChunkServerContract } from '../chunk-contract.ts';
 import type { NodeFailures } from '../core/node-failures.ts';
-import type { Hedges } from './hedge.ts';
-import type { WriterPresence } from './lease.ts';
+import type { HedgedReads } from './hedge.ts';
+import type { WriterLease } from './lease.ts';
 import type { LocalChunks } from './local-chunks.ts';
 import type { Masters } from './masters.ts';
 
@@ -21,7 +21,7 @@ export interface ClientContext {
   readonly failures: NodeFailures;
   /** Nodes that recently did not respond for a while. Readers try them last. */
   readonly slow: NodeFailures;
-  readonly hedges: Hedges;
+  readonly hedges: HedgedReads;
   readonly local: LocalChunks;
-  readonly presence: WriterPresence;
+  readonly presence: WriterLease;
 }

@@ -12,7 +12,7 @@ const IDLE_MS = 600_000;
  * then its replicas can be created, and the next chunk may get all of its servers. If it does not, as in a cluster of two nodes, the delay doubles
  * with each such chunk. A chunk that is idle for a while is sealed too, so that later failures can be repaired.
  */
-export class EarlySeal {
+export class EarlySealTimer {
   readonly #clock: Clock;
   readonly #end: () => void;
   #lacking = false;
@@ -26,12 +26,12 @@ export class EarlySeal {
   }
 
   /** Called after each sync that leaves the chunk open. */
-  synced(lacking: boolean): void {
-    if (lacking && this.#lacking) return;
-    if (!lacking) this.#delayMs = UNDER_REPLICATED_MS;
-    this.#dueMs = this.#clock.monotonicMs() + (lacking ? this.#delayMs : IDLE_MS);
-    if (this.#waiting && lacking === this.#lacking) return; // the timer checks again when it ends
-    this.#lacking = lacking;
+  synced(underReplicated: boolean): void {
+    if (underReplicated && this.#lacking) return;
+    if (!underReplicated) this.#delayMs = UNDER_REPLICATED_MS;
+    this.#dueMs = this.#clock.monotonicMs() + (underReplicated ? this.#delayMs : IDLE_MS);
+    if (this.#waiting && underReplicated === this.#lacking) return; // the timer checks again when it ends
+    this.#lacking = underReplicated;
     this.#waiting?.abort();
     this.#waiting = new AbortController();
     void this.#wait(this.#waiting.signal);

@@ -16,7 +16,7 @@ const READ_TIMEOUT_MS = 10_000;
 /** Maximum number of parallel requests of one read. */
 const PARALLEL_MAX = 4;
 /** Default of `patienceMs`: the total time for which a read is retried while servers of a chunk are down. A restart takes a few seconds. */
-const PATIENCE_MS_DEFAULT = 8_000;
+const RETRY_TIMEOUT_MS_DEFAULT = 8_000;
 const PAUSE_MS = 250;
 /** Only hedged reads larger than this are cancelled when another replica answers first. */
 const CANCEL_BYTES_MIN = 64 * 1024;
@@ -52,7 +52,7 @@ export class FileReader implements PanguFile {
     stat: FileStat,
     file: string,
     chunks: LocatedChunk[],
-    { patienceMs = PATIENCE_MS_DEFAULT }: ReadOptions,
+    { patienceMs = RETRY_TIMEOUT_MS_DEFAULT }: ReadOptions,
   ) {
     this.#context = context;
     this.path = stat.path;

@@ -6,9 +6,9 @@ import type { Allocation, WrittenChunk } from '../master-contract.ts';
 import type { Opened } from '../write-contract.ts';
 import { releaseBuffer, takeBuffer } from './buffers.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
-import { ChunkRun, type RunOwner, type WritePiece } from './chunk-run.ts';
+import { ChunkRangeWriter, type ChunkRangeOwner, type WritePiece } from './chunk-run.ts';
 import type { ClientContext } from './context.ts';
-import { EarlySeal } from './early-seal.ts';
+import { EarlySealTimer } from './early-seal.ts';
 import { retryWhileNoServer } from './retry-while-no-server.ts';
 
 /** Maximum number of unacknowledged bytes: enough to keep a chain of three servers busy, and to start the next chunk while one is being synced. */
@@ -23,7 +23,7 @@ const APPEND_TRIES = 5;
  * An append-only file that is being written. Bytes are collected into pieces of up to 1 MiB. Each chunk-sized range of the file is a "run", whose
  * pieces one `ChunkRangeWriter` sends to the chunk servers. Chunks are reported to a master only at `sync` and `close`.
  */
-export class FileWriter implements PanguFile, RunOwner {
+export class FileWriter implements PanguFile, ChunkRangeOwner {
   readonly path: string;
   readonly context: ClientContext;
   readonly file: string;
@@ -36,14 +36,14 @@ export class FileWriter implements PanguFile, RunOwner {
   #position: number;
   #buffer: Buffer | undefined;
   #filled = 0;
-  #run: ChunkRun | undefined;
-  #runs: ChunkRun[] = [];
+  #run: ChunkRangeWriter | undefined;
+  #runs: ChunkRangeWriter[] = [];
   /** The end of the current run's range. */
   #runEnd: number;
   /** The run whose chunk was last reported to a master. */
-  #reportedRun: ChunkRun | undefined;
+  #reportedRun: ChunkRangeWriter | undefined;
   #synced = false;
-  readonly #earlySeal: EarlySeal;
+  readonly #earlySeal: EarlySealTimer;
   #triedOtherDisks = false;
   #nextIndex: number;
   #nextAllocation: Promise<Allocation> | undefined;
@@ -79,7 +79,7 @@ export class FileWriter implements PanguFile, RunOwner {
     this.#position = opened.size;
     this.#runEnd = opened.size;
     this.#mode = mode;
-    this.#earlySeal = new EarlySeal(context.clock, () => this.#syncLater(() => this.#run !== undefined, 'seal'));
+    this.#earlySeal = new EarlySealTimer(context.clock, () => this.#syncLater(() => this.#run !== undefined, 'seal'));
   }
 
   static async create(context: ClientContext, path: string, mode: 'w' | 'wx', options: WriteOptions = {}): Promise<FileWriter> {
@@ -351,7 +351,7 @@ export class FileWriter implements PanguFile, RunOwner {
 
   #startRun(): void {
     this.#runEnd = this.#position + this.chunkBytes;
-    this.#run = new ChunkRun(this, this.#position, this.#nextAllocation ?? this.allocate(this.#position));
+    this.#run = new ChunkRangeWriter(this, this.#position, this.#nextAllocation ?? this.allocate(this.#position));
     this.#nextAllocation = undefined;
     this.#runs = this.#unacknowledgedPieces === 0 ? [this.#run] : [...this.#runs, this.#run];
   }

@@ -1,4 +1,4 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { GlobOptions } from '../contract.ts';
 import { parseGlob } from '../core/glob-pattern.ts';
 import { childPath, compareBytewise } from '../core/path.ts';
@@ -56,7 +56,7 @@ export async function glob<Entry extends GlobEntry>(
   const visitLiteral = async (path: string, index: number): Promise<void> => {
     if (index < segments.length - 1) return visit(path, index + 1);
     // If a literal part of the pattern does not exist, nothing matches.
-    const stat = await source.stat(path).catch(unless('ENOENT', 'ENOTDIR'));
+    const stat = await source.stat(path).catch(ignoreCodes('ENOENT', 'ENOTDIR'));
     if (stat && (directories || stat.type === 'file')) found.set(path, stat);
   };
 

@@ -10,7 +10,7 @@ export type ReadResult<T, F> = { value: T } | { failure: F };
 /** A read that is this late means that the server hangs. Another server is then asked even if the hedging budget is spent. */
 const STALL_MS = 1_000;
 
-interface Waiting {
+interface HedgeDeadline {
   readonly lateAtMs: number;
   late(): void;
 }
@@ -28,10 +28,10 @@ export interface HedgedRead<R, T, F> {
  * Hedged reads: if the first replica is late, a second one is asked too, within a budget (core/read-times.ts). Shared by all files of a client,
  * because the latency statistics are per node.
  */
-export class Hedges {
+export class HedgedReads {
   readonly #clock: Clock;
   readonly #times = new ReadTimes();
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<HedgeDeadline>();
   #checking = false;
 
   constructor(clock: Clock) {
@@ -57,15 +57,15 @@ export class Hedges {
 
       const start = (): void => {
         const replica = replicas[asked++]!;
-        const own = { sinceMs: this.#clock.monotonicMs(), abort: new AbortController() };
-        running.set(replica, own);
-        ask(replica, own.abort.signal).then(
+        const request = { sinceMs: this.#clock.monotonicMs(), abort: new AbortController() };
+        running.set(replica, request);
+        ask(replica, request.abort.signal).then(
           (result) => {
             running.delete(replica);
             if (done) return;
             if ('value' in result) {
               const nowMs = this.#clock.monotonicMs();
-              this.#times.note(replica.node, bytes, nowMs - own.sinceMs);
+              this.#times.note(replica.node, bytes, nowMs - request.sinceMs);
               end();
               for (const [loser, { sinceMs, abort }] of running) {
                 abort.abort();
@@ -91,7 +91,7 @@ export class Hedges {
         if (waiting) this.#waiting.delete(waiting);
       };
 
-      let waiting: Waiting | undefined;
+      let waiting: HedgeDeadline | undefined;
       const wait = (forMs: number, late: () => void): void => {
         waiting = { lateAtMs: this.#clock.monotonicMs() + forMs, late: () => !done && running.size > 0 && late() };
         this.#waiting.add(waiting);

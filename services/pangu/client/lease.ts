@@ -13,7 +13,7 @@ const RETRY_MS = 30_000;
  * The client's write lease: an ephemeral node in Nuwa that is deleted with its session, after which masters close the client's files. It is created
  * when the first file is opened for writing, and is shared by all files, so that a small file needs no additional call.
  */
-export class WriterPresence {
+export class WriterLease {
   readonly #nuwa: NuwaClient | undefined;
   readonly #clock: Clock;
   readonly #log: Logger;

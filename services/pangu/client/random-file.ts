@@ -1,7 +1,7 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import { newId } from '../../base/ids.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions, type WriteOptions } from '../contract.ts';
-import { cutAtIndexes } from '../core/random-ranges.ts';
+import { splitByChunkIndex } from '../core/random-ranges.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
 import { RANDOM_INDEXES_MAX, type RandomLocation, type RandomOpened } from '../random-contract.ts';
 import { checkBytes, checkNewFile } from './check-options.ts';
@@ -13,7 +13,7 @@ import { RangeLocks } from './range-locks.ts';
 
 type Options = WriteOptions & ReadOptions;
 
-const PATIENCE_MS_DEFAULT = 8_000;
+const RETRY_TIMEOUT_MS_DEFAULT = 8_000;
 /** Maximum number of parallel requests of one write. */
 const PARALLEL_MAX = 8;
 /**
@@ -64,7 +64,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   #closing: Promise<FileStat> | undefined;
 
   private constructor(context: ClientContext, path: string, opened: RandomOpened, options: Options, isNew: boolean) {
-    const { sync = true, preferNode = context.node, patienceMs = PATIENCE_MS_DEFAULT } = options;
+    const { sync = true, preferNode = context.node, patienceMs = RETRY_TIMEOUT_MS_DEFAULT } = options;
     this.context = context;
     this.path = path;
     this.file = opened.file;
@@ -134,7 +134,7 @@ export class RandomFile implements PanguFile, RandomOwner {
       throw new PanguError('EINVAL', `a file cannot be ${end} bytes long`);
     await this.#ranges.hold(position, end, async () => {
       if (this.#failure) throw this.#failure;
-      const pieces = cutAtIndexes(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
+      const pieces = splitByChunkIndex(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
       let next = 0;
       const worker = async (): Promise<void> => {
         while (next < pieces.length) {
@@ -249,7 +249,7 @@ export class RandomFile implements PanguFile, RandomOwner {
   async abort(): Promise<void> {
     if (this.#state !== 'open') return;
     if (!this.#isNew) {
-      await this.close().catch(unless('ESTALE', 'ENOENT'));
+      await this.close().catch(ignoreCodes('ESTALE', 'ENOENT'));
       return;
     }
     this.#state = 'closed';

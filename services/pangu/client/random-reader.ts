@@ -1,7 +1,7 @@
 import { hasCode, messageOf } from '../../base/errors.ts';
 import { ChunkError } from '../chunk-contract.ts';
 import { type FileStat, PanguError, type PanguFile, type ReadOptions } from '../contract.ts';
-import { cutAtIndexes } from '../core/random-ranges.ts';
+import { splitByChunkIndex } from '../core/random-ranges.ts';
 import { orderReplicas } from '../core/replica-order.ts';
 import { crc } from '../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../random-chunk-contract.ts';
@@ -15,7 +15,7 @@ const READ_TIMEOUT_MS = 5_000;
 const FIRST_TIMEOUT_MS = 1_000;
 /** Maximum number of parallel requests of one read. */
 const PARALLEL_MAX = 8;
-const PATIENCE_MS_DEFAULT = 8_000;
+const RETRY_TIMEOUT_MS_DEFAULT = 8_000;
 const PAUSE_MS = 250;
 /** Errors that concern the replica and not its server: they are reported to a master. */
 const BAD_REPLICA_CODES = ['BadChecksum', 'DiskFailed'];
@@ -51,7 +51,7 @@ export class RandomReader implements PanguFile {
     context: ClientContext,
     file: string,
     stat: FileStat,
-    { patienceMs = PATIENCE_MS_DEFAULT }: ReadOptions = {},
+    { patienceMs = RETRY_TIMEOUT_MS_DEFAULT }: ReadOptions = {},
     stampOf?: (index: number) => number,
   ) {
     this.#stampOf = stampOf;
@@ -86,7 +86,7 @@ export class RandomReader implements PanguFile {
   /** Reads for a writer, which knows the size of the file. */
   async readUpTo(position: number, length: number, size: number): Promise<Buffer> {
     const bytes = Buffer.alloc(Math.max(0, Math.min(position + length, size) - position));
-    const ranges = cutAtIndexes(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
+    const ranges = splitByChunkIndex(position, bytes.length, this.#chunkBytes, RANDOM_TRANSFER_BYTES_MAX);
     const giveUpAtMs = this.#context.clock.monotonicMs() + this.#patienceMs;
     // Locate the chunks of all pieces together. A single piece locates its chunk itself.
     const existing = ranges.length > 1 ? await this.#locations.find([...new Set(ranges.map(({ index }) => index))]) : undefined;

@@ -12,8 +12,8 @@ import { PanguError } from '../contract.ts';
 import { objectName } from '../core/chunk-object.ts';
 import type { ChunkToSave } from '../core/chunks-to-save.ts';
 import { NodeFailures } from '../core/node-failures.ts';
-import { Pace } from '../core/pace.ts';
-import { blocksIn, RANDOM_BLOCK_BYTES, readTable, sumOf, tableBytes } from '../core/random-format.ts';
+import { RateLimiter } from '../core/pace.ts';
+import { blocksIn, RANDOM_BLOCK_BYTES, decodeChecksums, blockChecksum, encodeChecksums } from '../core/random-format.ts';
 import { crc } from '../crc.ts';
 import { findChunkObject, type ObjectStore, type StoredChunk, writeChunkObject } from './chunk-object.ts';
 import { ChunkSource, type SourceContext } from './chunk-source.ts';
@@ -52,12 +52,12 @@ const CHANGES_MAX = 3;
  * cannot be read does not stop the others. Errors of the store or of masters do.
  */
 export async function* saveChunks(options: SaveChunksOptions): AsyncGenerator<SavedOutcome> {
-  const ending = new AbortController();
-  const signal = options.signal ? AbortSignal.any([options.signal, ending.signal]) : ending.signal;
+  const stopController = new AbortController();
+  const signal = options.signal ? AbortSignal.any([options.signal, stopController.signal]) : stopController.signal;
   // Each running call listens to this signal.
   setMaxListeners(0, signal);
   const saver = new ChunkSaver(options, signal);
-  yield* asCompleted(options.chunks, { width: options.parallel ?? PARALLEL_DEFAULT, ending }, (chunk) => saver.save(chunk));
+  yield* asCompleted(options.chunks, { width: options.parallel ?? PARALLEL_DEFAULT, ending: stopController }, (chunk) => saver.save(chunk));
 }
 
 /** The content of a chunk changed while it was being read. */
@@ -66,11 +66,11 @@ class ChunkChanged extends Error {}
 class ChunkSaver {
   readonly #store: ObjectStore;
   readonly #source: SourceContext;
-  readonly #pace: Pace;
+  readonly #pace: RateLimiter;
 
   constructor({ kuafu, cluster, store, bytesPerSecond, clock = systemClock }: SaveChunksOptions, signal: AbortSignal) {
     this.#store = store;
-    this.#pace = new Pace(bytesPerSecond ?? Number.POSITIVE_INFINITY);
+    this.#pace = new RateLimiter(bytesPerSecond ?? Number.POSITIVE_INFINITY);
     this.#source = {
       masters: connectMasters(kuafu, cluster),
       chunkServerAt: chunkServersAt(kuafu),
@@ -114,9 +114,9 @@ class ChunkSaver {
     const source = await ChunkSource.find(this.#source, chunk, kind);
     for (let attempt = 1; ; attempt++) {
       const { body, attachment } = await source.callAnyReplica((server, target, options) => server.randomSums(target, options));
-      const sums = readTable(attachment, blocksIn(capacityBytes));
+      const sums = decodeChecksums(attachment, blocksIn(capacityBytes));
       const length = Math.min(body.end, lengthMax);
-      const digest = createHash('sha256').update(tableBytes(sums)).digest('hex').slice(0, 16);
+      const digest = createHash('sha256').update(encodeChecksums(sums)).digest('hex').slice(0, 16);
       const isConsistent = attempt < CHANGES_MAX;
       // If the blocks may be from different points in time, use a unique name that no later backup reuses.
       const object = objectName({ chunk, length }, isConsistent ? digest : newId());
@@ -163,7 +163,7 @@ async function readRandom(source: ChunkSource, offset: number, length: number, s
     return attachment;
   });
   const isAsWanted = (sum: number, i: number): boolean =>
-    sumOf(whole.subarray(i * RANDOM_BLOCK_BYTES, (i + 1) * RANDOM_BLOCK_BYTES), crc) === sum;
+    blockChecksum(whole.subarray(i * RANDOM_BLOCK_BYTES, (i + 1) * RANDOM_BLOCK_BYTES), crc) === sum;
   if (wanted && !wanted.every(isAsWanted)) throw new ChunkChanged(`a block at ${offset} changed while it was read`);
   return whole.subarray(0, length);
 }

@@ -1,5 +1,5 @@
 import { Readable, Writable } from 'node:stream';
-import { unless } from '../../base/errors.ts';
+import { ignoreCodes } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { TRANSFER_BYTES_MAX } from '../chunk-contract.ts';
 import { PanguError, type PanguFile, type StreamOptions } from '../contract.ts';
@@ -77,7 +77,7 @@ async function waitForGrowth(file: OpenedReader, at: number, signal: AbortSignal
   for (let pauseMs = FOLLOW_MS_MIN; ; pauseMs = Math.min(pauseMs * 1.5, FOLLOW_MS_MAX)) {
     if (signal.aborted) return false;
     // While its servers are down, treat the file as unchanged.
-    await file.refreshLength().catch(unless('EIO'));
+    await file.refreshLength().catch(ignoreCodes('EIO'));
     if (file.length > at) return true;
     await pause(pauseMs, signal);
   }
@@ -87,13 +87,13 @@ async function waitForGrowth(file: OpenedReader, at: number, signal: AbortSignal
 export function createWriteStream(open: () => Promise<PanguFile>): Writable {
   let file: PanguFile | undefined;
   let closed = false;
-  const then = (work: Promise<unknown>, callback: (error?: Error | null) => void): void => {
+  const callBackWhenDone = (work: Promise<unknown>, callback: (error?: Error | null) => void): void => {
     work.then(() => callback(), callback);
   };
   return new Writable({
     highWaterMark: TRANSFER_BYTES_MAX,
     construct(callback) {
-      then(
+      callBackWhenDone(
         open().then((opened) => {
           file = opened;
         }),
@@ -101,10 +101,10 @@ export function createWriteStream(open: () => Promise<PanguFile>): Writable {
       );
     },
     write(bytes: Buffer, _encoding, callback) {
-      then(file!.write(bytes), callback);
+      callBackWhenDone(file!.write(bytes), callback);
     },
     final(callback) {
-      then(
+      callBackWhenDone(
         file!.close().then(() => {
           closed = true;
         }),

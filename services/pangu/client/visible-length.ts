@@ -1,5 +1,5 @@
 import { hasCode } from '../../base/errors.ts';
-import { shortestOf } from '../core/recovery.ts';
+import { commonLength } from '../core/recovery.ts';
 import type { LocatedChunk, Replica } from '../master-contract.ts';
 import type { ClientContext } from './context.ts';
 
@@ -36,7 +36,7 @@ export async function visibleLength(context: ClientContext, chunk: LocatedChunk)
   const states = answers.filter((answer) => answer !== 'changed');
   const seen = states.filter(({ length }) => length >= chunk.length);
   return {
-    length: seen.length > 0 ? shortestOf(seen) : chunk.length,
+    length: seen.length > 0 ? commonLength(seen) : chunk.length,
     changed: states.length < answers.length || states.some(({ sealed }) => sealed),
   };
 }

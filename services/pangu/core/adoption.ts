@@ -72,7 +72,7 @@ export function assembleFile(replicas: readonly StrayReplica[]): StrayFile | und
     if (others) others.push(replica);
     else byChunk.set(replica.chunk, [replica]);
   }
-  const candidates = [...byChunk.values()].map(toCandidate).sort((a, b) => a.offset - b.offset || compareRivals(a, b));
+  const candidates = [...byChunk.values()].map(toCandidate).sort((a, b) => a.offset - b.offset || compareAtSameOffset(a, b));
   const kept = candidates.filter(({ offset }, i) => candidates[i - 1]?.offset !== offset);
   if (kept.length === 0) return undefined;
   const chunks = kept.map(({ chunk, offset, length, longest, isSealed, replicas }, i): StrayChunk => {
@@ -119,7 +119,7 @@ function toCandidate(replicas: StrayReplica[]): Candidate {
   return { chunk, offset: origin?.offset ?? 0, length, longest, isSealed: sealed.length > 0, replicas };
 }
 
-function compareRivals(a: Candidate, b: Candidate): number {
+function compareAtSameOffset(a: Candidate, b: Candidate): number {
   return Number(b.isSealed) - Number(a.isSealed) || b.longest - a.longest || (a.chunk < b.chunk ? -1 : 1);
 }
 

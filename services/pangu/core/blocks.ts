@@ -59,7 +59,7 @@ export function findBadBlock(
  * Stores the CRC32C of each block that these bytes complete in `table`, and returns that of the last, partial block. The bytes are appended at
  * `offset`, after a partial block with the checksum `before`. `crcs`: checksums of the pieces, if known.
  */
-export function sumBlocks(
+export function updateBlockCrcs(
   table: Uint32Array,
   offset: number,
   bytes: Uint8Array,

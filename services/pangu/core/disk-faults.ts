@@ -19,7 +19,7 @@ const DAMAGED = ['EIO', 'EUCLEAN', 'EBADMSG', 'EFAULT'];
 const PATH_CHANGED = ['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ELOOP'];
 const READING = ['read', 'readv', 'open', 'stat', 'access', 'scandir', 'opendir'];
 
-export function faultOf({ code = '', syscall = '' }: { code?: string; syscall?: string }): DiskFault {
+export function classifyDiskError({ code = '', syscall = '' }: { code?: string; syscall?: string }): DiskFault {
   if (FULL.includes(code)) return 'full';
   if (GONE.includes(code)) return 'fail';
   if (DAMAGED.includes(code)) return READING.includes(syscall) ? 'read' : 'fail';

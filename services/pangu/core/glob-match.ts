@@ -12,7 +12,7 @@ type Token = '*' | ((character: string) => boolean);
  * `*`, so the cost is at most the length of the name times that of the pattern; a regular expression could take exponential time.
  * Errors: EINVAL (a set or brace without its end, or braces with too many alternatives).
  */
-export function matcherOf(pattern: string): (name: string) => boolean {
+export function globMatcher(pattern: string): (name: string) => boolean {
   const alternatives = expandBraces(piecesOf(pattern)).map((pieces) => tokensOf(pieces, pattern));
   return (name) => {
     const characters = [...name];

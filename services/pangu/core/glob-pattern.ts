@@ -1,5 +1,5 @@
 import { PanguError } from '../contract.ts';
-import { matcherOf } from './glob-match.ts';
+import { globMatcher } from './glob-match.ts';
 import { piecesOf, unescaped } from './glob-set.ts';
 import { parsePath } from './path.ts';
 
@@ -27,7 +27,7 @@ export function parseGlob(pattern: string, cluster: string): GlobSegment[] {
       if (!pieces.some((piece) => '*?[{'.includes(piece))) return { kind: 'literal', name: pieces.map(unescaped).join('') };
       if (/(?<!\\)\{[^{},\\]*\.\.[^{},\\]*\}/.test(segment))
         throw new PanguError('EINVAL', `pattern "${pattern}" has a range in braces: write {1,2,3} or [1-3]`);
-      return { kind: 'wild', matches: matcherOf(segment) };
+      return { kind: 'wild', matches: globMatcher(segment) };
     });
 }
 

@@ -24,9 +24,9 @@ export const healingSchema = z.object({
   sweepMs: z.int().min(1).describe('interval between checks of the files on the disks'),
   ledgerKeepMs: z.int().min(0).describe('how long "feitian fs ledger" keeps losses and repairs'),
 });
-export type Healing = z.output<typeof healingSchema>;
+export type HealingSettings = z.output<typeof healingSchema>;
 
-export const HEALING_DEFAULTS: Healing = {
+export const HEALING_DEFAULTS: HealingSettings = {
   deadAfterMs: 10 * 60_000,
   repairBytesPerSecond: 64 * MIB,
   copiesPerNode: 2,

@@ -21,7 +21,7 @@ export const LEDGER_KINDS = [
 ] as const;
 export type LedgerKind = (typeof LEDGER_KINDS)[number];
 
-export interface LedgerNote {
+export interface NewLedgerEntry {
   kind: LedgerKind;
   chunk?: string;
   node?: string;

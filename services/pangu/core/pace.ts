@@ -2,7 +2,7 @@
  * Rate limiter for bytes per second. Each piece starts when the earlier ones would have ended at that rate, so the average is right for any size of
  * pieces. Unused time is not saved, so there is no burst after a pause.
  */
-export class Pace {
+export class RateLimiter {
   #bytesPerSecond: number;
   #freeAtMs = Number.NEGATIVE_INFINITY;
 

@@ -26,19 +26,19 @@ export interface PickedCopy {
 
 /** Separates chunks that fit on no server (`short`), because disks are nearly full. They must not block the others. */
 export function splitByFreeSpace<L extends UnderReplicatedChunk>(
-  lacking: readonly L[],
+  underReplicated: readonly L[],
   servers: readonly PlacementNode[],
 ): { fitting: L[]; short: L[] } {
   const fits = ({ length, roomBytes = length, kind, nodes }: L): boolean =>
     nodesWithSpace(servers, { chunkBytes: roomBytes, exclude: nodes, kind }).length > 0;
-  return { fitting: lacking.filter(fits), short: lacking.filter((chunk) => !fits(chunk)) };
+  return { fitting: underReplicated.filter(fits), short: underReplicated.filter((chunk) => !fits(chunk)) };
 }
 
 /** Maximum number of chunks with busy nodes that are skipped. */
 const SCAN_MAX = 100;
 
 export function pickCopy(
-  lacking: readonly UnderReplicatedChunk[],
+  underReplicated: readonly UnderReplicatedChunk[],
   servers: readonly PlacementNode[],
   busy: ReadonlyMap<string, number>,
   copiesPerNode: number,
@@ -47,7 +47,7 @@ export function pickCopy(
   const copiesOn = (id: string): number => busy.get(id) ?? 0;
   const free = servers.filter(({ id }) => copiesOn(id) < copiesPerNode);
   if (free.length < 2) return undefined;
-  for (const { chunk, length, roomBytes = length, kind, nodes } of lacking.slice(0, SCAN_MAX)) {
+  for (const { chunk, length, roomBytes = length, kind, nodes } of underReplicated.slice(0, SCAN_MAX)) {
     const sources = free.filter(({ id }) => nodes.includes(id));
     if (sources.length === 0) continue;
     const source = sources.reduce((least, each) => (copiesOn(each.id) < copiesOn(least.id) ? each : least));
@@ -64,7 +64,7 @@ export function pickCopy(
  * Chooses a replica to move so that two replicas of a chunk no longer share a rack, if another rack has space now.
  * Returns undefined if they are already as far apart as possible.
  */
-export function pickMoveApart(
+export function pickMoveToOtherRack(
   { length, roomBytes = length, kind, nodes }: UnderReplicatedChunk,
   servers: readonly PlacementNode[],
   random: Random,

@@ -114,10 +114,10 @@ function weightOf({ freeBytes, busy = 0 }: PlacementNode): number {
 /** Picks a node at random, weighted by `weightOf`. */
 export function pickWeighted(candidates: readonly PlacementNode[], random: Random): PlacementNode {
   const total = candidates.reduce((sum, node) => sum + weightOf(node), 0);
-  let ticket = random.next() * total;
+  let draw = random.next() * total;
   for (const node of candidates) {
-    ticket -= weightOf(node);
-    if (ticket < 0) return node;
+    draw -= weightOf(node);
+    if (draw < 0) return node;
   }
   return candidates.at(-1)!;
 }

@@ -57,7 +57,7 @@ export const randomDataOffset = (capacityBytes: number): number => 2 * regionByt
 let zeroCrc: number | undefined;
 
 /** A block's checksum as stored in the table. 0 is reserved for zeros: another block with that checksum (one in four billion) gets 0xffffffff. */
-export function sumOf(block: Uint8Array, crc: Crc): number {
+export function blockChecksum(block: Uint8Array, crc: Crc): number {
   zeroCrc ??= crc(new Uint8Array(RANDOM_BLOCK_BYTES));
   const sum = (crc(block) ^ zeroCrc) >>> 0;
   return sum === 0 && block.some((byte) => byte !== 0) ? 0xffff_ffff : sum;
@@ -65,13 +65,13 @@ export function sumOf(block: Uint8Array, crc: Crc): number {
 
 export function encodeRegion(state: RandomState, table: Uint32Array, crc: Crc): Buffer {
   const region = Buffer.alloc(regionBytes(state.capacityBytes));
-  region.set(tableBytes(table), PAGE_BYTES);
+  region.set(encodeChecksums(table), PAGE_BYTES);
   region.set(encodePage(MAGIC, state, crc(region.subarray(PAGE_BYTES)), crc));
   return region;
 }
 
 export function encodeStub(state: RandomState, table: Uint32Array, crc: Crc): Buffer {
-  return encodePage(STUB_MAGIC, state, crc(tableBytes(table)), crc);
+  return encodePage(STUB_MAGIC, state, crc(encodeChecksums(table)), crc);
 }
 
 function encodePage(magic: number, state: RandomState, tableCrc: number, crc: Crc): Buffer {
@@ -122,14 +122,14 @@ export function decodeRegion(region: Buffer, crc: Crc): { state: RandomState; ta
   const { tableCrc, ...state } = found;
   const bytes = region.subarray(PAGE_BYTES, regionBytes(state.capacityBytes));
   if (bytes.length !== regionBytes(state.capacityBytes) - PAGE_BYTES || crc(bytes) !== tableCrc) return undefined;
-  return { state, table: readTable(bytes, blocksIn(state.capacityBytes)) };
+  return { state, table: decodeChecksums(bytes, blocksIn(state.capacityBytes)) };
 }
 
 /** A checksum table as bytes, for disks and messages: little-endian, the native order of all supported hosts. */
-export function tableBytes(table: Uint32Array): Buffer {
+export function encodeChecksums(table: Uint32Array): Buffer {
   return Buffer.from(table.buffer, table.byteOffset, table.byteLength);
 }
 
-export function readTable(bytes: Uint8Array, blocks: number): Uint32Array {
+export function decodeChecksums(bytes: Uint8Array, blocks: number): Uint32Array {
   return new Uint32Array(Uint8Array.from(bytes.subarray(0, blocks * 4)).buffer);
 }

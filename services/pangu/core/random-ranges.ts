@@ -20,7 +20,7 @@ export interface IndexedRange {
   start: number;
 }
 
-export function cutAtIndexes(position: number, length: number, chunkBytes: number, pieceBytes: number): IndexedRange[] {
+export function splitByChunkIndex(position: number, length: number, chunkBytes: number, pieceBytes: number): IndexedRange[] {
   const ranges: IndexedRange[] = [];
   for (let start = 0; start < length; ) {
     const at = position + start;

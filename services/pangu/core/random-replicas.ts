@@ -31,7 +31,7 @@ export function isComplete({ version, stamp }: ReplicaState, row: VersionAndStam
 }
 
 /** The complete replicas with the highest version. All others are made equal to these. */
-export function sourcesOf(states: readonly ReplicaState[], row: VersionAndStamp): ReplicaState[] {
+export function repairSources(states: readonly ReplicaState[], row: VersionAndStamp): ReplicaState[] {
   const complete = states.filter((state) => isComplete(state, row));
   const version = Math.max(...complete.map((state) => state.version));
   return complete.filter((state) => state.version === version);
@@ -39,7 +39,7 @@ export function sourcesOf(states: readonly ReplicaState[], row: VersionAndStamp)
 
 /** Whether a repair must first raise the chunk's version. `isSomeSilent`: the server of another replica does not answer. */
 export function needsNewVersion(states: readonly ReplicaState[], row: VersionAndStamp, isSomeSilent: boolean): boolean {
-  const [source] = sourcesOf(states, row);
+  const [source] = repairSources(states, row);
   if (!source) return false;
   // The silent replica may have the row's version with other bytes.
   if (isSomeSilent && source.version < row.version) return true;
@@ -48,7 +48,7 @@ export function needsNewVersion(states: readonly ReplicaState[], row: VersionAnd
 }
 
 /** Chooses the replica whose content is kept after a writer failed: the one with the highest stamp, and among those the most common content. */
-export function latestOf(states: readonly ReplicaState[]): ReplicaState | undefined {
+export function latestReplica(states: readonly ReplicaState[]): ReplicaState | undefined {
   const votes = ({ digest }: ReplicaState): number => states.filter((other) => other.digest === digest).length;
   return [...states].sort((a, b) => (b.stamp ?? 0) - (a.stamp ?? 0) || votes(b) - votes(a))[0];
 }

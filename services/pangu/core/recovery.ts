@@ -39,7 +39,7 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
   let end = 0;
   for (const { offset, chunk, state, length, replicas } of chunks) {
     if (keep.at(-1)?.offset === offset) continue;
-    const rivals = chunks.filter((other) => other.offset === offset);
+    const atSameOffset = chunks.filter((other) => other.offset === offset);
     if (state === 'sealed') {
       if (offset !== end) return { kind: 'missing', chunk };
       keep.push({ chunk, offset, length, nodes: undefined });
@@ -47,7 +47,7 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       continue;
     }
     // If several chunks start at the same offset, the recorded one counts. Otherwise the longest, because all have the same bytes.
-    if (length === 0 && rivals.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas })))
+    if (length === 0 && atSameOffset.some((other) => other.state === 'sealed' || other.length > 0 || longest(other) > longest({ replicas })))
       continue;
     const follower = chunks.find((later) => later.offset > offset && (later.state === 'sealed' || longest(later) > 0));
     // A later chunk that starts within this one's range was allocated for the bytes that this one could not take.
@@ -59,7 +59,7 @@ export function planRecovery(chunks: readonly FoundChunk[]): Recovery {
       if (length > 0) return { kind: 'missing', chunk };
       continue;
     }
-    const shortest = Math.min(lengthMax, shortestOf(counted));
+    const shortest = Math.min(lengthMax, commonLength(counted));
     keep.push({ chunk, offset, length: shortest, nodes: counted.filter((replica) => replica.length >= shortest).map(({ node }) => node) });
     end = offset + shortest;
   }
@@ -94,7 +94,7 @@ export function mustAwaitServers(chunk: {
 }
 
 /** The length that all replicas have. Replicas of restarted servers only count if there is no other. */
-export function shortestOf(replicas: readonly { readonly length: number; readonly certain?: boolean | undefined }[]): number {
+export function commonLength(replicas: readonly { readonly length: number; readonly certain?: boolean | undefined }[]): number {
   const certain = replicas.filter((replica) => replica.certain);
   return Math.min(...(certain.length > 0 ? certain : replicas).map(({ length }) => length));
 }

@@ -20,7 +20,7 @@ export interface Growth {
 }
 
 /** @returns the new size up to which the file may grow, which counts against the quota; undefined if the needed size does not fit */
-export function growTo({ counted, wanted, leftBytes, lengthMax }: Growth): number | undefined {
+export function nextReservedSize({ counted, wanted, leftBytes, lengthMax }: Growth): number | undefined {
   if (wanted > counted + Math.max(leftBytes, 0)) return undefined;
   const fair = Math.min(Math.max(counted, FIRST_BYTES), Math.floor(leftBytes / 4));
   const step = Math.min(Math.max(fair, STEP_BYTES_MIN), leftBytes);

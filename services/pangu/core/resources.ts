@@ -1,5 +1,5 @@
 import { escapePath, escapeSegment } from '../../base/escape-segment.ts';
-import { ResourceMemo } from '../../base/resource-memo.ts';
+import { ResourceNameCache } from '../../base/resource-name-cache.ts';
 import { checkName, childPath, formatPath, parsePath } from './path.ts';
 
 /**
@@ -9,10 +9,10 @@ import { checkName, childPath, formatPath, parsePath } from './path.ts';
  */
 export function pathResource(path: string, cluster: string): string {
   // Most paths need no change, and parsing and formatting one would cost half as much as a call.
-  return plain.of(path, cluster) ?? `pangu://${cluster}${escapePath(formatPath(parsePath(path, cluster).names))}`;
+  return plainPathCache.of(path, cluster) ?? `pangu://${cluster}${escapePath(formatPath(parsePath(path, cluster).names))}`;
 }
 
-const plain = new ResourceMemo((path, cluster) => `pangu://${cluster}${path}`);
+const plainPathCache = new ResourceNameCache((path, cluster) => `pangu://${cluster}${path}`);
 
 interface Publication {
   directory: string;

@@ -2,7 +2,7 @@
  * Returns the first `limit` names in sorted order, without duplicates and without sorting all of them. Each name is only compared with the
  * largest one kept so far. Sorting a million names at once would block the process for other requests.
  */
-export function smallest(names: Iterable<string>, limit: number): string[] {
+export function firstSortedNames(names: Iterable<string>, limit: number): string[] {
   let kept: string[] = [];
   let bound: string | undefined;
   const compact = (): void => {

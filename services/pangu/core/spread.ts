@@ -50,7 +50,7 @@ export interface SpreadInput {
 const EVEN_BYTES = 128 * 1024;
 
 /** The number of bytes on each node if no replica were missing and all were equally full. */
-export function targetsOf(nodes: readonly SpreadNode[], missingBytes = 0): Map<string, number> {
+export function targetBytesByNode(nodes: readonly SpreadNode[], missingBytes = 0): Map<string, number> {
   const held = nodes.reduce((sum, { bytes }) => sum + bytes, missingBytes);
   const all = nodes.reduce((sum, node) => sum + capacityOf(node), 0);
   return new Map(nodes.map((node) => [node.id, all === 0 ? 0 : (held * capacityOf(node)) / all]));
@@ -63,22 +63,22 @@ function capacityOf({ bytes, freeBytes }: SpreadNode): number {
 
 /** The total number of bytes above the targets, which is what must be moved. */
 export function excessBytes(nodes: readonly SpreadNode[], missingBytes = 0): number {
-  const targets = targetsOf(nodes, missingBytes);
+  const targets = targetBytesByNode(nodes, missingBytes);
   const excess = nodes.map(({ id, bytes }) => bytes - targets.get(id)!);
   if (Math.max(...excess) - Math.min(...excess) <= EVEN_BYTES) return 0;
   return Math.round(excess.reduce((sum, each) => sum + Math.max(0, each), 0));
 }
 
 /** The difference between the fullest and the emptiest node, relative to their targets: 0 is balanced. */
-export function spreadOf(nodes: readonly SpreadNode[]): number {
-  const targets = targetsOf(nodes);
+export function imbalanceOf(nodes: readonly SpreadNode[]): number {
+  const targets = targetBytesByNode(nodes);
   const fill = nodes.filter(({ id }) => targets.get(id)! > 0).map(({ id, bytes }) => bytes / targets.get(id)!);
   return fill.length === 0 ? 0 : Math.max(...fill) - Math.min(...fill);
 }
 
-export function planSpread(input: SpreadInput): Move[] {
+export function planBalanceMoves(input: SpreadInput): Move[] {
   const { nodes, replicas, missingBytes, moved = new Set(), givers, bytesMax = Number.POSITIVE_INFINITY } = input;
-  const targets = targetsOf(nodes, missingBytes);
+  const targets = targetBytesByNode(nodes, missingBytes);
   const racks = new Map(nodes.map(({ id, rack }) => [id, rack]));
   const free = new Map(nodes.map(({ id, freeBytes }) => [id, freeBytes]));
   /** Bytes above the target; negative if below. */
@@ -95,7 +95,7 @@ export function planSpread(input: SpreadInput): Move[] {
   const mayMove = ({ chunk, length, nodes: at }: HeldChunk, from: string, to: string): boolean => {
     if (taken.has(chunk) || at.includes(to) || length > left || length > free.get(to)!) return false;
     if (excess.get(from)! < length / 2 || excess.get(to)! > -length / 2) return false;
-    return crowding(at, racks) >= crowding([...at.filter((node) => node !== from), to], racks);
+    return sameRackPairs(at, racks) >= sameRackPairs([...at.filter((node) => node !== from), to], racks);
   };
   const takes = (id: string, below: number): boolean => excess.get(id)! < Math.min(0, below) && !givers?.has(id);
   const next = (): Move | undefined => {
@@ -121,7 +121,7 @@ export function planSpread(input: SpreadInput): Move[] {
 }
 
 /** The number of pairs of replicas that share a rack. An unknown node shares its rack with none. */
-export function crowding(nodes: readonly string[], racks: ReadonlyMap<string, string>): number {
+export function sameRackPairs(nodes: readonly string[], racks: ReadonlyMap<string, string>): number {
   let pairs = 0;
   nodes.forEach((node, i) => {
     const rack = racks.get(node);

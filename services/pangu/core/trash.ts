@@ -48,7 +48,7 @@ export function checkFilePath(names: readonly string[]): void {
 }
 
 /** The original path of an entry in the trash; undefined for other paths. */
-export function originOf(names: readonly string[]): string[] | undefined {
+export function pathBeforeTrash(names: readonly string[]): string[] | undefined {
   return isInTrash(names) && names.length > 3 && bucketTimeMs(names[2]!) !== undefined ? names.slice(3) : undefined;
 }
 

@@ -6,6 +6,6 @@
 const SHARE_MAX = 0.05;
 const FEW = 10;
 
-export function areTooMany(unknown: number, files: number): boolean {
+export function hasTooManyUnknownChunks(unknown: number, files: number): boolean {
   return unknown > FEW && unknown > files * SHARE_MAX;
 }

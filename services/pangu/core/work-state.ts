@@ -1,10 +1,10 @@
-import { LongState } from '../../base/long-state.ts';
+import { LongWorkState } from '../../base/long-state.ts';
 import type { NodeMoves, Work, WorkKind, WorkPhase, WorkPlan, WorkProgress, WorkResult, WorkStep } from '../work-contract.ts';
 
 const NOTHING: NodeMoves = { replicas: 0, bytes: 0, replicasLeft: 0, bytesLeft: 0, waiting: '' };
 
 /** The progress of a workflow that repairs, rebalances or drains Pangu's replicas. `planned` and `stepped` add the results of its activities. */
-export class WorkState extends LongState<WorkPhase> {
+export class WorkState extends LongWorkState<WorkPhase> {
   readonly kind: WorkKind;
   plan: WorkPlan | undefined;
   #replicas: number;
@@ -55,7 +55,7 @@ export class WorkState extends LongState<WorkPhase> {
     this.#nodes.set(node, { ...before, ...left, replicas: before.replicas + replicas, bytes: before.bytes + bytes });
   }
 
-  override ended(...[phase, message, nowMs]: Parameters<LongState<WorkPhase>['ended']>): void {
+  override ended(...[phase, message, nowMs]: Parameters<LongWorkState<WorkPhase>['ended']>): void {
     super.ended(phase, message, nowMs);
     if (phase === 'done') this.#left.clear();
   }

@@ -47,9 +47,9 @@ import { quotaRefusal } from './tree/quotas.ts';
 
 /** Maps each RPC method of a master to its operation, with permission checks, chunk tickets and translation of Postgres errors. */
 export function masterHandlers(context: MasterContext): ServiceHandlers<MasterContract> {
-  const whilePostgres = unavailableWhile(isDatabaseUnavailable, 'Postgres');
+  const mapPostgresOutage = unavailableWhile(isDatabaseUnavailable, 'Postgres');
   const guard = <Request, Reply>(work: (request: Request) => Promise<Reply>) =>
-    whilePostgres((request: Request) =>
+    mapPostgresOutage((request: Request) =>
       work(request).catch((error) => {
         throw quotaRefusal(error) ?? textRefusal(error) ?? error;
       }),

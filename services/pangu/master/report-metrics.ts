@@ -1,19 +1,19 @@
 import { collectOnScrape, createMetrics } from '../../base/metrics.ts';
 import { PANGU_MASTER_METRICS } from '../metrics.ts';
-import { Outcomes } from '../outcomes.ts';
+import { RpcOutcomeCounter } from '../outcomes.ts';
 import type { ClusterStats } from './background/measure.ts';
 import type { ChunkServers } from './context.ts';
 
 export interface MasterMetrics {
-  outcomes: Outcomes;
+  outcomes: RpcOutcomeCounter;
   replicaDropped(): void;
   stop(): void;
 }
 
 /** Adds the metrics of this master, and what it knows of the cluster, to those of its process. */
-export function reportMaster(from: { figures(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
+export function registerMasterMetrics(from: { figures(): ClusterStats | undefined; chunkServers: ChunkServers }): MasterMetrics {
   const metrics = createMetrics(PANGU_MASTER_METRICS);
-  const outcomes = new Outcomes(metrics.operations);
+  const outcomes = new RpcOutcomeCounter(metrics.operations);
   const reportStat = (metric: Parameters<typeof collectOnScrape>[0], read: (figures: ClusterStats) => number) =>
     collectOnScrape(metric, () => {
       const figures = from.figures();

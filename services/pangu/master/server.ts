@@ -13,13 +13,13 @@ import { type GarbageOptions, startGarbageLoop } from './background/garbage.ts';
 import { type LeaseOptions, startLeaseLoop } from './background/leases.ts';
 import { startMeasuring } from './background/measure.ts';
 import { startTrashLoop, type TrashOptions } from './background/trash.ts';
-import { batchOperations, openQuickDatabase } from './batch/batch-operations.ts';
+import { batchOperations, openBatchDatabase } from './batch/batch-operations.ts';
 import { watchChunkServers } from './chunks/chunk-servers.ts';
 import type { MasterContext } from './context.ts';
 import { type ControlOptions, startControl } from './control/control.ts';
 import { watchWriters } from './files/writers.ts';
 import { masterHandlers } from './handlers.ts';
-import { reportMaster } from './report-metrics.ts';
+import { registerMasterMetrics } from './report-metrics.ts';
 
 export interface MasterOptions {
   garbage?: GarbageOptions;
@@ -57,12 +57,12 @@ export function startMaster(config: RoleConfig, options: MasterOptions = {}): Pr
       random: systemRandom,
       log,
     } satisfies MasterContext;
-    const quick = await openQuickDatabase(config.databaseUrl!);
-    closing(() => quick.close());
-    const context: MasterContext = { ...unbatched, batched: batchOperations(unbatched, quick.db) };
+    const batchDatabase = await openBatchDatabase(config.databaseUrl!);
+    closing(() => batchDatabase.close());
+    const context: MasterContext = { ...unbatched, batched: batchOperations(unbatched, batchDatabase.db) };
     const measuring = startMeasuring(context, options.measure);
     closing(() => measuring.stop());
-    const reporter = reportMaster({ figures: measuring.figures, chunkServers });
+    const reporter = registerMasterMetrics({ figures: measuring.figures, chunkServers });
     closing(() => reporter.stop());
     const connectControl = () =>
       connectNuwa({ addresses: config.nuwa, cluster: config.cluster, creator: `control of ${instance}`, identity: config.identity, log });

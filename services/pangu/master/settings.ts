@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
-import { HEALING_DEFAULTS, type Healing, healingSchema } from '../core/healing.ts';
+import { HEALING_DEFAULTS, type HealingSettings, healingSchema } from '../core/healing.ts';
 import { TRASH_RETENTION_MS_DEFAULT } from '../core/trash.ts';
 
 /** Stored in a table, because all masters must use the same value. */
@@ -21,13 +21,13 @@ export async function setTrashRetentionMs(db: Queryable, retentionMs: number): P
 const HEALING = 'healing';
 
 /** The cluster's settings for repair and cleanup (core/healing.ts). */
-export async function healingOf(db: Queryable): Promise<Healing> {
+export async function readHealingSettings(db: Queryable): Promise<HealingSettings> {
   const [row] = await rows<{ value: string }>(db, sql`select value from pangu.settings where name = ${HEALING}`);
   return healingFrom(row?.value);
 }
 
 /** Changes only the given settings. */
-export async function setHealing(db: Queryable, changed: Partial<Healing>): Promise<Healing> {
+export async function setHealing(db: Queryable, changed: Partial<HealingSettings>): Promise<HealingSettings> {
   const [row] = await rows<{ value: string }>(
     db,
     sql`
@@ -37,6 +37,6 @@ export async function setHealing(db: Queryable, changed: Partial<Healing>): Prom
   return healingFrom(row!.value);
 }
 
-function healingFrom(value = '{}'): Healing {
+function healingFrom(value = '{}'): HealingSettings {
   return healingSchema.parse({ ...HEALING_DEFAULTS, ...JSON.parse(value) });
 }

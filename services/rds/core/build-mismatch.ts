@@ -16,7 +16,7 @@ export const servesReads = (inventory: Inventory | undefined): boolean =>
 export const notesOnRebuild = (indexes: number): string[] =>
   indexes === 0 ? [] : [`Rebuilt ${quantity(indexes, 'index', 'indexes')}, because this build of Postgres has other collation rules`];
 
-export function buildFindings({ name }: Pick<Database, 'name'>, instances: readonly DatabaseInstance[]): Finding[] {
+export function buildMismatchFindings({ name }: Pick<Database, 'name'>, instances: readonly DatabaseInstance[]): Finding[] {
   return instances.flatMap(({ node, state, problem, build, doubtfulSubscriptions, revertedSettings }): Finding[] => {
     if (revertedSettings && !doubtfulSubscriptions && servesReads(build?.inventory))
       return revertedSettings.map((note) => ({

@@ -1,12 +1,12 @@
 /** Computes the effect of a user's change (the input of the workflow `rdsChange`) on a database's record, its desired state. */
 import { type Database, RdsError } from '../contract.ts';
-import type { Change, Needs } from '../work-contract.ts';
+import type { Change, ProgramNeeds } from '../work-contract.ts';
 import { settingsOf } from './postgres-settings.ts';
 
-export type Settable = Pick<Database, 'cpu' | 'memoryMiB' | 'diskBytes' | 'pool' | 'keepMs' | 'parameters' | 'users'>;
+export type ChangeableSettings = Pick<Database, 'cpu' | 'memoryMiB' | 'diskBytes' | 'pool' | 'keepMs' | 'parameters' | 'users'>;
 
 /** The settings after `change`; without one, the current settings. Errors: NotPossible. */
-export function settableOf(database: Database, change: Partial<Change> = {}): Settable {
+export function changeableSettingsOf(database: Database, change: Partial<Change> = {}): ChangeableSettings {
   const { cpu = database.cpu, memoryMiB = database.memoryMiB, diskBytes = database.diskBytes } = change;
   const { pool = database.pool, keepMs = database.keepMs } = change;
   const parameters = Object.entries({ ...database.parameters, ...change.parameters }).filter(([, value]) => value !== null);
@@ -16,7 +16,7 @@ export function settableOf(database: Database, change: Partial<Change> = {}): Se
     diskBytes,
     pool,
     keepMs,
-    parameters: Object.fromEntries(parameters) as Settable['parameters'],
+    parameters: Object.fromEntries(parameters) as ChangeableSettings['parameters'],
     users: usersOf(database, change),
   };
 }
@@ -40,23 +40,23 @@ function usersOf({ name, users: before, revision }: Database, change: Partial<Ch
   return Object.fromEntries(users);
 }
 
-export function changedSettings(before: Settable, after: Settable): string[] {
+export function changedParameterNames(before: ChangeableSettings, after: ChangeableSettings): string[] {
   const [old, now] = [settingsOf(before), settingsOf(after)];
   return Object.keys({ ...old, ...now }).filter((name) => old[name] !== now[name]);
 }
 
 /** A keeper reads these settings only at startup. */
-export const needsNewKeepers = (before: Settable, after: Settable): boolean =>
+export const needsNewKeepers = (before: ChangeableSettings, after: ChangeableSettings): boolean =>
   before.cpu !== after.cpu || before.memoryMiB !== after.memoryMiB || before.pool !== after.pool;
 
 /** Whether a change starts routing a user's replication connections through PgBouncer. Only then does an old PgBouncer matter. */
-export function startsPoolingReplication(before: Settable, after: Settable): boolean {
-  const pooled = ({ pool, users }: Settable): string[] =>
+export function startsPoolingReplication(before: ChangeableSettings, after: ChangeableSettings): boolean {
+  const pooled = ({ pool, users }: ChangeableSettings): string[] =>
     Object.keys(users).filter((name) => pool && users[name]!.access === 'replication');
   return pooled(after).some((name) => !pooled(before).includes(name));
 }
 
-export const needsOf = ({ version, isReplicated, pool }: Pick<Database, 'version' | 'isReplicated' | 'pool'>): Needs => ({
+export const programsNeededBy = ({ version, isReplicated, pool }: Pick<Database, 'version' | 'isReplicated' | 'pool'>): ProgramNeeds => ({
   version,
   tools: isReplicated,
   patroni: isReplicated,

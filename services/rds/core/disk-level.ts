@@ -17,11 +17,11 @@ export const COPY_HEADROOM_BYTES = THRESHOLDS.readOnly.freeBytes + 128 * MIB;
 const HYSTERESIS = { share: 0.03, freeBytes: 64 * MIB };
 
 export function diskLevel(now: { usedBytes: number; freeBytes: number }, limitBytes: number, before: DiskLevel): DiskLevel {
-  const holds = (level: DiskLevel): boolean => {
+  const isReached = (level: DiskLevel): boolean => {
     if (level === 'ok') return true;
-    const spare = DISK_LEVELS.indexOf(before) >= DISK_LEVELS.indexOf(level) ? 1 : 0;
+    const hysteresisFactor = DISK_LEVELS.indexOf(before) >= DISK_LEVELS.indexOf(level) ? 1 : 0;
     const { share, freeBytes } = THRESHOLDS[level];
-    return now.usedBytes >= limitBytes * (share - spare * HYSTERESIS.share) || now.freeBytes <= freeBytes + spare * HYSTERESIS.freeBytes;
+    return now.usedBytes >= limitBytes * (share - hysteresisFactor * HYSTERESIS.share) || now.freeBytes <= freeBytes + hysteresisFactor * HYSTERESIS.freeBytes;
   };
-  return DISK_LEVELS.findLast(holds)!;
+  return DISK_LEVELS.findLast(isReached)!;
 }

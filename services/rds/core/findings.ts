@@ -78,23 +78,23 @@ function nodeFindings(
   instances: readonly DatabaseInstance[],
   primary: DatabaseInstance | undefined,
 ): Finding[] {
-  const own = instances.find((each) => each.node === node);
+  const instance = instances.find((each) => each.node === node);
   const logs = `see: feitian rds logs ${name} --node ${node}`;
-  if (!own) {
+  if (!instance) {
     const move = primary && nodes.length > 1 ? `; if it is lost for good: feitian rds set ${name} --leave ${node}` : '';
     return [{ problem: `${node} does not answer`, advice: `see: feitian dayu ps ${applicationOf(name)}${move}` }];
   }
-  if (own.problem !== undefined) return [{ problem: `${node}: ${own.problem}`, advice: logs }];
-  if (own.needsRestart) return [{ problem: `${node} runs with old parameters`, advice: `restart it: feitian rds restart ${name}` }];
-  if (!primary || own === primary) return [];
-  if (own.disk && own.disk.level !== 'ok' && primary.disk?.level === 'ok')
+  if (instance.problem !== undefined) return [{ problem: `${node}: ${instance.problem}`, advice: logs }];
+  if (instance.needsRestart) return [{ problem: `${node} runs with old parameters`, advice: `restart it: feitian rds restart ${name}` }];
+  if (!primary || instance === primary) return [];
+  if (instance.disk && instance.disk.level !== 'ok' && primary.disk?.level === 'ok')
     return [
       {
-        problem: `${node} uses ${formatBytes(own.disk.usedBytes)}, and has ${formatBytes(own.disk.freeBytes)} free`,
+        problem: `${node} uses ${formatBytes(instance.disk.usedBytes)}, and has ${formatBytes(instance.disk.freeBytes)} free`,
         advice: 'free space there, or raise --disk',
       },
     ];
-  const seen = primary.standbys?.find((each) => each.node === node);
-  if (!seen) return [{ problem: `${node} does not follow the primary (${own.state})`, advice: `if that lasts, ${logs}` }];
-  return seen.lagBytes > LAG_BYTES_MAX ? [{ problem: `${node} is ${formatBytes(seen.lagBytes)} of log behind`, advice: logs }] : [];
+  const standby = primary.standbys?.find((each) => each.node === node);
+  if (!standby) return [{ problem: `${node} does not follow the primary (${instance.state})`, advice: `if that lasts, ${logs}` }];
+  return standby.lagBytes > LAG_BYTES_MAX ? [{ problem: `${node} is ${formatBytes(standby.lagBytes)} of log behind`, advice: logs }] : [];
 }

@@ -11,7 +11,7 @@ export type Goal =
   | { kind: 'upgraded'; node: string };
 
 /** Why a goal is not reached. `isWork`: work that scales with the data is in progress. `isProblem`: a step has failed and is being retried. */
-export interface Waiting {
+export interface WaitReason {
   why: string;
   isWork?: boolean;
   isProblem?: boolean;
@@ -27,7 +27,7 @@ export function primaryOf(instances: readonly DatabaseInstance[]): DatabaseInsta
 }
 
 /** Why the goal is not reached yet; undefined if it is. */
-export function waitingFor(goal: Goal, database: Database, instances: readonly DatabaseInstance[]): Waiting | undefined {
+export function waitReasonFor(goal: Goal, database: Database, instances: readonly DatabaseInstance[]): WaitReason | undefined {
   const primary = primaryOf(instances);
   const on = (node: string): DatabaseInstance | undefined => instances.find((each) => each.node === node);
   switch (goal.kind) {
@@ -37,7 +37,7 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
     }
     case 'upgraded': {
       const state = on(goal.node)?.state;
-      return state === 'upgraded' || state === 'notUpgraded' ? undefined : waitingOn(goal.node, on(goal.node));
+      return state === 'upgraded' || state === 'notUpgraded' ? undefined : instanceWaitReason(goal.node, on(goal.node));
     }
     case 'synchronous': {
       const late = [primary, on(goal.node)].find((each) => each && each.revision < database.revision && each.problem === undefined);
@@ -48,7 +48,7 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
     }
     case 'ready': {
       const troubled = [...goal.nodes.map(on), primary].find((each) => each?.problem !== undefined);
-      if (troubled) return waitingOn(troubled.node, troubled);
+      if (troubled) return instanceWaitReason(troubled.node, troubled);
       if (!primary) return withoutPrimary(database, instances);
       if (goal.on !== undefined && primary.node !== goal.on) return { why: `the primary is on ${primary.node}, not on ${goal.on}` };
       if (primary.revision < database.revision || !primary.isRouted) return { why: `${primary.node} has not applied the change` };
@@ -62,26 +62,26 @@ export function waitingFor(goal: Goal, database: Database, instances: readonly D
   }
 }
 
-function withoutPrimary({ nodes, state }: Database, instances: readonly DatabaseInstance[]): Waiting {
+function withoutPrimary({ nodes, state }: Database, instances: readonly DatabaseInstance[]): WaitReason {
   const rebuilding = instances.find((each) => each.state === 'upgrading');
-  if (rebuilding) return waitingOn(rebuilding.node, rebuilding);
+  if (rebuilding) return instanceWaitReason(rebuilding.node, rebuilding);
   const first = instances.find(({ node }) => node === nodes[0]);
-  return nodes.length === 1 || state === 'creating' ? waitingOn(nodes[0]!, first) : { why: 'there is no primary' };
+  return nodes.length === 1 || state === 'creating' ? instanceWaitReason(nodes[0]!, first) : { why: 'there is no primary' };
 }
 
 function waitingForStandby(
   node: string,
-  own: DatabaseInstance | undefined,
+  instance: DatabaseInstance | undefined,
   primary: DatabaseInstance,
   { revision }: Database,
-): Waiting | undefined {
-  if (own?.state !== 'standby') return waitingOn(node, own);
-  const seen = primary.standbys?.find((each) => each.node === node);
-  if (!seen || own.revision < revision) return { why: `${node} does not follow the primary` };
-  return seen.lagBytes > LAG_BYTES_MAX ? { why: `${node} is catching up`, isWork: true } : undefined;
+): WaitReason | undefined {
+  if (instance?.state !== 'standby') return instanceWaitReason(node, instance);
+  const standby = primary.standbys?.find((each) => each.node === node);
+  if (!standby || instance.revision < revision) return { why: `${node} does not follow the primary` };
+  return standby.lagBytes > LAG_BYTES_MAX ? { why: `${node} is catching up`, isWork: true } : undefined;
 }
 
-function waitingOn(node: string, instance: DatabaseInstance | undefined): Waiting {
+function instanceWaitReason(node: string, instance: DatabaseInstance | undefined): WaitReason {
   if (!instance) return { why: `${node} does not answer` };
   if (instance.problem !== undefined) return { why: `${node}: ${instance.problem}`, isProblem: true };
   return { why: `${node} is ${instance.state}`, isWork: instance.state === 'copying' || instance.state === 'upgrading' };

@@ -11,7 +11,7 @@ export interface Replies {
   sinceMs: number;
 }
 
-export const noteReplies = (before: Replies | undefined, text: string | null, nowMs: number): Replies =>
+export const trackReplies = (before: Replies | undefined, text: string | null, nowMs: number): Replies =>
   before?.text === text ? before : { text, sinceMs: nowMs };
 
 /** With fewer than three instances, the primary continues without standbys, so it never counts as isolated. */

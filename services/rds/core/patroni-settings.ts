@@ -7,7 +7,7 @@ const SHARED =
   /^(wal_level|hot_standby|wal_keep_size|wal_log_hints|track_commit_timestamp|max_(connections|wal_senders|prepared_transactions|locks_per_transaction|replication_slots|worker_processes))$/;
 
 /** Patroni's cluster name. Each major version is a separate cluster, because its data directory has another system identifier. */
-export const scopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
+export const patroniScopeOf = ({ id, version }: Pick<Database, 'id' | 'version'>): string => `${id}-${version}`;
 
 export function sharedSettings(database: Database): object {
   return {
@@ -58,7 +58,7 @@ export function patroniFile(database: Database, instance: PatroniInstance): obje
   return {
     name: node,
     namespace: instance.zookeeper.path,
-    scope: scopeOf(database),
+    scope: patroniScopeOf(database),
     log: {
       deduplicate_heartbeat_logs: true,
       format: '%(asctime)s patroni %(levelname)s: %(message)s',

@@ -16,12 +16,12 @@ export function parseSystemSettings(text: string): SystemSetting[] {
 }
 
 /** Whether a setting is carried over to another server. Those that Feitian manages, such as `port` or `archive_command`, are per server. */
-export const isCarried = ({ name }: SystemSetting): boolean => parameterProblem(name, '') === undefined;
+export const isTransferable = ({ name }: SystemSetting): boolean => parameterProblem(name, '') === undefined;
 
 export const systemSettingsText = (settings: readonly SystemSetting[]): string => settings.map(({ line }) => `${line}\n`).join('');
 
 /** @returns a note about the settings that are not carried over, if there are any */
 export function notesOnLeftOut(settings: readonly SystemSetting[]): string[] {
-  const names = settings.filter((each) => !isCarried(each)).map(({ name }) => name);
+  const names = settings.filter((each) => !isTransferable(each)).map(({ name }) => name);
   return names.length === 0 ? [] : [`Settings of "alter system" are left out, because Feitian sets them: ${names.join(', ')}`];
 }

@@ -16,16 +16,16 @@ import { type Database, RdsError } from '../contract.ts';
 import { DROP_LOG_FREE_BYTES } from '../core/disk-level.ts';
 import { settingsOf } from '../core/postgres-settings.ts';
 import { type BuildRecord, buildRecordSchema, checkSchema, type DatabaseInstance } from '../keeper-contract.ts';
-import { type Socket, urlOf } from './connect.ts';
+import { type PostgresSocket, urlOf } from './connect.ts';
 import { assertSpaceForCopy } from './disk.ts';
 import type { KeeperContext } from './engine.ts';
-import { discard } from './home.ts';
+import { removeFromHome } from './home.ts';
 import { restoreInto } from './make-data.ts';
-import { stateOf } from './postmaster-file.ts';
+import { readPostmasterState } from './postmaster-file.ts';
 import { verifyCopy } from './verify-copy.ts';
 
 /** Directory in which `archive_command` leaves its requests to us. It is outside the data directory, which Patroni copies and empties. */
-export const REQUESTS = '../log-requests';
+export const ARCHIVE_REQUESTS_DIRECTORY = '../log-requests';
 
 const CHECK_FILE = 'check.json';
 const buildFile = (version: number): string => `build-${version}.json`;
@@ -37,7 +37,7 @@ export interface BackupsOptions {
   context: KeeperContext;
   database(): Database;
   store: BackupStore;
-  socket: Socket;
+  socket: PostgresSocket;
   bin: string;
   /** Aborts when the instance begins to stop. A test restore that is interrupted by this does not count as failed. */
   signal: AbortSignal;
@@ -67,7 +67,7 @@ export class InstanceBackups {
     this.#options = options;
     const { home, log } = options.context;
     this.#dataDir = `${home.real}/${options.database().version}`;
-    const requestOptions = { dataDir: this.#dataDir, requests: REQUESTS, runAs: home.runAs, signal: this.#stopping.signal };
+    const requestOptions = { dataDir: this.#dataDir, requests: ARCHIVE_REQUESTS_DIRECTORY, runAs: home.runAs, signal: this.#stopping.signal };
     this.#answering = answerRequests(requestOptions, (file, path) => this.#archiveFile(file, path)).catch((error) =>
       log.error({ error }, 'archive.broken_off'),
     );
@@ -153,11 +153,11 @@ export class InstanceBackups {
   async #archiveFile(file: string, path: string): Promise<string> {
     const untilMs = performance.now() + STANDBY_WAIT.ms;
     while (existsSync(`${this.#dataDir}/standby.signal`)) {
-      if (!isCovered(file, this.#primaryArchived))
+      if (!isArchivedByPrimary(file, this.#primaryArchived))
         this.#primaryArchived = (await this.#options.primary().catch(() => undefined))?.archived ?? '';
-      if (isCovered(file, this.#primaryArchived)) return 'ok';
+      if (isArchivedByPrimary(file, this.#primaryArchived)) return 'ok';
       // Fail at once during shutdown, because Postgres waits for the answer.
-      if ((await stateOf(this.#dataDir))?.state === 'stopping' || performance.now() > untilMs)
+      if ((await readPostmasterState(this.#dataDir))?.state === 'stopping' || performance.now() > untilMs)
         throw new Error('the primary has not archived this file yet, so the standby keeps it');
       await pause(STANDBY_WAIT.everyMs, this.#stopping.signal);
       this.#stopping.signal.throwIfAborted();
@@ -216,7 +216,7 @@ export class InstanceBackups {
       signal.throwIfAborted();
       problem = reasonOf(error);
     } finally {
-      await discard(home, files.directory);
+      await removeFromHome(home, files.directory);
     }
     log[problem === undefined ? 'info' : 'error']({ problem }, 'backup.checked');
     this.#check = { atMs: Date.now(), ...(problem === undefined ? {} : { problem }) };
@@ -225,11 +225,11 @@ export class InstanceBackups {
 }
 
 /** Writes the archive's marker file. Without it the archiver writes nothing, because the directory may be an unmounted disk. */
-export const claimStore = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
+export const writeArchiveMarker = (store: BackupStore, { id }: Database): Promise<void> => writeJson(store, MARKER, { clusterDir: id });
 
 /** Undefined if the backups have no build record. */
 export const storedBuild = (store: BackupStore, version: number): Promise<BuildRecord | undefined> =>
   readJson(store, buildFile(version), buildRecordSchema);
 
 /** Whether a standby can drop a WAL file. The primary archives in order, and each history file repeats the previous one. */
-const isCovered = (file: string, archived: string): boolean => !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);
+const isArchivedByPrimary = (file: string, archived: string): boolean => !isSegment(file) || segmentPosition(file) <= segmentPosition(archived);

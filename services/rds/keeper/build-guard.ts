@@ -12,10 +12,10 @@ import { changedCollations, servesReads } from '../core/build-mismatch.ts';
 import { systemSettingsText } from '../core/system-settings.ts';
 import type { BuildRecord, Inventory } from '../keeper-contract.ts';
 import { passwordOf } from '../passwords.ts';
-import { inDatabaseAt, type Socket, withSql } from './connect.ts';
+import { inDatabaseAt, type PostgresSocket, withSql } from './connect.ts';
 import type { KeeperContext } from './engine.ts';
 import { inventoryOf } from './inventory.ts';
-import { stateOf } from './postmaster-file.ts';
+import { readPostmasterState } from './postmaster-file.ts';
 import { pauseSubscriptions, resumeSubscriptions } from './subscriptions.ts';
 import { copySystemSettings, readSystemSettings, syncSystemSettings } from './system-settings.ts';
 
@@ -28,7 +28,7 @@ const STANDBYS_CLOSE_MS = CHECK_EVERY_MS.standby + 2_000;
 
 export interface GuardOptions {
   context: KeeperContext;
-  socket: Socket;
+  socket: PostgresSocket;
   build: Omit<BuildRecord, 'inventory'>;
   database(): Database;
   /** Called with each inventory that differs from the last one. */
@@ -75,7 +75,7 @@ export class BuildGuard {
   async checkIfDue(role: Role): Promise<void> {
     const { context, database } = this.#options;
     // Patroni may have restarted Postgres, with libraries that were updated meanwhile.
-    const pid = (await stateOf(context.home.at(database().version)))?.pid;
+    const pid = (await readPostmasterState(context.home.at(database().version)))?.pid;
     if (pid !== this.#pid) [this.#pid, this.#checked] = [pid, undefined];
     const isDue = role !== this.#checked?.role || performance.now() - this.#checked.atMs > CHECK_EVERY_MS[role];
     if (!isDue && systemSettingsText(await readSystemSettings(context.home, database().version)) === this.#systemSettings) return;

@@ -27,6 +27,6 @@ export async function checkParameters(
     ];
     throw new RdsError('InvalidParameter', messages.map(([, text]) => text).join('. ') || cause.reason, { cause });
   }
-  const fixed = await withSql(socket, (sql) => sql`select lower(name) as name from pg_settings where context = 'postmaster'`);
-  return fixed.some(({ name }) => changed.includes(name));
+  const needingRestart = await withSql(socket, (sql) => sql`select lower(name) as name from pg_settings where context = 'postmaster'`);
+  return needingRestart.some(({ name }) => changed.includes(name));
 }

@@ -4,7 +4,7 @@ import { ADMIN } from '../contract.ts';
 export type Sql = postgres.Sql;
 
 /** How a keeper reaches its Postgres: the directory (`sockets`) and port of the unix socket. */
-export interface Socket {
+export interface PostgresSocket {
   sockets: string;
   port: number;
   /** For a Postgres on another node, whose host name is then in `sockets`. */
@@ -26,7 +26,7 @@ const SESSION = {
 };
 
 /** Opens one connection as the administrator, and closes it after `use`. */
-export async function withSql<T>({ sockets, port, password }: Socket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
+export async function withSql<T>({ sockets, port, password }: PostgresSocket, use: (sql: Sql) => Promise<T>, database = 'postgres'): Promise<T> {
   const sql = postgres({
     host: sockets,
     port,
@@ -49,21 +49,21 @@ export async function withSql<T>({ sockets, port, password }: Socket, use: (sql:
 }
 
 /** The same connection as a URL, for the archiver. */
-export const urlOf = ({ sockets, port }: Socket): string =>
+export const urlOf = ({ sockets, port }: PostgresSocket): string =>
   `postgres://${ADMIN}@localhost/postgres?${new URLSearchParams({ host: sockets, port: String(port), ...SESSION })}`;
 
 export const inDatabaseAt =
-  (socket: Socket) =>
+  (socket: PostgresSocket) =>
   <T>(name: string, use: (sql: Sql) => Promise<T>): Promise<T> =>
     withSql(socket, use, name);
 
 /** Names of the databases that accept connections. The limit -2 marks a database that `drop database` has begun to delete. */
-export async function databaseNames(socket: Socket): Promise<string[]> {
+export async function databaseNames(socket: PostgresSocket): Promise<string[]> {
   const rows = await withSql(socket, (sql) => sql`select datname from pg_database where datallowconn and datconnlimit <> -2 order by 1`);
   return rows.map(({ datname }) => datname);
 }
 
-export async function inEachDatabase<T>(socket: Socket, use: (sql: Sql, name: string) => Promise<T>): Promise<T[]> {
+export async function inEachDatabase<T>(socket: PostgresSocket, use: (sql: Sql, name: string) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (const name of await databaseNames(socket)) results.push(await withSql(socket, (sql) => use(sql, name), name));
   return results;

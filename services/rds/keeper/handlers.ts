@@ -8,7 +8,7 @@ import type { RunningInstance } from './running.ts';
 import { checkUpgrade } from './upgrade-data.ts';
 
 /** The RPC handlers of the keeper of one Postgres instance. */
-export function keeperCalls(keeper: Keeper, context: KeeperContext) {
+export function createKeeperHandlers(keeper: Keeper, context: KeeperContext) {
   /** A caller is authorized for the database named in the request, so that must be this keeper's database. */
   const keeperFor = (database: string): Keeper => {
     if (database !== keeper.database.name) throw new RdsError('UnknownDatabase', `this is not an instance of ${database}`);

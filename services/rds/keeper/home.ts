@@ -66,10 +66,10 @@ export const hasData = (home: Home, version: number): Promise<boolean> =>
     },
   );
 
-export const discard = (home: Home, name: string | number): Promise<void> => rm(home.at(name), { recursive: true, force: true });
+export const removeFromHome = (home: Home, name: string | number): Promise<void> => rm(home.at(name), { recursive: true, force: true });
 
 /** Deletes the files of all other versions. */
-export async function keepVersions(home: Home, versions: readonly (number | undefined)[]): Promise<void> {
+export async function removeOtherVersions(home: Home, versions: readonly (number | undefined)[]): Promise<void> {
   for (const name of await readdir(home.real))
-    if (/^\d+(\.new)?$/.test(name) && !versions.includes(Number.parseInt(name, 10))) await discard(home, name);
+    if (/^\d+(\.new)?$/.test(name) && !versions.includes(Number.parseInt(name, 10))) await removeFromHome(home, name);
 }

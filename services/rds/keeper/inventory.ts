@@ -1,7 +1,7 @@
 /** Takes a Postgres server's inventory: what it needs from the installed binaries, and what a restore, an upgrade or a failover could lose. */
 import { collationsInUse } from '../../archive/client.ts';
 import type { Inventory } from '../keeper-contract.ts';
-import { databaseNames, type Socket, type Sql, withSql } from './connect.ts';
+import { databaseNames, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { subscriptionsOf } from './subscriptions.ts';
 
 /** SQLSTATEs of a database that was dropped, or is too damaged to accept connections. It must not keep the other databases closed. */
@@ -9,7 +9,7 @@ const UNUSABLE_DATABASE = /^(3D000|55000|58P01|XX00\d)$/;
 
 const distinct = (names: readonly string[]): string[] => [...new Set(names)].sort();
 
-export async function inventoryOf(socket: Socket): Promise<Inventory> {
+export async function inventoryOf(socket: PostgresSocket): Promise<Inventory> {
   const found: Awaited<ReturnType<typeof inventoryIn>>[] = [];
   for (const database of await databaseNames(socket)) {
     const one = await inventoryIn(socket, database).catch((error) => {
@@ -47,7 +47,7 @@ async function unloggedTablesIn(sql: Sql): Promise<string[]> {
   return rows.map(({ name }) => name);
 }
 
-const inventoryIn = (socket: Socket, database: string) =>
+const inventoryIn = (socket: PostgresSocket, database: string) =>
   withSql(
     socket,
     async (sql) => ({

@@ -7,21 +7,21 @@ import { isDeepStrictEqual } from 'node:util';
 import { reasonOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import { findSpan, storeOf } from '../backup-store.ts';
+import { findSpan, backupStoreOf } from '../backup-store.ts';
 import { type Database, RdsError } from '../contract.ts';
 import { type Duty, dutyOf } from '../core/duty.ts';
 import { accessRules, settingsOf } from '../core/postgres-settings.ts';
 import type { DatabaseInstance, Inspection } from '../keeper-contract.ts';
 import type { Keepers } from '../keepers.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
-import { claimStore, storedBuild } from './backups.ts';
+import { writeArchiveMarker, storedBuild } from './backups.ts';
 import { Builds } from './builds.ts';
 import type { KeeperContext } from './engine.ts';
-import { discard, hasData, writePrivateFile } from './home.ts';
+import { removeFromHome, hasData, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
-import { makeData } from './make-data.ts';
+import { createDataDirectory } from './make-data.ts';
 import { readNotes } from './notes.ts';
-import { type DataDirectory, RULES_FILE, withPrivatePostgres } from './private-postgres.ts';
+import { type DataDirectory, HBA_FILE, withPrivatePostgres } from './private-postgres.ts';
 import { InstanceRoutes } from './routes.ts';
 import { InstanceKilled, RunningInstance } from './running.ts';
 import { revertUnstartable } from './startable-settings.ts';
@@ -162,7 +162,7 @@ export class Keeper {
     // A running instance keeps its version and replication mode, even if the record changes.
     const database = (): Database => ({ ...this.#database, version, isReplicated });
     const primary = (): Promise<DatabaseInstance | undefined> => this.#primary();
-    const store = storeOf(this.#database, pangu);
+    const store = backupStoreOf(this.#database, pangu);
     const onProblem = (problem: string | undefined): void => void (this.#problem = problem);
     this.running = new RunningInstance({
       context,
@@ -196,9 +196,9 @@ export class Keeper {
         `its files are not in ${home.real}. If they are lost, see "When all instances are lost" in docs/databases.md`,
       );
     }
-    await claimStore(storeOf(database, pangu), database);
-    await writePrivateFile(home, RULES_FILE, accessRules(true));
-    const store = origin && storeOf(origin, pangu);
+    await writeArchiveMarker(backupStoreOf(database, pangu), database);
+    await writePrivateFile(home, HBA_FILE, accessRules(true));
+    const store = origin && backupStoreOf(origin, pangu);
     const source = store && {
       store,
       span: await findSpan(store, origin.moment),
@@ -207,7 +207,7 @@ export class Keeper {
     };
     const build = await this.#builds.choose(version, isReplicated, source?.build);
     const settings = { ...settingsOf(database), archive_mode: 'off' };
-    await makeData({ ...context, bin: build.bin, signal }, database, { source, settings, key });
+    await createDataDirectory({ ...context, bin: build.bin, signal }, database, { source, settings, key });
     return build;
   }
 
@@ -243,7 +243,7 @@ export class Keeper {
       signal.throwIfAborted();
       const primary = await this.#primary();
       if (!primary) continue;
-      await discard(home, version);
+      await removeFromHome(home, version);
       return await this.#builds.choose(version, true, primary.build);
     }
   }

@@ -9,11 +9,11 @@ import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
 import { replacesSource } from '../core/new-database.ts';
 import type { Settings } from '../core/postgres-settings.ts';
-import { isCarried, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
+import { isTransferable, notesOnLeftOut, type SystemSetting } from '../core/system-settings.ts';
 import type { BuildRecord } from '../keeper-contract.ts';
 import { runTool } from './child.ts';
-import { inDatabaseAt, type Socket, withSql } from './connect.ts';
-import { discard } from './home.ts';
+import { inDatabaseAt, type PostgresSocket, withSql } from './connect.ts';
+import { removeFromHome } from './home.ts';
 import { inventoryOf } from './inventory.ts';
 import { writeNotes } from './notes.ts';
 import { applyRoles, renameCopy } from './owner.ts';
@@ -23,19 +23,19 @@ import { detachSubscriptions } from './subscriptions.ts';
 import { markSynced, readSystemSettings, storedSystemSettings, writeSystemSettings } from './system-settings.ts';
 
 /** Runs initdb, with a locale whose sort order depends on no system library, so that it is the same on all nodes and in all builds. */
-export async function initialize(files: DataDirectory, version: number): Promise<void> {
+export async function runInitdb(files: DataDirectory, version: number): Promise<void> {
   const { home, bin, directory, signal } = files;
   const command = [
     ...[`${bin}/initdb`, '--pgdata', home.at(directory), '--username', ADMIN, '--auth=reject', '--encoding=UTF8', '--data-checksums'],
     ...['--locale=C', ...(version >= 17 ? ['--locale-provider=builtin', '--builtin-locale=C.UTF-8'] : [])],
     ...(version >= 17 && process.platform === 'linux' ? ['--sync-method=syncfs'] : []),
   ];
-  await discard(home, directory);
+  await removeFromHome(home, directory);
   // With this ctype, text search handles non-ASCII letters. Old systems lack it.
   await runTool(files, [...command, '--lc-ctype=C.UTF-8'], signal).catch(() => runTool(files, command, signal));
 }
 
-export interface Source {
+export interface RestoreSource {
   store: BackupStore;
   span: Span;
   moment: number | 'latest';
@@ -48,16 +48,16 @@ const NO_LIBRARY = /^Postgres has ended: FATAL: +could not (access file|load lib
 /** Restores a backup, and runs `use` on a private Postgres. `use` also gets the base backup's `alter system` settings, which are not applied. */
 export async function restoreInto<T>(
   files: DataDirectory,
-  source: Source,
+  source: RestoreSource,
   settings: Settings,
-  use: (socket: Socket, baseSettings: SystemSetting[]) => Promise<T>,
+  use: (socket: PostgresSocket, baseSettings: SystemSetting[]) => Promise<T>,
 ): Promise<T> {
   const { home, directory } = files;
   const [dataDir, { runAs }] = [home.at(directory), home];
-  await discard(home, directory);
+  await removeFromHome(home, directory);
   // `tar` refuses to write through a link, such as the one in /proc.
   await unpackBase(source.store, source.span, `${home.real}/${directory}`, runAs);
-  await discard(home, `${directory}/patroni.dynamic.json`);
+  await removeFromHome(home, `${directory}/patroni.dynamic.json`);
   const baseSettings = await readSystemSettings(home, directory);
   await writeSystemSettings(home, directory, []);
   // Extensions may have tables or indexes whose WAL only their library can replay.
@@ -74,37 +74,37 @@ export async function restoreInto<T>(
 }
 
 /** `source`, for a restore, has the base backup and WAL (`span`) and the point in time. Errors: PostgresFailed, ProgramMissing, the archive's. */
-export async function makeData(
+export async function createDataDirectory(
   files: Omit<DataDirectory, 'directory'>,
   database: Database,
-  { source, settings, key }: { source: Source | undefined; settings: Settings; key: string },
+  { source, settings, key }: { source: RestoreSource | undefined; settings: Settings; key: string },
 ): Promise<void> {
   const { name, version } = database;
-  const made = { ...files, directory: `${version}.new` };
+  const newDirectory = { ...files, directory: `${version}.new` };
   if (source) {
-    const notes = await restoreInto(made, source, settings, async (socket, baseSettings) => {
-      const restored = (await storedSystemSettings(socket)) ?? baseSettings.filter(isCarried);
-      const notes = [...(await adoptCopy(socket, database, source, key)), ...notesOnLeftOut(baseSettings)];
-      await writeSystemSettings(made.home, made.directory, restored);
-      await markSynced(made.home, restored);
+    const notes = await restoreInto(newDirectory, source, settings, async (socket, baseSettings) => {
+      const restored = (await storedSystemSettings(socket)) ?? baseSettings.filter(isTransferable);
+      const notes = [...(await adaptRestoredData(socket, database, source, key)), ...notesOnLeftOut(baseSettings)];
+      await writeSystemSettings(newDirectory.home, newDirectory.directory, restored);
+      await markSynced(newDirectory.home, restored);
       return notes;
     });
-    await writeNotes(made.home, version, [...notes, ...(await revertUnstartable(made, settings))]);
+    await writeNotes(newDirectory.home, version, [...notes, ...(await revertUnstartable(newDirectory, settings))]);
     // Start once more, or Patroni would keep the recovery's high limits, which stay in the control file until the next start.
-    if (database.isReplicated) await withPrivatePostgres(made, settings, async () => {});
+    if (database.isReplicated) await withPrivatePostgres(newDirectory, settings, async () => {});
   } else {
-    await initialize(made, version);
-    await withPrivatePostgres(made, settings, async (socket) => {
-      const own = quotedName(name);
-      for (const text of [`create role ${own}`, `create database ${own} owner ${own}`]) await withSql(socket, (sql) => sql.unsafe(text));
+    await runInitdb(newDirectory, version);
+    await withPrivatePostgres(newDirectory, settings, async (socket) => {
+      const quoted = quotedName(name);
+      for (const text of [`create role ${quoted}`, `create database ${quoted} owner ${quoted}`]) await withSql(socket, (sql) => sql.unsafe(text));
       await applyRoles(socket, database, key);
     });
   }
-  await commitDataDirectory(made, version);
+  await commitDataDirectory(newDirectory, version);
 }
 
 /** Adapts restored data to this build and to the new database. @returns notes for the user */
-async function adoptCopy(socket: Socket, database: Database, { moment: pointInTime, build }: Source, key: string): Promise<string[]> {
+async function adaptRestoredData(socket: PostgresSocket, database: Database, { moment: pointInTime, build }: RestoreSource, key: string): Promise<string[]> {
   const { name, version, origin } = database;
   const missing = (await inventoryOf(socket)).missingExtensions.join(', ');
   if (missing)

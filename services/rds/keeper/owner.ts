@@ -5,7 +5,7 @@
 
 import { quotedName } from '../../base/sql-quote.ts';
 import { type Database, RdsError } from '../contract.ts';
-import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { applyUsers } from './users.ts';
 
 /** The role that `applyUsers` has marked as the owner. */
@@ -15,7 +15,7 @@ async function ownerRole(sql: Sql): Promise<string | undefined> {
 }
 
 /** Makes the users of Postgres match the record, under whichever role owns the database. */
-export async function applyRoles(socket: Socket, database: Database, key: string): Promise<void> {
+export async function applyRoles(socket: PostgresSocket, database: Database, key: string): Promise<void> {
   const { name, users } = database;
   const owner = (await withSql(socket, ownerRole)) ?? name;
   if (owner === name) return await applyUsers(socket, database, key);
@@ -25,21 +25,21 @@ export async function applyRoles(socket: Socket, database: Database, key: string
 }
 
 /** Gives a restored copy the name and the users of `database`. `from`: the name of the original. @returns notes for the user */
-export async function renameCopy(socket: Socket, database: Database, from: string, key: string): Promise<string[]> {
+export async function renameCopy(socket: PostgresSocket, database: Database, from: string, key: string): Promise<string[]> {
   const { name } = database;
-  const [old, own] = [quotedName(from), quotedName(name)];
+  const [oldName, newName] = [quotedName(from), quotedName(name)];
   const owner = (await withSql(socket, ownerRole)) ?? from;
   const keepsOwner = name !== from && owner === from && (await inEachDatabase(socket, (sql) => dependsOnName(sql, owner))).includes(true);
   if (name !== from)
     await withSql(socket, async (sql) => {
       if ((await sql`select from pg_database where datname = ${name}`).length > 0)
         throw new RdsError('NotPossible', `${from} has a further database named ${name} inside it; restore it under another name`);
-      if (!keepsOwner && name !== owner) await sql.unsafe(`alter role ${old} rename to ${own}`);
-      await sql.unsafe(`alter database ${old} rename to ${own}`);
+      if (!keepsOwner && name !== owner) await sql.unsafe(`alter role ${oldName} rename to ${newName}`);
+      await sql.unsafe(`alter database ${oldName} rename to ${newName}`);
     });
   await applyRoles(socket, database, key);
   if (!keepsOwner) return [];
-  await withSql(socket, (sql) => copyRoleSettings(sql, old, own));
+  await withSql(socket, (sql) => copyRoleSettings(sql, oldName, newName));
   return [
     `Its user ${name} acts as the role ${owner}, because a schema or the code of the database depends on that name. But session_user is ${name}, so a policy or function that uses it behaves differently than in the original`,
   ];

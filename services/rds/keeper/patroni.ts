@@ -7,16 +7,16 @@ import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { hasCode } from '../../base/errors.ts';
-import { admitGuest, keepFollowing } from '../../nuwa/client.ts';
+import { createGuestSubtree, keepFollowing } from '../../nuwa/client.ts';
 import { GUESTS_PATH } from '../../nuwa/contract.ts';
 import { ADMIN, type Database, RdsError } from '../contract.ts';
-import { type PatroniInstance, patroniFile, scopeOf, sharedSettings } from '../core/patroni-settings.ts';
+import { type PatroniInstance, patroniFile, patroniScopeOf, sharedSettings } from '../core/patroni-settings.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf } from '../passwords.ts';
 import { startChild } from './child.ts';
 import { type Engine, type EngineStatus, type KeeperContext, SETTINGS_FILE } from './engine.ts';
 import { hasData, writePrivateFile } from './home.ts';
-import { RULES_FILE } from './private-postgres.ts';
+import { HBA_FILE } from './private-postgres.ts';
 
 /**
  * Python launcher that protects Patroni's ZooKeeper nodes with an ACL for its password; Patroni sets ACLs only for certificates. The ZooKeeper port
@@ -42,7 +42,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
   const { home, node, nuwa, programs } = context;
   const { python, packages } = await programs.patroni();
   const instance = await patroniInstanceOf(context, database, bin);
-  await admitGuest(nuwa, scopeOf(database), instance.zookeeper.login);
+  await createGuestSubtree(nuwa, patroniScopeOf(database), instance.zookeeper.login);
   await writePrivateFile(home, 'launch.py', LAUNCHER);
   let file = JSON.stringify(patroniFile(database, instance));
   await writePrivateFile(home, FILE, file);
@@ -54,7 +54,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
   const call = createApiClient(instance);
   const over = new AbortController();
   let successor: string | undefined;
-  void keepFollowing(nuwa, `${GUESTS_PATH}/${scopeOf(database)}/sync`, {
+  void keepFollowing(nuwa, `${GUESTS_PATH}/${patroniScopeOf(database)}/sync`, {
     withSelf: true,
     signal: over.signal,
     take(update) {
@@ -109,7 +109,7 @@ export async function startPatroni(context: KeeperContext, database: Database, b
     },
     kill: () => child.signal('SIGKILL'),
     async resign() {
-      const path = `${GUESTS_PATH}/${scopeOf(database)}/leader`;
+      const path = `${GUESTS_PATH}/${patroniScopeOf(database)}/leader`;
       try {
         const { value, createRevision } = await nuwa.get(path);
         if (Buffer.from(value).toString() === node)
@@ -135,11 +135,11 @@ async function patroniInstanceOf(
     node,
     postgres: at(ports.postgres),
     api: at(ports.patroni),
-    zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${scopeOf(database)}:${password(PATRONI)}` },
+    zookeeper: { hosts: await zookeeper(), path: GUESTS_PATH, login: `${patroniScopeOf(database)}:${password(PATRONI)}` },
     bin,
     dataDir: home.at(database.version),
     // Relative, because the home's path changes, and Patroni may start Postgres with the configuration that it wrote last time.
-    files: { settings: `../${SETTINGS_FILE}`, rules: home.at(RULES_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
+    files: { settings: `../${SETTINGS_FILE}`, rules: home.at(HBA_FILE), sockets: home.sockets, passwords: home.at('pgpass') },
     passwords: { admin: password(ADMIN), replicator: password(REPLICATOR), patroni: password(PATRONI) },
     hasData: await hasData(home, database.version),
   };

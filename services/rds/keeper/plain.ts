@@ -2,8 +2,8 @@ import { type Database, RdsError } from '../contract.ts';
 import { settingsText } from '../core/postgres-settings.ts';
 import { startChild } from './child.ts';
 import { type Engine, type KeeperContext, SETTINGS_FILE } from './engine.ts';
-import { discard, writePrivateFile } from './home.ts';
-import { RULES_FILE } from './private-postgres.ts';
+import { removeFromHome, writePrivateFile } from './home.ts';
+import { HBA_FILE } from './private-postgres.ts';
 
 /** How a keeper runs a database with a single instance: it starts Postgres directly, without Patroni. */
 export async function startPlain(context: KeeperContext, { name, version }: Database, bin: string): Promise<Engine> {
@@ -12,11 +12,11 @@ export async function startPlain(context: KeeperContext, { name, version }: Data
     listen_addresses: host.listen,
     port: String(ports.postgres),
     unix_socket_directories: home.sockets,
-    hba_file: home.at(RULES_FILE),
+    hba_file: home.at(HBA_FILE),
   };
   await writePrivateFile(home, `${version}/postgresql.conf`, settingsText({ include: home.at(SETTINGS_FILE), ...endpoints }));
   // May be left over from a Patroni that failed to start.
-  await discard(home, `${version}/standby.signal`);
+  await removeFromHome(home, `${version}/standby.signal`);
   const child = startChild(context, [`${bin}/postgres`, '-D', home.at(version)]);
   const stop = async (): Promise<void> => {
     child.signal('SIGINT');

@@ -2,11 +2,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Settings, settingsText } from '../core/postgres-settings.ts';
 import { type Child, type ChildContext, startChild } from './child.ts';
-import type { Socket } from './connect.ts';
+import type { PostgresSocket } from './connect.ts';
 import { writePrivateFile } from './home.ts';
-import { stateOf } from './postmaster-file.ts';
+import { readPostmasterState } from './postmaster-file.ts';
 
-export const RULES_FILE = 'hba.conf';
+export const HBA_FILE = 'hba.conf';
 
 export interface DataDirectory extends ChildContext {
   bin: string;
@@ -17,19 +17,19 @@ export interface DataDirectory extends ChildContext {
 
 /** These ports only name the unix socket; `trial` is the directory of a test restore. No instance has such a low port. */
 const PORTS = { trial: 5_431, other: 5_432 };
-export const privateSocket = ({ home, directory }: Pick<DataDirectory, 'home' | 'directory'>): Socket => ({
+export const privateSocket = ({ home, directory }: Pick<DataDirectory, 'home' | 'directory'>): PostgresSocket => ({
   sockets: home.sockets,
   port: directory === 'trial' ? PORTS.trial : PORTS.other,
 });
 
 /** These go on the command line, because `alter system` overrides the configuration file. */
-function ownSettings(files: DataDirectory): Settings {
+function isolatingSettings(files: DataDirectory): Settings {
   const { sockets, port } = privateSocket(files);
   return {
     listen_addresses: '',
     port: String(port),
     unix_socket_directories: sockets,
-    hba_file: files.home.at(RULES_FILE),
+    hba_file: files.home.at(HBA_FILE),
     autovacuum: 'off',
     // A subscription in a copy would consume changes meant for the original.
     max_logical_replication_workers: '0',
@@ -41,17 +41,17 @@ export async function writePrivateSettings(files: DataDirectory, settings: Setti
   await writePrivateFile(
     files.home,
     `${files.directory}/postgresql.conf`,
-    settingsText({ archive_mode: 'off', ...settings, ...ownSettings(files) }),
+    settingsText({ archive_mode: 'off', ...settings, ...isolatingSettings(files) }),
   );
 }
 
 /** Starts a private Postgres, waits for its recovery without a timeout, runs `use`, and stops it. Errors: PostgresFailed, the signal's reason. */
-export async function withPrivatePostgres<T>(files: DataDirectory, settings: Settings, use: (socket: Socket) => Promise<T>): Promise<T> {
+export async function withPrivatePostgres<T>(files: DataDirectory, settings: Settings, use: (socket: PostgresSocket) => Promise<T>): Promise<T> {
   const { home, bin, directory, signal } = files;
   await writePrivateSettings(files, settings);
   signal.throwIfAborted();
   const write = (line: string): void => files.output.write(`${directory}: ${line}`);
-  const options = Object.entries(ownSettings(files)).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
+  const options = Object.entries(isolatingSettings(files)).flatMap(([name, value]) => ['-c', `${name}=${value}`]);
   const child = startChild({ home, output: { write } }, [`${bin}/postgres`, '-D', home.at(directory), ...options]);
   let hasEnded = false;
   void child.ended.then(() => (hasEnded = true));
@@ -76,6 +76,6 @@ export async function withPrivatePostgres<T>(files: DataDirectory, settings: Set
 }
 
 async function isReady({ home, directory }: DataDirectory, { pid }: Child): Promise<boolean> {
-  const postmaster = await stateOf(home.at(directory));
+  const postmaster = await readPostmasterState(home.at(directory));
   return postmaster?.pid === pid && postmaster?.state === 'ready';
 }

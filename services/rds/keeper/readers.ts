@@ -7,7 +7,7 @@
  * default privileges.
  */
 import { ADMIN, type Database } from '../contract.ts';
-import { inEachDatabase, type Socket, type Sql } from './connect.ts';
+import { inEachDatabase, type PostgresSocket, type Sql } from './connect.ts';
 
 /** This role is never dropped: before Postgres 17, that leaves references in `pg_init_privs` on which `pg_upgrade` fails. */
 export const READERS = 'feitian_readers';
@@ -22,7 +22,7 @@ const lacks = (acl: string, privilege: string): string =>
   `not exists (select from aclexplode(${acl}) where grantee = '${READERS}'::regrole and privilege_type = upper(${privilege}))`;
 
 /** Generates the missing grants of a database. Default privileges for the roles in `$1` come first, so that no new table is missed. */
-const MISSING = `with schemas as (select oid, nspacl from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema')
+const MISSING_GRANTS = `with schemas as (select oid, nspacl from pg_namespace where nspname !~ '^pg_' and nspname <> 'information_schema')
   select 1 as step, format('alter default privileges for role %I grant %s on %s to ${READERS}', rolname, privilege, objects) as statement
     from pg_roles
     cross join (values ('n', 'usage', 'schemas'), ('r', 'select', 'tables'), ('S', 'select', 'sequences')) as kinds (kind, privilege, objects)
@@ -37,7 +37,7 @@ const MISSING = `with schemas as (select oid, nspacl from pg_namespace where nsp
 export const readersOf = ({ users }: Users): string[] => Object.keys(users).filter((name) => users[name]!.access === 'read');
 
 /** Grants the read-only role what it lacks, in every database. Writes nothing if nothing is missing. */
-export async function grantToReaders(socket: Socket, { users }: Users): Promise<void> {
+export async function grantToReaders(socket: PostgresSocket, { users }: Users): Promise<void> {
   const creators = [ADMIN, ...Object.keys(users).filter((name) => users[name]!.access !== 'read')];
   await inEachDatabase(socket, (sql) => grantMissing(sql, creators));
 }
@@ -45,12 +45,12 @@ export async function grantToReaders(socket: Socket, { users }: Users): Promise<
 async function grantMissing(sql: Sql, creators: readonly string[]): Promise<void> {
   // The owner may have set a role for all sessions of the database. A grant waits for transactions that alter its table.
   await sql.unsafe(`set role none; set lock_timeout = '5s'`);
-  const statements = (await sql.unsafe(MISSING, [creators.join(' ')])).map(({ statement }) => statement as string);
+  const statements = (await sql.unsafe(MISSING_GRANTS, [creators.join(' ')])).map(({ statement }) => statement as string);
   while (statements.length > 0) await sql.unsafe(statements.splice(0, STATEMENTS_MAX).join('; '));
 }
 
 /** @returns a function for the primary to call often. It grants every CHECK_EVERY_MS, and at once when `databases` has changed. */
-export function keepReadersGranted(socket: Socket): (database: Users, databases: string) => Promise<void> {
+export function keepReadersGranted(socket: PostgresSocket): (database: Users, databases: string) => Promise<void> {
   let last = { databases: '', atMs: 0 };
   return async (database, databases) => {
     if (readersOf(database).length === 0 || (databases === last.databases && performance.now() - last.atMs < CHECK_EVERY_MS)) return;

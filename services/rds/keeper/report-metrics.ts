@@ -8,26 +8,26 @@ import type { Keeper } from './keeper.ts';
 export function reportMetrics(keeper: Keeper): (event: LogEvent) => void {
   const metrics = createMetrics(KEEPER_METRICS);
   const database = keeper.database.name;
-  const one = (value: number | boolean | undefined): Sample<'database'>[] =>
+  const sampleOf = (value: number | boolean | undefined): Sample<'database'>[] =>
     value === undefined ? [] : [{ labels: { database }, value: Number(value) }];
-  const of =
+  const fromStatus =
     <Field extends keyof Keeper['status']>(
       field: Field,
       value: (known: NonNullable<Keeper['status'][Field]>) => number | boolean | undefined,
     ) =>
     (): Sample<'database'>[] => {
       const known = keeper.status[field];
-      return one(known === undefined || known === null ? undefined : value(known));
+      return sampleOf(known === undefined || known === null ? undefined : value(known));
     };
   const gauges = {
-    primary: of('state', (state) => state === 'primary'),
-    standbys: of('standbys', ({ length }) => length),
-    diskShare: of('disk', ({ usedBytes }) => usedBytes / keeper.database.diskBytes),
-    diskLevel: of('disk', ({ level }) => DISK_LEVELS.indexOf(level)),
-    connectionsShare: of('connections', ({ open, max }) => open / max),
-    backupSeconds: of('backups', ({ baseAtMs }) => baseAtMs && (Date.now() - baseAtMs) / 1_000),
-    backupFailing: of('backups', ({ problem, check }) => problem !== undefined || check?.problem !== undefined),
-    transactions: () => one(keeper.running?.sample?.transactions),
+    primary: fromStatus('state', (state) => state === 'primary'),
+    standbys: fromStatus('standbys', ({ length }) => length),
+    diskShare: fromStatus('disk', ({ usedBytes }) => usedBytes / keeper.database.diskBytes),
+    diskLevel: fromStatus('disk', ({ level }) => DISK_LEVELS.indexOf(level)),
+    connectionsShare: fromStatus('connections', ({ open, max }) => open / max),
+    backupSeconds: fromStatus('backups', ({ baseAtMs }) => baseAtMs && (Date.now() - baseAtMs) / 1_000),
+    backupFailing: fromStatus('backups', ({ problem, check }) => problem !== undefined || check?.problem !== undefined),
+    transactions: () => sampleOf(keeper.running?.sample?.transactions),
   };
   for (const [name, collect] of Object.entries(gauges)) collectOnScrape(metrics[name as keyof typeof gauges], collect);
   collectOnScrape(metrics.lagBytes, () =>

@@ -12,26 +12,26 @@ import { type Loop, type LoopOptions, startLoop } from '../../base/loop.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import { servesReads } from '../core/build-mismatch.ts';
 import { LAG_BYTES_MAX } from '../core/goals.ts';
-import { isIsolated, noteReplies, type Replies } from '../core/isolation.ts';
+import { isIsolated, trackReplies, type Replies } from '../core/isolation.ts';
 import { accessRules, REPLICATOR, refusesWrites, settingsOf, settingsText } from '../core/postgres-settings.ts';
 import { ROUTES, STOP_MS_MAX } from '../core/service.ts';
 import type { DatabaseInstance, Inventory } from '../keeper-contract.ts';
 import type { PostgresBuild } from '../programs-contract.ts';
-import { type BackupsOptions, InstanceBackups, REQUESTS } from './backups.ts';
+import { type BackupsOptions, InstanceBackups, ARCHIVE_REQUESTS_DIRECTORY } from './backups.ts';
 import { BuildGuard, type GuardOptions, type Role } from './build-guard.ts';
 import type { Child } from './child.ts';
-import { type Socket, withSql } from './connect.ts';
+import { type PostgresSocket, withSql } from './connect.ts';
 import { DiskUse, probeDisk } from './disk.ts';
 import { type Engine, type EngineStatus, SETTINGS_FILE } from './engine.ts';
-import { keepVersions, writePrivateFile } from './home.ts';
+import { removeOtherVersions, writePrivateFile } from './home.ts';
 import { killPostgres } from './kill-postgres.ts';
 import { applyRoles } from './owner.ts';
 import { startPatroni } from './patroni.ts';
 import { startPlain } from './plain.ts';
 import { startPooler } from './pooler.ts';
 import { watchActivity } from './postgres-activity.ts';
-import { stateOf } from './postmaster-file.ts';
-import { RULES_FILE } from './private-postgres.ts';
+import { readPostmasterState } from './postmaster-file.ts';
+import { HBA_FILE } from './private-postgres.ts';
 import { keepReadersGranted } from './readers.ts';
 import type { InstanceRoutes } from './routes.ts';
 import { type PostgresSample, samplePostgres } from './sample.ts';
@@ -67,7 +67,7 @@ export interface RunningOptions
 }
 
 export class RunningInstance {
-  readonly socket: Socket;
+  readonly socket: PostgresSocket;
   readonly backups: InstanceBackups;
   readonly guard: BuildGuard;
   engine: Engine | undefined;
@@ -98,7 +98,7 @@ export class RunningInstance {
     this.#watchdog = new Watchdog({
       isAlone: () => options.database().nodes.length === 1,
       isBusy: watchActivity(home),
-      claimsReady: async () => /^(ready|standby)$/.test((await stateOf(home.at(options.database().version)))?.state ?? ''),
+      claimsReady: async () => /^(ready|standby)$/.test((await readPostmasterState(home.at(options.database().version)))?.state ?? ''),
     });
     this.guard = new BuildGuard({ ...options, socket: this.socket });
     this.backups = new InstanceBackups({ ...options, socket: this.socket, bin: options.build.bin });
@@ -246,7 +246,7 @@ export class RunningInstance {
       [this.sample, this.#engineStatus] = [sample, engineStatus ?? this.#engineStatus];
       if (sample || engineStatus?.isCopying) this.#options.onProblem(undefined);
       else if (engineStatus?.problem) this.#options.onProblem(engineStatus.problem);
-      this.#replies = sample && noteReplies(this.#replies, sample.replies, performance.now());
+      this.#replies = sample && trackReplies(this.#replies, sample.replies, performance.now());
       this.#sampledAtMs = performance.now();
       this.#route();
       applying.wake();
@@ -305,7 +305,7 @@ export class RunningInstance {
       if (isPrimary) await applyRoles(this.socket, database, context.key);
       if (sample.isStreaming && database.nextPrimary === context.node) await this.guard.copySettings();
       await engine.apply(database, isPrimary);
-      await keepVersions(context.home, [database.version, database.oldVersion, database.upgrade?.to]);
+      await removeOtherVersions(context.home, [database.version, database.oldVersion, database.upgrade?.to]);
       this.#problem = undefined;
     } catch (error) {
       this.#problem = `the last change can't be applied: ${messageOf(error)}`;
@@ -317,11 +317,11 @@ export class RunningInstance {
   async #writeSettings(database: Database): Promise<void> {
     const { home } = this.#options.context;
     const level = this.#disk.now?.level ?? 'ok';
-    const own = { archive_command: archiveCommand(REQUESTS), default_transaction_read_only: refusesWrites(level) ? 'on' : 'off' };
-    const [settings, rules] = [settingsText({ ...settingsOf(database), ...own }), accessRules(this.#isClosed(database))];
+    const keeperSettings = { archive_command: archiveCommand(ARCHIVE_REQUESTS_DIRECTORY), default_transaction_read_only: refusesWrites(level) ? 'on' : 'off' };
+    const [settings, rules] = [settingsText({ ...settingsOf(database), ...keeperSettings }), accessRules(this.#isClosed(database))];
     if (settings + rules === this.#written) return;
     await writePrivateFile(home, SETTINGS_FILE, settings);
-    await writePrivateFile(home, RULES_FILE, rules);
+    await writePrivateFile(home, HBA_FILE, rules);
     this.#written = settings + rules;
   }
 

@@ -1,7 +1,7 @@
 /** Postgres's state, from the keeper's health query. Each sample opens a connection, so it also shows whether Postgres still accepts one. */
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import type { DatabaseInstance } from '../keeper-contract.ts';
-import { type Socket, withSql } from './connect.ts';
+import { type PostgresSocket, withSql } from './connect.ts';
 
 export interface PostgresSample extends Required<Pick<DatabaseInstance, 'standbys' | 'needsRestart' | 'connections' | 'lostSlots'>> {
   isStandby: boolean;
@@ -16,7 +16,7 @@ export interface PostgresSample extends Required<Pick<DatabaseInstance, 'standby
   databases: string;
 }
 
-export function samplePostgres(socket: Socket): Promise<PostgresSample> {
+export function samplePostgres(socket: PostgresSocket): Promise<PostgresSample> {
   return withSql(socket, async (sql) => {
     const [row] = await sql`select json_build_object(
       'isStandby', pg_is_in_recovery(),

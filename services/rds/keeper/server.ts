@@ -8,7 +8,7 @@ import { KILL_AFTER_HEADER } from '../../dayu/contract.ts';
 import { serveHealthCheck } from '../../keepers/client.ts';
 import { type KeeperStart, keeperName } from '../../keepers/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
-import type { Followed } from '../../nuwa/contract.ts';
+import type { FollowUpdate } from '../../nuwa/contract.ts';
 import { runRole } from '../../roles/client.ts';
 import type { RoleConfig, RunningRole } from '../../roles/config-contract.ts';
 import { RdsError } from '../contract.ts';
@@ -18,10 +18,10 @@ import { KEEPER_SERVICE } from '../keeper-contract.ts';
 import { Keepers } from '../keepers.ts';
 import { readKey } from '../passwords.ts';
 import type { DatabasePrograms } from '../programs-contract.ts';
-import { parseRecord, Records, recordPath } from '../records.ts';
+import { parseRecord, DatabaseRecords, recordPath } from '../records.ts';
 import { zookeeperAddresses } from '../zookeeper.ts';
 import type { KeeperContext } from './engine.ts';
-import { keeperCalls } from './handlers.ts';
+import { createKeeperHandlers } from './handlers.ts';
 import { openHome, writePrivateFile } from './home.ts';
 import { Keeper } from './keeper.ts';
 import { reportMetrics } from './report-metrics.ts';
@@ -35,7 +35,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
     config,
     { service: KEEPER_SERVICE, instance: keeperName(id, node), log },
     async ({ nuwa, kuafu, openPangu, closing }) => {
-      const database = await new Records(nuwa).get(name);
+      const database = await new DatabaseRecords(nuwa).get(name);
       if (database.id !== id) throw new RdsError('UnknownDatabase', `the database ${name} with the id ${id} was removed`);
       const home = await openHome(join(env.VOLUME_DATA!, id), await programs.runAs());
       const listen = new URL(config.listen).hostname;
@@ -69,7 +69,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
       const following = new AbortController();
       closing(() => following.abort());
       const unfollowed = new Promise<string>((resolve) => {
-        const take = (update: Followed): void => {
+        const take = (update: FollowUpdate): void => {
           const value = update.kind === 'snapshot' ? update.nodes[0]?.value : update.event.value;
           const now = value && parseRecord(value);
           keeper.follow(now?.id === id ? now : undefined);
@@ -79,7 +79,7 @@ export async function startKeeper(config: RoleConfig, start: KeeperStart & { pro
       });
 
       return {
-        implementations: [keeperCalls(keeper, context)],
+        implementations: [createKeeperHandlers(keeper, context)],
         async begin() {
           await serveHealthCheck(env, (response) => {
             // Postgres can't start without its socket directory; a restarted keeper creates a new one.

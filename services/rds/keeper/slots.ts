@@ -1,11 +1,11 @@
 /** Logical replication slots in a major upgrade. The old WAL is unreadable afterwards, so a slot survives only if its client has read it all. */
 import { RdsError } from '../contract.ts';
-import { type Socket, type Sql, withSql } from './connect.ts';
+import { type PostgresSocket, type Sql, withSql } from './connect.ts';
 
 /** From this version on, pg_upgrade keeps logical replication slots and the states of subscriptions. */
 export const KEEPS_REPLICATION_FROM = 17;
 
-const slotsOf = (socket: Socket) =>
+const slotsOf = (socket: PostgresSocket) =>
   withSql(
     socket,
     (sql) =>
@@ -16,7 +16,7 @@ const slotsOf = (socket: Socket) =>
  * Checks that no inactive slot has unread changes; connected clients catch up when Postgres stops. `isStopped`: writes have stopped, so slots are
  * advanced past WAL that has no rows for them, which pg_upgrade would also reject. Errors: PostgresFailed.
  */
-export async function prepareSlots(socket: Socket, version: number, isStopped: boolean): Promise<void> {
+export async function prepareSlots(socket: PostgresSocket, version: number, isStopped: boolean): Promise<void> {
   const slots = await slotsOf(socket);
   if (slots.length > 0 && version < KEEPS_REPLICATION_FROM) {
     const lost = `an upgrade from Postgres ${version} would lose these logical replication slots: ${slots.map(({ name }) => name).join(', ')}`;

@@ -5,25 +5,25 @@
 import { hasCode } from '../../base/errors.ts';
 import { ADMIN } from '../contract.ts';
 import type { Settings } from '../core/postgres-settings.ts';
-import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
+import { isTransferable, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
 import { runTool } from './child.ts';
-import { discard, writePrivateFile } from './home.ts';
+import { removeFromHome, writePrivateFile } from './home.ts';
 import { type DataDirectory, withPrivatePostgres } from './private-postgres.ts';
 import { readSystemSettings, readText, writeSystemSettings } from './system-settings.ts';
 
 /** The last settings with which Postgres was found to start. */
-const TRIED_FILE = 'tried-settings.conf';
+const TESTED_FILE = 'tried-settings.conf';
 const PROBE = 'settings-trial';
 
 /** The `ssl` settings are not tested, because they name files that the empty data directory lacks. */
-const isTried = (setting: SystemSetting): boolean => isCarried(setting) && !setting.name.startsWith('ssl');
+const isTested = (setting: SystemSetting): boolean => isTransferable(setting) && !setting.name.startsWith('ssl');
 
 /** Reverts the new settings with which Postgres would not start. @returns a note for each */
 export async function revertUnstartable(files: DataDirectory, settings: Settings, isRunning = false): Promise<string[]> {
   const { home, directory } = files;
   const all = await readSystemSettings(home, directory);
-  const before = parseSystemSettings((await readText(home, TRIED_FILE)) ?? '');
-  const wanted = all.filter(isTried);
+  const before = parseSystemSettings((await readText(home, TESTED_FILE)) ?? '');
+  const wanted = all.filter(isTested);
   const fresh = wanted.filter(({ line }) => !before.some((each) => each.line === line));
   if (fresh.length === 0) return [];
 
@@ -48,8 +48,8 @@ export async function revertUnstartable(files: DataDirectory, settings: Settings
   // A running Postgres may have changed the file meanwhile.
   if (systemSettingsText(await readSystemSettings(home, directory)) !== systemSettingsText(all))
     return revertUnstartable(files, settings, isRunning);
-  if (notes.length > 0) await writeSystemSettings(home, directory, [...all.filter((each) => !isTried(each)), ...kept]);
-  await writePrivateFile(home, TRIED_FILE, systemSettingsText(kept));
+  if (notes.length > 0) await writeSystemSettings(home, directory, [...all.filter((each) => !isTested(each)), ...kept]);
+  await writePrivateFile(home, TESTED_FILE, systemSettingsText(kept));
   return notes;
 }
 
@@ -58,7 +58,7 @@ type FailureWith = (tried: readonly SystemSetting[]) => Promise<string | undefin
 async function withProbe<T>(given: DataDirectory, settings: Settings, use: (failureWith: FailureWith) => Promise<T>): Promise<T> {
   const files = { ...given, directory: PROBE };
   const { home, bin, signal } = files;
-  await discard(home, PROBE);
+  await removeFromHome(home, PROBE);
   try {
     await runTool(
       files,
@@ -75,6 +75,6 @@ async function withProbe<T>(given: DataDirectory, settings: Settings, use: (fail
       }
     });
   } finally {
-    await discard(home, PROBE);
+    await removeFromHome(home, PROBE);
   }
 }

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { quotedName } from '../../base/sql-quote.ts';
 import { RdsError } from '../contract.ts';
-import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { deleteStoredValue, readStoredValue, writeStoredValue } from './stored-values.ts';
 
 interface Subscription {
@@ -23,11 +23,11 @@ export const subscriptionsOf = (sql: Sql): Promise<readonly Subscription[]> =>
 
 const keyOf = ({ database, name }: Subscription): string => `${quotedName(database)}.${quotedName(name)}`;
 const pausedIn = async (sql: Sql): Promise<string[]> => JSON.parse((await readStoredValue(sql, 'paused subscriptions')) ?? '[]');
-const alter = (socket: Socket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
+const alter = (socket: PostgresSocket, { database, name }: Subscription, action: 'enable' | 'disable'): Promise<unknown> =>
   withSql(socket, (sql) => sql.unsafe(`alter subscription ${quotedName(name)} ${action}`), database);
 
 /** Disables the enabled subscriptions, records them for `resumeSubscriptions`, and waits for their workers to exit. @returns their names */
-export function pauseSubscriptions(socket: Socket): Promise<string[]> {
+export function pauseSubscriptions(socket: PostgresSocket): Promise<string[]> {
   return withSql(socket, async (sql) => {
     const enabled = (await subscriptionsOf(sql)).filter(({ isEnabled }) => isEnabled);
     if (enabled.length === 0) return [];
@@ -40,7 +40,7 @@ export function pauseSubscriptions(socket: Socket): Promise<string[]> {
   });
 }
 
-export function resumeSubscriptions(socket: Socket): Promise<void> {
+export function resumeSubscriptions(socket: PostgresSocket): Promise<void> {
   return withSql(socket, async (sql) => {
     const paused = await pausedIn(sql);
     if (paused.length === 0) return;
@@ -53,7 +53,7 @@ export function resumeSubscriptions(socket: Socket): Promise<void> {
  * Disables the subscriptions of a restored copy and clears their slot names, so that they can neither consume nor drop the original's slots.
  * `keepsSlots`: the copy replaces the original, with all its WAL. @returns notes for the user
  */
-export function detachSubscriptions(socket: Socket, keepsSlots: boolean): Promise<string[]> {
+export function detachSubscriptions(socket: PostgresSocket, keepsSlots: boolean): Promise<string[]> {
   return withSql(socket, async (sql) => {
     const names = (await subscriptionsOf(sql)).map(({ name }) => name);
     await sql`update pg_subscription set subenabled = false, subslotname = case when ${keepsSlots} then subslotname end`;
@@ -75,7 +75,7 @@ export interface SubscriptionState {
 }
 
 /** Errors: PostgresFailed, while a subscription is still copying a table. */
-export async function readSubscriptionStates(socket: Socket): Promise<SubscriptionState[]> {
+export async function readSubscriptionStates(socket: PostgresSocket): Promise<SubscriptionState[]> {
   const found = await inEachDatabase(socket, async (sql, database) => {
     const rows =
       await sql`select subname as name, (select remote_lsn::text from pg_replication_origin_status where external_id = 'pg_' || s.oid) as lsn,
@@ -96,7 +96,7 @@ export async function readSubscriptionStates(socket: Socket): Promise<Subscripti
   return found.flat();
 }
 
-export async function writeSubscriptionStates(socket: Socket, states: readonly SubscriptionState[]): Promise<void> {
+export async function writeSubscriptionStates(socket: PostgresSocket, states: readonly SubscriptionState[]): Promise<void> {
   for (const { database, name, lsn, tables } of states) {
     const write = async (sql: Sql): Promise<void> => {
       const [found] = await sql`select oid from pg_subscription

@@ -1,8 +1,8 @@
 /** Replicates `alter system` settings, which are not in the WAL. The primary stores them in a table, and the other instances read them there. */
 import { readFile } from 'node:fs/promises';
-import { unlessErrno } from '../../base/errno.ts';
-import { isCarried, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
-import { type Socket, type Sql, withSql } from './connect.ts';
+import { ignoreErrno } from '../../base/errno.ts';
+import { isTransferable, parseSystemSettings, type SystemSetting, systemSettingsText } from '../core/system-settings.ts';
+import { type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { type Home, writePrivateFile } from './home.ts';
 import { readStoredValue, writeStoredValue } from './stored-values.ts';
 
@@ -10,7 +10,7 @@ import { readStoredValue, writeStoredValue } from './stored-values.ts';
 const SYNCED_FILE = 'system-settings.conf';
 const fileIn = (directory: string | number): string => `${directory}/postgresql.auto.conf`;
 export const readText = (home: Home, name: string): Promise<string | undefined> =>
-  readFile(home.at(name), 'utf8').catch(unlessErrno('ENOENT'));
+  readFile(home.at(name), 'utf8').catch(ignoreErrno('ENOENT'));
 
 export const readSystemSettings = async (home: Home, directory: string | number): Promise<SystemSetting[]> =>
   parseSystemSettings((await readText(home, fileIn(directory))) ?? '');
@@ -19,7 +19,7 @@ export const writeSystemSettings = (home: Home, directory: string | number, sett
   writePrivateFile(home, fileIn(directory), systemSettingsText(settings));
 
 /** Undefined if the database has never stored any. */
-export async function storedSystemSettings(socket: Socket): Promise<SystemSetting[] | undefined> {
+export async function storedSystemSettings(socket: PostgresSocket): Promise<SystemSetting[] | undefined> {
   const text = await withSql(socket, (sql) => readStoredValue(sql, 'system settings'));
   return text === undefined ? undefined : parseSystemSettings(text);
 }
@@ -29,22 +29,22 @@ export const markSynced = (home: Home, stored: readonly SystemSetting[]): Promis
   writePrivateFile(home, SYNCED_FILE, systemSettingsText(stored));
 
 /** Adopts the stored settings if they have changed. Otherwise a primary stores its own. */
-export function syncSystemSettings(home: Home, version: number, socket: Socket, isPrimary: boolean): Promise<void> {
+export function syncSystemSettings(home: Home, version: number, socket: PostgresSocket, isPrimary: boolean): Promise<void> {
   return withSql(socket, async (sql) => {
     const stored = await readStoredValue(sql, 'system settings');
-    const own = systemSettingsText((await readSystemSettings(home, version)).filter(isCarried));
+    const local = systemSettingsText((await readSystemSettings(home, version)).filter(isTransferable));
     if (stored !== undefined && stored !== (await readText(home, SYNCED_FILE))) {
       await adoptSettings(home, version, sql, parseSystemSettings(stored));
       await writePrivateFile(home, SYNCED_FILE, stored);
-    } else if (isPrimary && own !== (stored ?? '')) {
-      await writeStoredValue(sql, 'system settings', own);
-      await writePrivateFile(home, SYNCED_FILE, own);
+    } else if (isPrimary && local !== (stored ?? '')) {
+      await writeStoredValue(sql, 'system settings', local);
+      await writePrivateFile(home, SYNCED_FILE, local);
     }
   });
 }
 
 /** Standby only: copies the settings from a primary that stores none, because its keeper runs an earlier release. */
-export function copySystemSettings(home: Home, version: number, socket: Socket, password: string): Promise<void> {
+export function copySystemSettings(home: Home, version: number, socket: PostgresSocket, password: string): Promise<void> {
   return withSql(socket, async (sql) => {
     if ((await readStoredValue(sql, 'system settings')) !== undefined) return;
     const [primary] = await sql`select sender_host, sender_port from pg_stat_wal_receiver where status = 'streaming'`;
@@ -53,13 +53,13 @@ export function copySystemSettings(home: Home, version: number, socket: Socket, 
       { sockets: primary.sender_host, port: primary.sender_port, password },
       (remote) => remote`select pg_read_file('postgresql.auto.conf') as text`,
     );
-    await adoptSettings(home, version, sql, parseSystemSettings(file!.text).filter(isCarried));
+    await adoptSettings(home, version, sql, parseSystemSettings(file!.text).filter(isTransferable));
   });
 }
 
 async function adoptSettings(home: Home, version: number, sql: Sql, carried: readonly SystemSetting[]): Promise<void> {
   const present = await readSystemSettings(home, version);
-  if (systemSettingsText(present.filter(isCarried)) === systemSettingsText(carried)) return;
-  await writeSystemSettings(home, version, [...present.filter((each) => !isCarried(each)), ...carried]);
+  if (systemSettingsText(present.filter(isTransferable)) === systemSettingsText(carried)) return;
+  await writeSystemSettings(home, version, [...present.filter((each) => !isTransferable(each)), ...carried]);
   await sql`select pg_reload_conf()`;
 }

@@ -1,6 +1,6 @@
 /** Collation (by database) and Unicode versions, compared across pg_upgrade. The new catalog has the new versions, which would hide a change. */
 import { adoptCollations, type Collation, collationsInUse, invalidateCollations, rebuildForUnicode } from '../../archive/client.ts';
-import { inDatabaseAt, inEachDatabase, type Socket, withSql } from './connect.ts';
+import { inDatabaseAt, inEachDatabase, type PostgresSocket, withSql } from './connect.ts';
 
 export interface TextRules {
   collations: Map<string, Collation[]>;
@@ -8,7 +8,7 @@ export interface TextRules {
   unicode: string | undefined;
 }
 
-export async function readTextRules(socket: Socket): Promise<TextRules> {
+export async function readTextRules(socket: PostgresSocket): Promise<TextRules> {
   const collations = new Map(await inEachDatabase(socket, async (sql, database) => [database, await collationsInUse(sql)] as const));
   const unicode = await withSql(socket, async (sql) => {
     const hasBuiltin = (await sql`select where to_regproc('unicode_version') is not null`).length > 0;
@@ -18,7 +18,7 @@ export async function readTextRules(socket: Socket): Promise<TextRules> {
 }
 
 /** Run after pg_upgrade: rebuilds the indexes whose collation or Unicode version differs from `before`. @returns how many */
-export async function adoptTextRules(socket: Socket, before: TextRules): Promise<number> {
+export async function adoptTextRules(socket: PostgresSocket, before: TextRules): Promise<number> {
   const now = await readTextRules(socket);
   const counts = await inEachDatabase(socket, async (sql, database) => {
     const isKept = ({ name, recorded }: Collation): boolean =>

@@ -7,14 +7,14 @@ import { ADMIN, type Database, RdsError } from '../contract.ts';
 import { notesOnRebuild } from '../core/build-mismatch.ts';
 import { LogReader } from '../core/log-reader.ts';
 import type { Settings } from '../core/postgres-settings.ts';
-import { isCarried, notesOnLeftOut } from '../core/system-settings.ts';
+import { isTransferable, notesOnLeftOut } from '../core/system-settings.ts';
 import { explainUpgradeFailure } from '../core/upgrade-failure.ts';
 import { rejectedParameters } from '../rejected-parameters.ts';
 import { type ChildContext, runTool } from './child.ts';
-import { inEachDatabase, type Socket } from './connect.ts';
+import { inEachDatabase, type PostgresSocket } from './connect.ts';
 import { assertSpaceForCopy } from './disk.ts';
-import { discard } from './home.ts';
-import { commitDataDirectory, initialize } from './make-data.ts';
+import { removeFromHome } from './home.ts';
+import { commitDataDirectory, runInitdb } from './make-data.ts';
 import { writeNotes } from './notes.ts';
 import { type DataDirectory, withPrivatePostgres, writePrivateSettings } from './private-postgres.ts';
 import { KEEPS_REPLICATION_FROM, prepareSlots } from './slots.ts';
@@ -36,13 +36,13 @@ const oldFiles = ({ from, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin:
 const newFiles = ({ to, ...rest }: Upgrade): DataDirectory => ({ ...rest, bin: to.bin, directory: `${to.version}.new` });
 
 /** Dry run while the old Postgres, at `socket`, keeps running. Errors: PostgresFailed, InvalidParameter, NoRoom. */
-export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<void> {
+export async function checkUpgrade(upgrade: Upgrade, socket: PostgresSocket): Promise<void> {
   await assertSpaceForCopy(upgrade.home, upgrade.from.version);
   await assertKnownParameters(upgrade);
   await prepareSlots(socket, upgrade.from.version, false);
   await readSubscriptionStates(socket);
   await runUpgrade(upgrade, ['--check', '--old-port', String(socket.port)]).finally(() =>
-    discard(upgrade.home, newFiles(upgrade).directory),
+    removeFromHome(upgrade.home, newFiles(upgrade).directory),
   );
 }
 
@@ -50,7 +50,7 @@ export async function checkUpgrade(upgrade: Upgrade, socket: Socket): Promise<vo
 export async function upgradeData(upgrade: Upgrade): Promise<void> {
   const { home, from, to, settings } = upgrade;
   if (existsSync(home.at(`${from.version}/standby.signal`))) throw new RdsError('NotPossible', 'this instance is not the primary any more');
-  await discard(home, to.version);
+  await removeFromHome(home, to.version);
   const before = await withPrivatePostgres(oldFiles(upgrade), settings, async (socket) => {
     await prepareSlots(socket, from.version, true);
     return { tables: await tablesOf(socket), subscriptions: await readSubscriptionStates(socket), text: await readTextRules(socket) };
@@ -78,7 +78,7 @@ export async function upgradeData(upgrade: Upgrade): Promise<void> {
 }
 
 async function assertKnownParameters({ home, from, to, name, parameters }: Upgrade): Promise<void> {
-  const system = (await readSystemSettings(home, from.version)).filter(isCarried).map((each) => [each.name, each.value]);
+  const system = (await readSystemSettings(home, from.version)).filter(isTransferable).map((each) => [each.name, each.value]);
   const [rejectedInRecord, rejectedInSystem] = [
     await rejectedParameters(to.bin, parameters, home.runAs),
     await rejectedParameters(to.bin, Object.fromEntries(system), home.runAs),
@@ -96,16 +96,16 @@ async function assertKnownParameters({ home, from, to, name, parameters }: Upgra
 
 async function runUpgrade(upgrade: Upgrade, options: readonly string[]): Promise<void> {
   const { home, from, to, settings, signal } = upgrade;
-  const made = newFiles(upgrade);
-  await initialize(made, to.version);
-  await writePrivateSettings(made, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
-  await writeSystemSettings(home, made.directory, (await readSystemSettings(home, from.version)).filter(isCarried));
-  const paths = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(made.directory), '--socketdir', home.sockets];
+  const newDirectory = newFiles(upgrade);
+  await runInitdb(newDirectory, to.version);
+  await writePrivateSettings(newDirectory, { ...settings, ...DURING_UPGRADE, archive_mode: 'off' });
+  await writeSystemSettings(home, newDirectory.directory, (await readSystemSettings(home, from.version)).filter(isTransferable));
+  const paths = ['-b', from.bin, '-B', to.bin, '-d', home.at(from.version), '-D', home.at(newDirectory.directory), '--socketdir', home.sockets];
   try {
     await runTool(upgrade, [`${to.bin}/pg_upgrade`, ...paths, '--username', ADMIN, ...options], signal);
   } catch (cause) {
     if (!hasCode(cause, 'PostgresFailed')) throw cause;
-    const reports = home.at(`${made.directory}/pg_upgrade_output.d`);
+    const reports = home.at(`${newDirectory.directory}/pg_upgrade_output.d`);
     const [lists, logs] = [[...(await linesIn(reports, '.txt')).values()].flat(), await linesIn(reports, '.log')];
     throw new RdsError('PostgresFailed', explainUpgradeFailure({ output: String(cause.details.log).split('\n'), lists, logs }), { cause });
   }
@@ -120,7 +120,7 @@ async function linesIn(directory: string, ending: string): Promise<Map<string, s
   return new Map(await Promise.all(names.map(async (name) => [name, await linesOf(name)] as const)));
 }
 
-async function tablesOf(socket: Socket): Promise<string[]> {
+async function tablesOf(socket: PostgresSocket): Promise<string[]> {
   const found = await inEachDatabase(socket, async (sql, database) => {
     const rows = await sql`select oid::regclass::text as name, pg_relation_size(oid) as bytes from pg_class
       where oid >= 16384 and relkind in ('r', 'm') and relpersistence = 'p'`;

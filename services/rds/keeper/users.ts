@@ -4,13 +4,13 @@ import { quotedName } from '../../base/sql-quote.ts';
 import { ADMIN, type Database } from '../contract.ts';
 import { REPLICATOR } from '../core/postgres-settings.ts';
 import { passwordOf, verifierOf } from '../passwords.ts';
-import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 import { grantToReaders, READERS, readersOf } from './readers.ts';
 
 /** Prefix of the comment on each role that the keeper manages, so that it knows which roles to change and to remove. */
-const MARK = 'feitian rds user: ';
+const COMMENT_PREFIX = 'feitian rds user: ';
 
-export async function applyUsers(socket: Socket, database: Database, key: string): Promise<void> {
+export async function applyUsers(socket: PostgresSocket, database: Database, key: string): Promise<void> {
   const owner = quotedName(database.name);
   const wanted = new Map<string, string>([
     [ADMIN, 'admin'],
@@ -23,22 +23,22 @@ export async function applyUsers(socket: Socket, database: Database, key: string
     if (!roles.some(({ name }) => name === READERS)) await sql.unsafe(`create role ${READERS}`);
     for (const [name, access] of wanted) {
       const found = roles.find((role) => role.name === name);
-      if (found && !found.mark?.startsWith(MARK) && access !== 'admin' && access !== 'owner')
+      if (found && !found.mark?.startsWith(COMMENT_PREFIX) && access !== 'admin' && access !== 'owner')
         throw new Error(`a role ${name} was made by SQL; choose another name, or drop that role`);
       const verifier = verifierOf(passwordOf(key, database, name));
-      const [user, mark] = [quotedName(name), `${MARK}${access} of ${database.name}`];
+      const [user, mark] = [quotedName(name), `${COMMENT_PREFIX}${access} of ${database.name}`];
       const statements = [
         ...(found ? [] : [`create role ${user}`]),
         ...(found?.verifier === verifier ? [] : [`alter role ${user} password '${verifier}'`]),
-        ...(found?.mark?.startsWith(`${MARK}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
+        ...(found?.mark?.startsWith(`${COMMENT_PREFIX}read `) && access !== 'read' ? [`alter role ${user} nobypassrls`] : []),
         ...(found?.mark === mark ? [] : [...rightsOf(access, user, owner), `comment on role ${user} is '${mark}'`]),
       ];
       // Several statements in one query run as one transaction.
       if (statements.length > 0) await sql.unsafe(statements.join('; '));
       // Open sessions would keep their old privileges.
-      if (found?.mark?.startsWith(MARK) && found.mark !== mark) await endSessions(sql, name);
+      if (found?.mark?.startsWith(COMMENT_PREFIX) && found.mark !== mark) await endSessions(sql, name);
     }
-    return roles.filter(({ name, mark }) => mark?.startsWith(MARK) && !wanted.has(name)).map(({ name }) => name as string);
+    return roles.filter(({ name, mark }) => mark?.startsWith(COMMENT_PREFIX) && !wanted.has(name)).map(({ name }) => name as string);
   });
   for (const name of removed) await removeUser(socket, name, owner);
   if (readers.length === 0) return;
@@ -75,7 +75,7 @@ const endSessions = (sql: Sql, name: string): Promise<unknown> =>
   sql`select pg_terminate_backend(pid, 5000) from pg_stat_activity where usename = ${name} and pid <> pg_backend_pid()`;
 
 /** Drops a user, whose objects are reassigned to the owner. */
-async function removeUser(socket: Socket, name: string, owner: string): Promise<void> {
+async function removeUser(socket: PostgresSocket, name: string, owner: string): Promise<void> {
   const user = quotedName(name);
   await withSql(socket, async (sql) => {
     await sql.unsafe(`alter role ${user} nologin`);

@@ -2,10 +2,10 @@
 import { collationsInUse, disableTimeouts, hasChanged } from '../../archive/client.ts';
 import { messageOf } from '../../base/errors.ts';
 import { RdsError } from '../contract.ts';
-import { inEachDatabase, type Socket, type Sql, withSql } from './connect.ts';
+import { inEachDatabase, type PostgresSocket, type Sql, withSql } from './connect.ts';
 
 /** Errors: BackupFailed, those of Postgres. */
-export async function verifyCopy(socket: Socket): Promise<void> {
+export async function verifyCopy(socket: PostgresSocket): Promise<void> {
   const [invalid] = await withSql(socket, (sql) => sql`select datname from pg_database where datconnlimit = -2`);
   if (invalid)
     throw new RdsError(

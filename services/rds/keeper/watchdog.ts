@@ -53,8 +53,8 @@ export class Watchdog {
   }
 
   /** Records a sign of life. A component is watched from its first one on. */
-  heartbeat(part: Component): void {
-    this.#silentMs.set(part, 0);
+  heartbeat(component: Component): void {
+    this.#silentMs.set(component, 0);
   }
 
   /** Records the outcome of the health query. @returns undefined if it has failed */
@@ -89,17 +89,17 @@ export class Watchdog {
 
   /** Advances the watchdog by TICK_MS. @returns why the instance must be killed, if it must */
   tick(): string | undefined {
-    for (const [part, ms] of this.#silentMs) this.#silentMs.set(part, ms + TICK_MS);
+    for (const [component, ms] of this.#silentMs) this.#silentMs.set(component, ms + TICK_MS);
     const refusal = this.#refusal;
     if (refusal) refusal.ms += TICK_MS;
     if (refusal?.isCurable && refusal.ms >= SILENT_MS_MAX) return this.problem;
     if (!this.#options.isAlone()) return this.#silent.length > 0 ? this.problem : undefined;
-    const isStalled = this.#silent.some(({ part }) => part !== 'the disk') && !this.#options.isBusy();
+    const isStalled = this.#silent.some(({ part: component }) => component !== 'the disk') && !this.#options.isBusy();
     this.#stalledMs = isStalled ? this.#stalledMs + TICK_MS : 0;
     return this.#stalledMs >= STALLED_MS_MAX ? `${this.problem}, although it was not busy` : undefined;
   }
 
   get #silent(): { part: Component; ms: number }[] {
-    return [...this.#silentMs].filter(([, ms]) => ms >= SILENT_MS_MAX).map(([part, ms]) => ({ part, ms }));
+    return [...this.#silentMs].filter(([, ms]) => ms >= SILENT_MS_MAX).map(([component, ms]) => ({ part: component, ms }));
   }
 }

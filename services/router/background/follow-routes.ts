@@ -2,28 +2,28 @@ import { z } from 'zod';
 import { tryOr } from '../../base/errors.ts';
 import { ROUTES_PATH, routerPortsSchema, sharesSchema } from '../../dayu/contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
-import type { Followed, NuwaClient } from '../../nuwa/contract.ts';
-import type { Following } from './follow-services.ts';
+import type { FollowUpdate, NuwaClient } from '../../nuwa/contract.ts';
+import type { FollowOptions } from './follow-services.ts';
 
 const namesSchema = z.array(z.string());
 
 /** Mirrors Dayu's routing settings (traffic shares, ports, domains) from Nuwa until the signal aborts. Resolves after the first snapshot. */
 export async function followRoutes(
   nuwa: Pick<NuwaClient, 'follow'>,
-  { services, onChange, signal, log }: Following,
+  { services, onChange, signal, log }: FollowOptions,
 ): Promise<{ ended: Promise<void> }> {
-  const note = (path: string, value: Uint8Array | undefined): void => {
+  const applySetting = (path: string, value: Uint8Array | undefined): void => {
     const [application, what] = path.slice(ROUTES_PATH.length + 1).split('/');
     if (what === 'shares') services.setShares(application!, parsed(sharesSchema, value));
     if (what === 'scaled') services.setScaled(application!, parsed(namesSchema, value) ?? []);
     if (what === 'ports') services.setPorts(application!, parsed(routerPortsSchema, value) ?? {});
     if (what === 'domains') services.setDomains(application!, parsed(namesSchema, value) ?? []);
   };
-  const take = (news: Followed): void => {
-    if (news.kind === 'event') note(news.event.path, news.event.value);
+  const take = (update: FollowUpdate): void => {
+    if (update.kind === 'event') applySetting(update.event.path, update.event.value);
     else {
       services.clearRoutes();
-      for (const { path, value } of news.nodes) note(path, value);
+      for (const { path, value } of update.nodes) applySetting(path, value);
     }
     onChange();
   };

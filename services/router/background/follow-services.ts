@@ -2,14 +2,14 @@ import { hostname } from 'node:os';
 import type { Logger } from '../../base/log.ts';
 import { parseAddress } from '../../kuafu/client.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
-import { type Followed, type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
-import type { Registered, Services } from '../core/services.ts';
+import { type FollowUpdate, type NuwaClient, parseServiceInfo, SERVICES_PATH } from '../../nuwa/contract.ts';
+import type { InstanceRegistration, Services } from '../core/services.ts';
 import { frontendIn } from '../core/table-frontends.ts';
 
 /** Nuwa directory of an application's `web` role: `<application>-web`. */
 const WEB_DIRECTORY = /^(.+)-(web)$/;
 
-export interface Following {
+export interface FollowOptions {
   services: Services;
   /** Called after a change that matters to requests and connections. */
   onChange(): void;
@@ -21,23 +21,23 @@ export interface Following {
  * Mirrors Nuwa's service registry into the router's `services`, until the signal aborts. While Nuwa is unreachable, the last state is kept.
  * @returns after the first snapshot; `ended` resolves when the watch has ended
  */
-export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: Following): Promise<{ ended: Promise<void> }> {
+export async function followServices(nuwa: Pick<NuwaClient, 'follow'>, following: FollowOptions): Promise<{ ended: Promise<void> }> {
   const { services, onChange, signal, log } = following;
-  return keepFollowing(nuwa, SERVICES_PATH, { recursive: true, signal, log, take: (news) => void (take(services, news) && onChange()) });
+  return keepFollowing(nuwa, SERVICES_PATH, { recursive: true, signal, log, take: (update) => void (applyUpdate(services, update) && onChange()) });
 }
 
 /** @returns whether anything has changed for requests */
-function take(services: Services, news: Followed): boolean {
-  if (news.kind === 'event') return note(services, news.event.path, news.event.value);
-  const present = new Set(news.nodes.map(({ path }) => path));
+function applyUpdate(services: Services, update: FollowUpdate): boolean {
+  if (update.kind === 'event') return applyEntry(services, update.event.path, update.event.value);
+  const present = new Set(update.nodes.map(({ path }) => path));
   const removed = services.paths().filter((path) => !present.has(path));
   return [
     ...removed.map((path) => services.set(path, undefined)),
-    ...news.nodes.map(({ path, value }) => note(services, path, value)),
+    ...update.nodes.map(({ path, value }) => applyEntry(services, path, value)),
   ].some(Boolean);
 }
 
-function note(services: Services, path: string, value?: Uint8Array): boolean {
+function applyEntry(services: Services, path: string, value?: Uint8Array): boolean {
   const [directory = '', instance] = path.slice(SERVICES_PATH.length + 1).split('/');
   if (instance !== undefined) return services.set(path, value && registeredIn(value));
   // The directory outlives its instances, so a service that is down can be told from one that does not exist.
@@ -47,7 +47,7 @@ function note(services: Services, path: string, value?: Uint8Array): boolean {
 }
 
 /** Parses a registration: a Dayu instance, which names its application, or a process with an OTS frontend. */
-function registeredIn(value: Uint8Array): Registered | undefined {
+function registeredIn(value: Uint8Array): InstanceRegistration | undefined {
   try {
     const { address, pid, attributes } = parseServiceInfo(value);
     const { application, role, version = '' } = attributes;

@@ -5,33 +5,33 @@ import { startLoop, UNTIL_WOKEN_MS } from '../../base/loop.ts';
 import { ANSWERS_EVERY_MS, ANSWERS_PATH, ANSWERS_WANTED_PATH, type InstanceAnswers, ROUTERS_PATH } from '../../dayu/answers-contract.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
-import type { RecentAnswers } from '../core/recent-answers.ts';
+import type { RecentResponses } from '../core/recent-answers.ts';
 import { writeReport } from './write-report.ts';
 
-const KEPT_MS = 3_000;
+const REPORT_TTL_MS = 3_000;
 
 /** Publishes each instance's errors and latency in Nuwa while a rollout asks. Empty reports too, because it waits for every router. */
 export async function reportAnswers(
   nuwa: Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'>,
-  { answers, signal, log }: { answers: RecentAnswers; signal: AbortSignal; log: Logger },
+  { answers, signal, log }: { answers: RecentResponses; signal: AbortSignal; log: Logger },
 ): Promise<{ ended: Promise<unknown> }> {
   const router = newId('router');
-  let wanted = new Set<string>();
+  let requestPaths = new Set<string>();
   const round = async (): Promise<number> => {
-    const applications = new Set([...wanted].map((path) => path.slice(ANSWERS_WANTED_PATH.length + 1).split('.')[0]!));
+    const applications = new Set([...requestPaths].map((path) => path.slice(ANSWERS_WANTED_PATH.length + 1).split('.')[0]!));
     for (const application of applications) {
       const report: InstanceAnswers[] = answers.of(application, performance.now());
-      await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, KEPT_MS);
+      await writeReport(nuwa, `${ANSWERS_PATH}/${application}/${router}`, report, REPORT_TTL_MS);
     }
-    return wanted.size > 0 ? ANSWERS_EVERY_MS : UNTIL_WOKEN_MS;
+    return requestPaths.size > 0 ? ANSWERS_EVERY_MS : UNTIL_WOKEN_MS;
   };
   const loop = startLoop({ name: 'answers', intervalMs: ANSWERS_EVERY_MS, signal, clock: systemClock, log, round });
   const following = await keepFollowing(nuwa, ANSWERS_WANTED_PATH, {
     signal,
     log,
     take(news) {
-      if (news.kind === 'snapshot') wanted = new Set(news.nodes.map(({ path }) => path));
-      else wanted[news.event.kind === 'deleted' ? 'delete' : 'add'](news.event.path);
+      if (news.kind === 'snapshot') requestPaths = new Set(news.nodes.map(({ path }) => path));
+      else requestPaths[news.event.kind === 'deleted' ? 'delete' : 'add'](news.event.path);
       loop.wake();
     },
   });

@@ -9,7 +9,7 @@ import { writeReport } from './write-report.ts';
 
 const REPORT_EVERY_MS = 2_000;
 /** TTL of a report, so that a dead router's report disappears. */
-const KEPT_MS = 10_000;
+const REPORT_TTL_MS = 10_000;
 /** Minimum window for a meaningful request rate. */
 const RATE_MS_MIN = 1_000;
 
@@ -37,7 +37,7 @@ export function reportLoad(nuwa: Pick<NuwaClient, 'set' | 'create'>, { services,
       load[application] = { ...load[application], [role]: { underWay: open, perSecond: seen.get(service)!.perSecond } };
     }
     if (Object.keys(load).length === 0) return UNTIL_WOKEN_MS;
-    await writeReport(nuwa, path, load, KEPT_MS);
+    await writeReport(nuwa, path, load, REPORT_TTL_MS);
     return REPORT_EVERY_MS;
   };
   const loop = startLoop({ name: 'load', intervalMs: REPORT_EVERY_MS, clock: systemClock, log, round });

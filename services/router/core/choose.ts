@@ -7,7 +7,7 @@ const AVOID_MS = 1_000;
  * Load balancing: picks the instance with the fewest requests in flight (`underWay`), and among those the least recently used. `tried`: those that
  * have failed this request. `isMeant`: accepts the version that the traffic split chose; without a healthy instance of it, any other is used.
  */
-export function choose(
+export function chooseInstance(
   { instances }: Pick<Service, 'instances'>,
   { tried, isMeant }: { tried: ReadonlySet<Instance>; isMeant?: ((version: string) => boolean) | undefined },
   nowMs: number,

@@ -1,18 +1,18 @@
 /** The service that a request's host name addresses: a role (process type) of an application. Without a role: the default one. */
-export interface Wanted {
+export interface ServiceName {
   readonly application: string;
   readonly role?: string;
 }
 
 /** Normalises a Host header: lowercase, without the port and a trailing dot. */
-export const nameOf = (host: string): string => host.toLowerCase().replace(/\.?(:\d*)?$/, '');
+export const normalHostName = (host: string): string => host.toLowerCase().replace(/\.?(:\d*)?$/, '');
 
 /**
  * The services that a host name can mean, the most specific first: `api.shop.localhost` is the role `api` of `shop`, or else the application `api`.
  * The domain does not matter.
  */
-export function wantedBy(host: string): Wanted[] {
-  const [first = '', second, ...domain] = nameOf(host).split('.');
+export function servicesNamedBy(host: string): ServiceName[] {
+  const [first = '', second, ...domain] = normalHostName(host).split('.');
   const application = { application: first };
   return second !== undefined && domain.length > 0 ? [{ application: second, role: first }, application] : [application];
 }

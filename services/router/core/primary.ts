@@ -2,20 +2,20 @@
  * Decides which instance gets the router's TCP connections. Only a database's primary accepts writes, so its instances say in their registration
  * whether they are the primary. During a failover two may briefly claim it; the later claim wins.
  */
-import { type Instance, isSame, type Service } from './services.ts';
+import { type Instance, isSameInstance, type Service } from './services.ts';
 
 type Instances = Pick<Service, 'instances'>;
 
 const primaryOf = ({ instances }: Instances): Instance | undefined => [...instances].findLast(({ isPrimary }) => isPrimary);
 
 /** The instances that can get a new connection: the primary, or else all that are not marked as standbys. */
-export function forConnections(service: Instances): ReadonlySet<Instance> {
+export function tcpTargetsOf(service: Instances): ReadonlySet<Instance> {
   const primary = primaryOf(service);
   return new Set(primary ? [primary] : [...service.instances].filter(({ isPrimary }) => isPrimary === undefined));
 }
 
 /** Whether connections to this instance must end because it is not the primary. A process that was registered again is still the same. */
-export function isReplaced(instance: Instance, service: Instances): boolean {
+export function isNoLongerPrimary(instance: Instance, service: Instances): boolean {
   const primary = primaryOf(service);
-  return primary ? !isSame(primary, instance) : instance.isPrimary === false;
+  return primary ? !isSameInstance(primary, instance) : instance.isPrimary === false;
 }

@@ -14,7 +14,7 @@ interface Recent {
   ms: number[];
 }
 
-export class RecentAnswers {
+export class RecentResponses {
   /** Requests in flight. They count with their elapsed time, or an instance that never responds would look unused. */
   readonly open = new Set<{ delivery: { instance?: Instance }; startedMs: number }>();
   readonly #all = new Map<Instance, Recent>();

@@ -1,8 +1,8 @@
 /** The router's view of the services (an application's role each) and their instances, as registered in Nuwa, and how busy each instance is. */
-import { nameOf, type Wanted, wantedBy } from './host.ts';
-import { type Shares, Split } from './split.ts';
+import { normalHostName, type ServiceName, servicesNamedBy } from './host.ts';
+import { type Shares, TrafficSplit } from './split.ts';
 
-export interface Registered {
+export interface InstanceRegistration {
   readonly application: string;
   readonly role: string;
   readonly version: string;
@@ -16,7 +16,7 @@ export interface Registered {
   readonly isPrimary?: boolean | undefined;
 }
 
-export interface Instance extends Registered {
+export interface Instance extends InstanceRegistration {
   /** Requests in flight. */
   underWay: number;
   /** The router's request counter at this instance's last request, for least-recently-used selection. */
@@ -33,7 +33,7 @@ export interface Service {
   readonly role: string;
   readonly instances: ReadonlySet<Instance>;
   /** Chooses the version for the next request. Absent: requests are spread over all instances. */
-  readonly split?: Split | undefined;
+  readonly split?: TrafficSplit | undefined;
   /** Whether the service is autoscaled by its requests, perhaps down to zero. */
   readonly isScaled: boolean;
   /** Total number of requests so far. */
@@ -42,9 +42,9 @@ export interface Service {
   open: number;
 }
 
-interface OpenService extends Service {
+interface MutableService extends Service {
   readonly instances: Set<Instance>;
-  split?: Split | undefined;
+  split?: TrafficSplit | undefined;
   isScaled: boolean;
 }
 
@@ -53,7 +53,7 @@ const MAIN_ROLE = 'web';
 
 export class Services {
   /** By application and role. A service is kept when its last instance leaves: it may be about to return. */
-  readonly #services = new Map<string, Map<string, OpenService>>();
+  readonly #services = new Map<string, Map<string, MutableService>>();
   readonly #shares = new Map<string, Shares>();
   /** Applications by custom host name. */
   readonly #domains = new Map<string, string>();
@@ -69,7 +69,7 @@ export class Services {
   setShares(application: string, shares: Shares | undefined): void {
     if (shares) this.#shares.set(application, shares);
     else this.#shares.delete(application);
-    for (const service of this.#services.get(application)?.values() ?? []) service.split = shares && new Split(shares);
+    for (const service of this.#services.get(application)?.values() ?? []) service.split = shares && new TrafficSplit(shares);
   }
 
   /** Sets which roles of an application are scaled by their requests. They may have no instance yet. */
@@ -109,11 +109,11 @@ export class Services {
   }
 
   /** Sets the registration at a Nuwa path; undefined removes it. @returns whether an instance was added or removed, or the primary changed */
-  set(path: string, found: Registered | undefined): boolean {
+  set(path: string, found: InstanceRegistration | undefined): boolean {
     const before = this.#byPath.get(path);
     const registered = found?.isLeaving ? undefined : found;
     if (before && found?.isLeaving) before.isLeaving = true;
-    if (before && registered && isSame(before, registered)) {
+    if (before && registered && isSameInstance(before, registered)) {
       if (before.isPrimary === registered.isPrimary) return false;
       before.isPrimary = registered.isPrimary;
       const { instances } = this.#serviceOf(before.application, before.role);
@@ -144,11 +144,11 @@ export class Services {
 
   /** The service for a request to this host. */
   at(host: string): Service | undefined {
-    const application = this.#domains.get(nameOf(host));
-    return this.find(application === undefined ? wantedBy(host).filter((wanted) => wanted.application !== '') : [{ application }]);
+    const application = this.#domains.get(normalHostName(host));
+    return this.find(application === undefined ? servicesNamedBy(host).filter((wanted) => wanted.application !== '') : [{ application }]);
   }
 
-  find(wanted: readonly Wanted[]): Service | undefined {
+  find(wanted: readonly ServiceName[]): Service | undefined {
     for (const { application, role } of wanted) {
       const roles = this.#services.get(application);
       const found = roles?.get(role ?? MAIN_ROLE) ?? (role === undefined && roles ? roles.get([...roles.keys()].sort()[0]!) : undefined);
@@ -157,20 +157,20 @@ export class Services {
     return undefined;
   }
 
-  #serviceOf(application: string, role: string): OpenService {
+  #serviceOf(application: string, role: string): MutableService {
     let roles = this.#services.get(application);
     if (!roles) this.#services.set(application, (roles = new Map()));
     let service = roles.get(role);
     if (!service) {
       const shares = this.#shares.get(application);
-      service = { application, role, instances: new Set(), split: shares && new Split(shares), isScaled: false, requests: 0, open: 0 };
+      service = { application, role, instances: new Set(), split: shares && new TrafficSplit(shares), isScaled: false, requests: 0, open: 0 };
       roles.set(role, service);
     }
     return service;
   }
 }
 
-export function isSame(a: Registered, b: Registered): boolean {
+export function isSameInstance(a: InstanceRegistration, b: InstanceRegistration): boolean {
   return (
     a.application === b.application &&
     a.role === b.role &&

@@ -5,7 +5,7 @@ export type Shares = Readonly<Record<string, number>>;
  * Smooth weighted round-robin over versions, so that each gets its share of any run of requests and not only in the long run. Each request adds every
  * version's share to its credit; the version with the most credit gets the request and pays for it.
  */
-export class Split {
+export class TrafficSplit {
   readonly #turns: { version: string | undefined; share: number; credit: number }[];
   readonly #shares: Shares;
 

@@ -1,9 +1,9 @@
 /** To the router, the OTS (key-value) servers, or frontends, are a nameless service. It gets DynamoDB requests whose host names no other. */
-import type { Wanted } from './host.ts';
-import type { Registered } from './services.ts';
+import type { ServiceName } from './host.ts';
+import type { InstanceRegistration } from './services.ts';
 
 /** No application has the empty name. */
-export const TABLE_FRONTENDS = { application: '', role: 'ots' } as const satisfies Wanted;
+export const TABLE_FRONTENDS = { application: '', role: 'ots' } as const satisfies ServiceName;
 
 /** @param target the header `X-Amz-Target` */
 export const isForTables = (target: unknown): boolean => typeof target === 'string' && /^DynamoDB(Streams)?_20120810\./.test(target);
@@ -18,7 +18,7 @@ export function frontendIn(
   attributes: Readonly<Record<string, unknown>>,
   pid: number | undefined,
   ownHost: string,
-): Registered | undefined {
+): InstanceRegistration | undefined {
   const [, host, port] = /^tcp:\/\/(.+):(\d+)$/.exec(String(attributes[`at.${TABLE_FRONTENDS.role}`])) ?? [];
   if (host === undefined) return undefined;
   if (isLoopback(host) && attributes.host !== ownHost) return undefined;

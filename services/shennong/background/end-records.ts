@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { Anomaly } from '../contract.ts';
-import { rulesSchema, withoutAlert } from '../core/ended-alerts.ts';
+import { rulesSchema, recordsOfEndedAlerts } from '../core/ended-alerts.ts';
 import type { AnomalyStore } from '../store.ts';
 
 const POLL_MS = 10_000;
@@ -22,7 +22,7 @@ export interface EndOptions {
 const keyOf = ({ fingerprint, startsAtMs }: Anomaly): string => `${fingerprint} ${startsAtMs}`;
 
 /** A loop that resolves stored alerts ("anomalies") that Prometheus no longer has: a restarted Alertmanager never reports their end. */
-export function endRecords({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
+export function resolveEndedAlerts({ prometheus, store, clock, log, signal }: EndOptions): Promise<void> {
   let absentSinceMs = new Map<string, number>();
   const round = async (): Promise<void> => {
     const before = absentSinceMs;
@@ -32,7 +32,7 @@ export function endRecords({ prometheus, store, clock, log, signal }: EndOptions
     const url = `${prometheus.replace(/\/+$/, '')}/api/v1/rules?type=alert`;
     const response = await fetch(url, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     if (!response.ok) throw new Error(`Prometheus answered ${response.status}`);
-    const absent = withoutAlert(firing, rulesSchema.parse(await response.json()));
+    const absent = recordsOfEndedAlerts(firing, rulesSchema.parse(await response.json()));
     const nowMs = clock.nowMs();
     absentSinceMs = new Map(absent.map((each) => [keyOf(each), before.get(keyOf(each)) ?? nowMs]));
     const ended = absent.map((each) => ({ ...each, state: 'resolved' as const, endsAtMs: absentSinceMs.get(keyOf(each))! }));

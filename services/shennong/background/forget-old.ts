@@ -15,7 +15,7 @@ export interface ForgetOptions {
 }
 
 /** Deletes stored alerts ("anomalies") that were resolved long ago, so that the table does not grow forever. Runs until the signal aborts. */
-export function forgetOld({ store, log, ...options }: ForgetOptions): Promise<void> {
+export function deleteOldAlerts({ store, log, ...options }: ForgetOptions): Promise<void> {
   const round = async (): Promise<void> => {
     const forgotten = await store.forget(KEEP_MS);
     if (forgotten > 0) log.info({ forgotten }, 'events.forgotten');

@@ -8,7 +8,7 @@ import { type Database, isDatabaseUnavailable, rows } from '../../base/database.
 import { messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
-import { type JobMessage, shownTarget } from '../core/job-message.ts';
+import { type JobMessage, redactedTarget } from '../core/job-message.ts';
 import type { Team } from '../jobs-contract.ts';
 import { sendMessage } from '../send-message.ts';
 
@@ -39,7 +39,7 @@ function sendNext(db: Database, log: Logger): Promise<boolean> {
     const error = await sendMessage(target, message, id, team.smtp).then(() => undefined, messageOf);
     if (error === undefined) await tx.execute(sql`delete from shennong.messages where id = ${id}`);
     else {
-      log.warn({ to: shownTarget(target), error }, 'messages.not-sent');
+      log.warn({ to: redactedTarget(target), error }, 'messages.not-sent');
       await tx.execute(sql`update shennong.messages set tries = tries + 1, error = ${error},
         next_at = clock_timestamp() + make_interval(secs => least(${RETRY_SECONDS_MAX}, 5 * 2 ^ least(tries, 10))) where id = ${id}`);
     }

@@ -13,7 +13,7 @@ const ruleSchema = z.object({
 export const rulesSchema = z.object({ data: z.object({ groups: z.array(z.object({ rules: z.array(ruleSchema) })) }) });
 
 /** A record without a rule of its name comes from another sender, and is kept. A record may have extra labels: Prometheus's external ones. */
-export function withoutAlert<Record extends Pick<Anomaly, 'alert' | 'labels'>>(
+export function recordsOfEndedAlerts<Record extends Pick<Anomaly, 'alert' | 'labels'>>(
   firing: readonly Record[],
   { data }: z.output<typeof rulesSchema>,
 ): Record[] {

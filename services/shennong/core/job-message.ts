@@ -42,7 +42,7 @@ export function slackText({ subject, text, job }: JobMessage): string {
 }
 
 /** Redacts a target for display: the credentials and the path of a webhook URL are secret. */
-export function shownTarget(target: string): string {
+export function redactedTarget(target: string): string {
   if (target.startsWith('mailto:')) return target;
   const prefix = target.startsWith('slack:') ? 'slack:' : '';
   const address = target.slice(prefix.length);

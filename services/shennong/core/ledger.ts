@@ -35,15 +35,15 @@ const hasEnded = ({ outcome }: LedgerRun): boolean => outcome !== 'running' && o
 const agree = (a: Parameters, b: Parameters): boolean => Object.keys(a).every((name) => !Object.hasOwn(b, name) || a[name] === b[name]);
 
 /** @param all the runs of one job of one group whose date is on the days of the span */
-export function judgeSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {
+export function evaluateSpan(all: readonly LedgerRun[], { span, parameters, schedule, scheduled }: SpanQuery): SpanVerdict {
   const runs = all.filter((run) => agree(run.parameters, parameters)).sort((a, b) => b.atMs - a.atMs);
   const ended = runs.filter(hasEnded);
   const periods = periodsOf(span, ended, ended.find((run) => run.schedule)?.schedule ?? schedule);
   const counts = (run: LedgerRun): boolean => periods.wanted.has(periods.of(run.date));
-  const isOver = ({ outcome, workflowId, atMs }: LedgerRun): boolean =>
+  const isSuperseded = ({ outcome, workflowId, atMs }: LedgerRun): boolean =>
     outcome === 'queued' && ended.some((run) => run.workflowId === workflowId && run.atMs >= atMs);
-  const open = runs.find((run) => !hasEnded(run) && (counts(run) || run.date.startsWith(span)) && !isOver(run));
-  if (open) return { why: `${open.workflowId} has not ended` };
+  const unfinished = runs.find((run) => !hasEnded(run) && (counts(run) || run.date.startsWith(span)) && !isSuperseded(run));
+  if (unfinished) return { why: `${unfinished.workflowId} has not ended` };
 
   const counted = ended.filter(counts);
   const needed = [

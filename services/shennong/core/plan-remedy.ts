@@ -38,9 +38,9 @@ export function planRemedy(trouble: Trouble, facts: RemedyFacts): RemedyPlan {
 const nothing = (text: string): RemedyPlan => ({ action: { kind: 'none' }, text });
 
 function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): RemedyPlan {
-  const own = nodes.find(({ id }) => id === node);
-  if (!own) return nothing(`${node} is not up`);
-  if (own.problem?.startsWith('drained:')) return nothing(`${node} is drained already`);
+  const affected = nodes.find(({ id }) => id === node);
+  if (!affected) return nothing(`${node} is not up`);
+  if (affected.problem?.startsWith('drained:')) return nothing(`${node} is drained already`);
   const isSick = (id: string): boolean => firing.some((each) => each.alert === 'NodeSick' && each.node === id);
   const working = nodes.filter(({ id, problem }) => id !== node && problem === undefined && !isSick(id)).length;
   const risk = working < WORKING_SHARE_MIN * nodes.length ? { risk: `only ${working} of ${nodes.length} nodes would take work` } : {};
@@ -48,16 +48,16 @@ function remedyForSickNode(node: string, { nodes, firing }: RemedyFacts): Remedy
 }
 
 function remedyForSlowDisk(node: string, path: string, { disks, firing }: RemedyFacts): RemedyPlan {
-  const own = disks.find((disk) => disk.path === path);
-  if (own?.state !== 'healthy') return nothing(`the disk ${path} of ${node} takes no chunks any more`);
+  const affected = disks.find((disk) => disk.path === path);
+  if (affected?.state !== 'healthy') return nothing(`the disk ${path} of ${node} takes no chunks any more`);
   const isSlow = (disk: string): boolean => firing.some((each) => each.alert === 'DiskSlow' && each.node === node && each.disk === disk);
-  const others = disks.filter((disk) => disk !== own && disk.state === 'healthy' && !isSlow(disk.path));
+  const others = disks.filter((disk) => disk !== affected && disk.state === 'healthy' && !isSlow(disk.path));
   const spareBytes = others.reduce((sum, { freeBytes, totalBytes }) => sum + freeBytes - FREE_SHARE_MIN * totalBytes, 0);
   if (others.length === 0) {
     const text = `move all files of ${node} to other nodes, until: feitian fs undrain ${node}`;
     return { action: { kind: 'drainFiles', node }, text, risk: `${node} has no other disk that works well` };
   }
   const text = `move the chunks of ${path} to the other disks of ${node}, until its chunk server restarts`;
-  const risk = spareBytes < own.totalBytes - own.freeBytes ? { risk: 'the other disks would be nearly full' } : {};
+  const risk = spareBytes < affected.totalBytes - affected.freeBytes ? { risk: 'the other disks would be nearly full' } : {};
   return { action: { kind: 'retireDisk', node, path }, text, ...risk };
 }

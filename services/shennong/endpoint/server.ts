@@ -40,7 +40,7 @@ export interface MetricsEndpoint {
 
 /** A process can work without its metrics. So if the port is in use or Nuwa is unreachable, the endpoint only retries, with growing delays. */
 const RETRY_BACKOFF = { firstMs: 200, maxMs: 10_000 };
-const LEAVE_MS_MAX = 1_000;
+const UNREGISTER_MS_MAX = 1_000;
 
 /**
  * Serves `GET /metrics` for this process and registers the endpoint in Nuwa. This runs in the background: nothing waits for it, and its failures do not
@@ -93,7 +93,7 @@ export function startMetricsEndpoint(options: MetricsEndpointOptions): MetricsEn
     stopping.abort();
     // If this fails, the registration expires with the session.
     const leaving = Promise.resolve(own ? own.close() : registration?.unregister()).catch(() => {});
-    await Promise.race([leaving, delay(LEAVE_MS_MAX, undefined, { ref: false })]);
+    await Promise.race([leaving, delay(UNREGISTER_MS_MAX, undefined, { ref: false })]);
     await http?.close();
     void running;
   };

@@ -4,7 +4,7 @@ import { CLOCK_SKEW_MS_MAX, ZhongkuiError } from '../contract.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
 import { fingerprintOf } from './encodings.ts';
 import { type HostCertificate, readHostCertificate } from './host-certificate.ts';
-import { isAnswerOf } from './proofs.ts';
+import { verifyAnswer } from './proofs.ts';
 
 export interface SentRequest {
   readonly cluster: string;
@@ -17,13 +17,13 @@ export interface SentRequest {
 }
 
 /** Errors: CertificateRefused. */
-export function readAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: number): HostCertificate {
+export function verifyCertificateAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: number): HostCertificate {
   const { cluster, machine, csr, keyPem, trustedRoots } = sent;
   let received: HostCertificate | undefined;
   try {
     const roots = answer.roots.map((pem) => new X509Certificate(pem));
     const leaf = new X509Certificate(answer.certificate);
-    const signer = roots.find((root) => trustedRoots.includes(fingerprintOf(root.raw)) && isAnswerOf(cluster, root.publicKey, csr, answer));
+    const signer = roots.find((root) => trustedRoots.includes(fingerprintOf(root.raw)) && verifyAnswer(cluster, root.publicKey, csr, answer));
     if (!signer) throw refused('it is not signed by an authority that this host trusts');
     if (!leaf.checkIssued(signer) || !leaf.verify(signer.publicKey)) throw refused('its certificate was issued by another authority');
     received = readHostCertificate(answer.certificate + answer.roots.join(''), [keyPem]);
@@ -32,8 +32,8 @@ export function readAnswer(answer: CertificateAnswer, sent: SentRequest, nowMs: 
     throw refused('it cannot be read', error);
   }
   if (received.machine !== machine || received.cluster !== cluster) throw refused(`it is for ${received.machine}.${received.cluster}`);
-  const lacking = sent.addresses.find((address) => !received.addresses.includes(address));
-  if (lacking !== undefined) throw refused(`its certificate is not for ${lacking}`);
+  const missingAddress = sent.addresses.find((address) => !received.addresses.includes(address));
+  if (missingAddress !== undefined) throw refused(`its certificate is not for ${missingAddress}`);
   if (nowMs < received.notBeforeMs - CLOCK_SKEW_MS_MAX || nowMs >= received.notAfterMs)
     throw refused("its certificate is not valid by this host's clock: set the clock right");
   return received;

@@ -3,7 +3,7 @@ import { mkdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { type Clock, systemClock } from '../../base/clock.ts';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { createFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import {
@@ -17,8 +17,8 @@ import {
   signingRoot,
   trustedRoots,
 } from '../core/authority-rotation.ts';
-import { fullHostName, isLabel } from '../core/host-names.ts';
-import { jsonOf } from '../core/link.ts';
+import { fullHostName, isDnsLabel } from '../core/host-names.ts';
+import { tryParseJson } from '../core/link.ts';
 import { assertPrivate, replaceFile } from './durable-file.ts';
 import { newPrivateKeyPem } from './encodings.ts';
 import { subjectAltName } from './request.ts';
@@ -81,13 +81,13 @@ export interface AuthorityOptions {
 export async function openAuthority({ directory, cluster: given, clock = systemClock }: AuthorityOptions): Promise<Authority> {
   const path = join(directory, 'authority.json');
   if (given !== undefined) await createIfMissing(path, given, clock);
-  const { cluster, roots: present } = await readAuthority(path);
+  const { cluster, roots: storedRoots } = await readAuthority(path);
   if (given !== undefined && given !== cluster)
     throw new ZhongkuiError('KeyMalformed', `${path} is the authority of ${cluster}, not of ${given}`);
-  if (given !== undefined && isAhead(present, clock.nowMs()))
-    await replaceFile(path, textOf(cluster, [...present, await newRoot(cluster, clock.nowMs(), 0)]));
+  if (given !== undefined && isCreatedInFuture(storedRoots, clock.nowMs()))
+    await replaceFile(path, textOf(cluster, [...storedRoots, await newRoot(cluster, clock.nowMs(), 0)]));
   const roots = async (): Promise<StoredRoot[]> => (await readAuthority(path)).roots;
-  const write = (kept: readonly StoredRoot[]): string => textOf(cluster, kept);
+  const serialize = (kept: readonly StoredRoot[]): string => textOf(cluster, kept);
 
   return {
     cluster,
@@ -101,19 +101,19 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
     issue: (by, subject) => issue(by, cluster, subject, clock.nowMs()),
     async rotate() {
       const nowMs = clock.nowMs();
-      const present = await roots();
-      const problem = rotationProblem(present, nowMs);
+      const storedRoots = await roots();
+      const problem = rotationProblem(storedRoots, nowMs);
       if (problem) throw new ZhongkuiError('CertificateRefused', `the authority's key cannot be rotated now: ${problem}`);
       const next = await newRoot(cluster, nowMs, ANNOUNCED_MS);
-      await replaceFile(path, write([...pruneRoots(present, nowMs), next]));
+      await replaceFile(path, serialize([...pruneRoots(storedRoots, nowMs), next]));
       const { key: _, ...announced } = next;
       return announced;
     },
     async tidy() {
-      const present = await roots();
-      const kept = pruneRoots(present, clock.nowMs());
+      const storedRoots = await roots();
+      const kept = pruneRoots(storedRoots, clock.nowMs());
       // If all roots have expired, keep the file, so that people can examine it.
-      if (kept.length > 0 && write(kept) !== write(present)) await replaceFile(path, write(kept));
+      if (kept.length > 0 && serialize(kept) !== serialize(storedRoots)) await replaceFile(path, serialize(kept));
     },
   };
 }
@@ -122,14 +122,14 @@ export async function openAuthority({ directory, cluster: given, clock = systemC
  * Whether the clock was ahead when the authority was created, so that its root cannot sign yet. A second root then signs until that time. The first
  * one is kept, because the clock may instead be behind now.
  */
-const isAhead = (roots: readonly StoredRoot[], nowMs: number): boolean =>
+const isCreatedInFuture = (roots: readonly StoredRoot[], nowMs: number): boolean =>
   signingRoot(roots, nowMs) === undefined && roots.some(({ signsFromMs }) => signsFromMs > nowMs);
 
 /** Creates the authority's file, unless it exists. */
 async function createIfMissing(path: string, cluster: string, clock: Clock): Promise<void> {
-  if (!isLabel(cluster)) throw new ZhongkuiError('CertificateRefused', `${cluster} is not a valid name for a cluster with certificates`);
+  if (!isDnsLabel(cluster)) throw new ZhongkuiError('CertificateRefused', `${cluster} is not a valid name for a cluster with certificates`);
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  if (await stat(path).catch(unlessErrno('ENOENT'))) return;
+  if (await stat(path).catch(ignoreErrno('ENOENT'))) return;
   // Another process may do the same concurrently. Only one file is created, and both processes use it.
   await createFile(path, textOf(cluster, [await newRoot(cluster, clock.nowMs(), 0)]));
 }
@@ -137,10 +137,10 @@ async function createIfMissing(path: string, cluster: string, clock: Clock): Pro
 const textOf = (cluster: string, roots: readonly StoredRoot[]): string => `${JSON.stringify({ version: 1, cluster, roots }, null, 2)}\n`;
 
 async function readAuthority(path: string): Promise<z.infer<typeof fileSchema>> {
-  const text = await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
+  const text = await readFile(path, 'utf8').catch(ignoreErrno('ENOENT'));
   if (text === undefined) throw new ZhongkuiError('NoSuchKey', `there is no authority in ${dirname(path)}`);
   await assertPrivate(path);
-  const parsed = fileSchema.safeParse(jsonOf(text));
+  const parsed = fileSchema.safeParse(tryParseJson(text));
   if (!parsed.success) throw new ZhongkuiError('KeyMalformed', `${path} is not a file of an authority`, { cause: parsed.error });
   return parsed.data;
 }
@@ -212,7 +212,7 @@ function newSerial(): string {
 const positive = (serial: string): string => `00${serial}`;
 
 /** The root that issued a host's certificate. Undefined if none did, or if the certificate is not valid now. The host's name is not checked. */
-export function issuerOf<R extends Root>(certificate: X509Certificate, roots: readonly R[], nowMs: number, skewMs: number): R | undefined {
+export function issuingRoot<R extends Root>(certificate: X509Certificate, roots: readonly R[], nowMs: number, skewMs: number): R | undefined {
   if (certificate.ca || nowMs < Date.parse(certificate.validFrom) - skewMs || nowMs >= Date.parse(certificate.validTo) + skewMs)
     return undefined;
   return roots.find((root) => {

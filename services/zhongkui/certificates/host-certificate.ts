@@ -36,7 +36,7 @@ export function readHostCertificate(bundle: string, keys: readonly string[]): Ho
   if (!pair) throw malformed('the key does not belong to the certificate');
   const name = namesOf(leaf).find(({ type }) => type === 'DNS')?.value ?? '';
   const cluster = name.slice(name.indexOf('.') + 1);
-  const subject = subjectOf(leaf, cluster);
+  const subject = certifiedHost(leaf, cluster);
   if (!subject) throw malformed('the certificate was not issued for a host');
   return {
     ...subject,
@@ -51,7 +51,7 @@ export function readHostCertificate(bundle: string, keys: readonly string[]): Ho
 }
 
 /** The host name and addresses in a certificate; undefined if it was not issued for a host of this cluster. */
-export function subjectOf(certificate: X509Certificate, cluster: string): { machine: string; addresses: string[] } | undefined {
+export function certifiedHost(certificate: X509Certificate, cluster: string): { machine: string; addresses: string[] } | undefined {
   const names = namesOf(certificate);
   const [name, ...others] = names.filter(({ type }) => type === 'DNS');
   const machine = name && hostLabelOf(name.value, cluster);

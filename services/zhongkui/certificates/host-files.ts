@@ -13,7 +13,7 @@
 import { createPrivateKey } from 'node:crypto';
 import { mkdir, readFile, rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { createFile, syncDirectory } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { assertPrivate, replaceFile } from './durable-file.ts';
@@ -30,11 +30,11 @@ export async function loadHostCertificate(files: HostFiles): Promise<HostCertifi
   const { certificateFile, keyFile } = files;
   // If a renewal completes between reading the two files, they do not match. Then read both again.
   for (let tries = 1; ; tries++) {
-    const bundle = await textOf(certificateFile);
+    const bundle = await readIfExists(certificateFile);
     if (bundle === undefined)
       throw new ZhongkuiError('NoSuchKey', `there is no certificate in ${certificateFile}: join with a token first`);
-    const next = await keyIn(nextOf(files));
-    const key = await keyIn(keyFile);
+    const next = await readKeyIfExists(nextKeyPath(files));
+    const key = await readKeyIfExists(keyFile);
     try {
       return readHostCertificate(
         bundle,
@@ -68,50 +68,50 @@ export async function makeKeyDirectory({ keyFile }: HostFiles): Promise<() => Pr
 }
 
 /** The key for the next certificate, created if missing, so that all processes use the same one. `current` is the loaded certificate. */
-export async function nextKey(files: HostFiles, current?: HostCertificate): Promise<string> {
+export async function ensureNextKey(files: HostFiles, current?: HostCertificate): Promise<string> {
   await mkdir(dirname(files.keyFile), { recursive: true, mode: 0o700 });
   for (;;) {
-    const pem = await keyIn(nextOf(files));
+    const pem = await readKeyIfExists(nextKeyPath(files));
     if (pem === undefined) {
-      await createFile(nextOf(files), newPrivateKeyPem());
+      await createFile(nextKeyPath(files), newPrivateKeyPem());
       continue;
     }
-    if (!isUsable(pem)) await rm(nextOf(files), { force: true });
+    if (!isUsable(pem)) await rm(nextKeyPath(files), { force: true });
     else if (current !== undefined && sameKey(pem, current.keyPem)) await promoteNextKey(files);
     else return pem;
   }
 }
 
 /** Deletes a next key whose certificate was refused. Does nothing if another process has replaced it. */
-export async function forgetNextKey(files: HostFiles, pem: string): Promise<void> {
-  if ((await textOf(nextOf(files))) === pem) await rm(nextOf(files), { force: true });
+export async function deleteNextKey(files: HostFiles, pem: string): Promise<void> {
+  if ((await readIfExists(nextKeyPath(files))) === pem) await rm(nextKeyPath(files), { force: true });
 }
 
 export async function hasNextKey(files: HostFiles): Promise<boolean> {
-  return (await textOf(nextOf(files))) !== undefined;
+  return (await readIfExists(nextKeyPath(files))) !== undefined;
 }
 
 /** Installs a new certificate together with its key, which must be the next key. */
-export async function install(
+export async function installCertificate(
   files: HostFiles,
   { certificate, roots, keyPem }: Pick<HostCertificate, 'certificate' | 'roots' | 'keyPem'>,
 ): Promise<void> {
   await mkdir(dirname(files.certificateFile), { recursive: true });
-  const next = await keyIn(nextOf(files));
-  const key = await keyIn(files.keyFile);
+  const next = await readKeyIfExists(nextKeyPath(files));
+  const key = await readKeyIfExists(files.keyFile);
   if (![key, next].some((pem) => pem !== undefined && sameKey(pem, keyPem)))
-    throw new ZhongkuiError('KeyMalformed', `the key of the new certificate is missing in ${nextOf(files)}`);
+    throw new ZhongkuiError('KeyMalformed', `the key of the new certificate is missing in ${nextKeyPath(files)}`);
   await replaceFile(files.certificateFile, certificate + roots.join(''));
   if (next !== undefined && sameKey(next, keyPem)) await promoteNextKey(files);
 }
 
 /** Renames the next key to the key file. */
 async function promoteNextKey(files: HostFiles): Promise<void> {
-  await rename(nextOf(files), files.keyFile).catch(unlessErrno('ENOENT')); // another process may have renamed it
+  await rename(nextKeyPath(files), files.keyFile).catch(ignoreErrno('ENOENT')); // another process may have renamed it
   await syncDirectory(dirname(files.keyFile));
 }
 
-const nextOf = ({ keyFile }: HostFiles): string => `${keyFile}.next`;
+const nextKeyPath = ({ keyFile }: HostFiles): string => `${keyFile}.next`;
 
 const sameKey = (a: string, b: string): boolean => a === b || spkiOf(createPrivateKey(a)).equals(spkiOf(createPrivateKey(b)));
 
@@ -124,12 +124,12 @@ function isUsable(pem: string): boolean {
   }
 }
 
-async function keyIn(path: string): Promise<string | undefined> {
-  const pem = await textOf(path);
-  if (pem !== undefined) await assertPrivate(path).catch(unlessErrno('ENOENT'));
+async function readKeyIfExists(path: string): Promise<string | undefined> {
+  const pem = await readIfExists(path);
+  if (pem !== undefined) await assertPrivate(path).catch(ignoreErrno('ENOENT'));
   return pem;
 }
 
-async function textOf(path: string): Promise<string | undefined> {
-  return await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
+async function readIfExists(path: string): Promise<string | undefined> {
+  return await readFile(path, 'utf8').catch(ignoreErrno('ENOENT'));
 }

@@ -5,12 +5,12 @@ import { hasCode } from '../../base/errors.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { parseJoinToken } from '../core/join-token.ts';
 import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contract.ts';
-import { readAnswer } from './answer.ts';
+import { verifyCertificateAnswer } from './answer.ts';
 import { canonicalAddress, fingerprintOf } from './encodings.ts';
 import type { HostCertificate } from './host-certificate.ts';
-import { forgetNextKey, type HostFiles, hasNextKey, install, loadHostCertificate, makeKeyDirectory, nextKey } from './host-files.ts';
-import { proveJoin, proveRenewal } from './proofs.ts';
-import { createRequest } from './request.ts';
+import { deleteNextKey, type HostFiles, hasNextKey, installCertificate, loadHostCertificate, makeKeyDirectory, ensureNextKey } from './host-files.ts';
+import { signJoin, signRenewal } from './proofs.ts';
+import { createCsr } from './request.ts';
 
 /** A Kuafu client of `joinService` has this type. It is passed as `ask`. */
 export interface AuthorityClient {
@@ -50,30 +50,30 @@ export async function joinHost(options: JoinOptions): Promise<HostCertificate> {
   });
   const isNewKey = !(await hasNextKey(files));
   const removeDirectories = await makeKeyDirectory(files);
-  const keyPem = await nextKey(files);
-  const csr = await createRequest(keyPem, { machine, cluster, addresses });
+  const keyPem = await ensureNextKey(files);
+  const csr = await createCsr(keyPem, { machine, cluster, addresses });
   const request = { token: id, csr };
-  const pending = ask.join({ ...request, proof: proveJoin(cluster, secret, request) });
+  const pending = ask.join({ ...request, proof: signJoin(cluster, secret, request) });
   const answer = await pending.catch(async (error: unknown) => {
     // After any other error, the authority may have bound the token to this key. Keep the key, because no other can use the token.
     if (isNewKey && hasCode(error, 'JoinRefused', 'CertificateRefused')) {
-      await forgetNextKey(files, keyPem);
+      await deleteNextKey(files, keyPem);
       await removeDirectories();
     }
     throw (
       (error instanceof ZhongkuiError &&
         error.details.used === true &&
-        (await joinedAlready(files, { machine, cluster }, error, clock.nowMs()))) ||
+        (await alreadyJoinedError(files, { machine, cluster }, error, clock.nowMs()))) ||
       error
     );
   });
-  const received = readAnswer(answer, { cluster, machine, addresses, csr, keyPem, trustedRoots }, clock.nowMs());
-  await install(files, received);
+  const received = verifyCertificateAnswer(answer, { cluster, machine, addresses, csr, keyPem, trustedRoots }, clock.nowMs());
+  await installCertificate(files, received);
   return received;
 }
 
 /** If the host has already joined, the used token is not the real problem, so report the host's current state instead. */
-async function joinedAlready(
+async function alreadyJoinedError(
   files: HostFiles,
   wanted: { machine: string; cluster: string },
   error: ZhongkuiError,
@@ -97,12 +97,12 @@ export async function renewHostCertificate(
   nowMs: () => number,
 ): Promise<HostCertificate> {
   const { machine, cluster, addresses, certificate, key } = current;
-  const keyPem = await nextKey(files, current);
-  const csr = await createRequest(keyPem, { machine, cluster, addresses });
+  const keyPem = await ensureNextKey(files, current);
+  const csr = await createCsr(keyPem, { machine, cluster, addresses });
   const request = { certificate, csr };
-  const answer = await ask.renew({ ...request, proof: proveRenewal(cluster, key, request) });
+  const answer = await ask.renew({ ...request, proof: signRenewal(cluster, key, request) });
   const trustedRoots = current.roots.map((root) => fingerprintOf(new X509Certificate(root).raw));
-  const received = readAnswer(answer, { cluster, machine, addresses, csr, keyPem, trustedRoots }, nowMs());
-  await install(files, received);
+  const received = verifyCertificateAnswer(answer, { cluster, machine, addresses, csr, keyPem, trustedRoots }, nowMs());
+  await installCertificate(files, received);
   return received;
 }

@@ -1,12 +1,12 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { createFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
 import type { HostRecord, TokenRecord, TokenUse } from '../core/admission.ts';
-import { isLabel } from '../core/host-names.ts';
-import { isTokenId } from '../core/join-token.ts';
+import { isDnsLabel } from '../core/host-names.ts';
+import { isJoinTokenId } from '../core/join-token.ts';
 import { replaceFile } from './durable-file.ts';
 
 /**
@@ -52,10 +52,10 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
   const hostsDirectory = join(directory, 'machines');
   await mkdir(tokens, { recursive: true, mode: 0o700 });
   await mkdir(hostsDirectory, { recursive: true, mode: 0o700 });
-  const tokenFile = (id: string): string => join(tokens, `${checked(id, isTokenId)}.json`);
-  const useFile = (id: string): string => join(tokens, `${checked(id, isTokenId)}.used.json`);
+  const tokenFile = (id: string): string => join(tokens, `${checked(id, isJoinTokenId)}.json`);
+  const useFile = (id: string): string => join(tokens, `${checked(id, isJoinTokenId)}.used.json`);
   const idsOfTokens = async (): Promise<string[]> =>
-    (await readdir(tokens)).map((name) => name.replace(/\.json$/, '')).filter((id) => isTokenId(id));
+    (await readdir(tokens)).map((name) => name.replace(/\.json$/, '')).filter((id) => isJoinTokenId(id));
 
   const store: JoinStore = {
     async add(token) {
@@ -70,11 +70,11 @@ export async function openJoinStore(directory: string): Promise<JoinStore> {
       return first;
     },
     async hosts() {
-      const names = (await readdir(hostsDirectory)).map((name) => name.replace(/\.json$/, '')).filter(isLabel);
+      const names = (await readdir(hostsDirectory)).map((name) => name.replace(/\.json$/, '')).filter(isDnsLabel);
       const records = await Promise.all(names.map((name) => read(join(hostsDirectory, `${name}.json`), hostSchema)));
       return records.flatMap((record) => record ?? []);
     },
-    putHost: (record) => replaceFile(join(hostsDirectory, `${checked(record.machine, isLabel)}.json`), textOf(record)),
+    putHost: (record) => replaceFile(join(hostsDirectory, `${checked(record.machine, isDnsLabel)}.json`), textOf(record)),
     async tokens() {
       const all = await Promise.all((await idsOfTokens()).map(async (id) => ({ token: await store.find(id), use: await store.useOf(id) })));
       return all.flatMap(({ token, use }) => (token ? [{ token, use }] : []));
@@ -100,7 +100,7 @@ function checked(name: string, isValid: (name: string) => boolean): string {
 const textOf = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
 async function read<T>(path: string, schema: z.ZodType<T>): Promise<T | undefined> {
-  const text = await readFile(path, 'utf8').catch(unlessErrno('ENOENT'));
+  const text = await readFile(path, 'utf8').catch(ignoreErrno('ENOENT'));
   if (text === undefined) return undefined;
   return schema.parse(JSON.parse(text));
 }

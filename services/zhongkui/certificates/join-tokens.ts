@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../base/clock.ts';
 import { newId } from '../../base/ids.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { ADDRESSES_MAX } from '../core/admission.ts';
-import { addressProblem, isLabel } from '../core/host-names.ts';
+import { addressProblem, isDnsLabel } from '../core/host-names.ts';
 import { formatJoinToken, JOIN_TTL_MS_DEFAULT, JOIN_TTL_MS_MAX } from '../core/join-token.ts';
 import type { Authority, Root } from './authority.ts';
 import { canonicalAddress, fingerprintOf } from './encodings.ts';
@@ -24,7 +24,7 @@ export async function createJoinToken(
   { authority, store, clock = systemClock }: { authority: Authority; store: JoinStore; clock?: Clock },
   { machine, addresses, ttlMs = JOIN_TTL_MS_DEFAULT }: JoinTokenOptions = {},
 ): Promise<{ id: string; token: string; expiresAtMs: number }> {
-  if (machine !== undefined && !isLabel(machine))
+  if (machine !== undefined && !isDnsLabel(machine))
     throw refused(`${machine} is not a valid host name: use lower-case letters, digits and dashes`);
   if (!(ttlMs > 0 && ttlMs <= JOIN_TTL_MS_MAX)) throw refused(`a join token can be valid for at most ${JOIN_TTL_MS_MAX / 3_600_000} hours`);
   const createdAtMs = clock.nowMs();

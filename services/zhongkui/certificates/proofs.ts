@@ -6,7 +6,7 @@ import { createHash, createPrivateKey, createPublicKey, type KeyObject, sign, ve
 import type { CertificateAnswer, JoinRequest, RenewRequest } from '../join-contract.ts';
 import { generatePrivateKey } from '../keys/generate-key.ts';
 
-function textOf(purpose: string, ...parts: (string | Uint8Array)[]): Buffer {
+function signedMessage(purpose: string, ...parts: (string | Uint8Array)[]): Buffer {
   return Buffer.concat(
     [`feitian/${purpose}/1`, ...parts].flatMap((part) => {
       const bytes = Buffer.from(part as string);
@@ -19,11 +19,11 @@ function textOf(purpose: string, ...parts: (string | Uint8Array)[]): Buffer {
 
 const sha256 = (bytes: Uint8Array): Buffer => createHash('sha256').update(bytes).digest();
 
-const joinText = (cluster: string, { token, csr }: Omit<JoinRequest, 'proof'>): Buffer => textOf('join', cluster, token, sha256(csr));
+const joinText = (cluster: string, { token, csr }: Omit<JoinRequest, 'proof'>): Buffer => signedMessage('join', cluster, token, sha256(csr));
 const renewText = (cluster: string, { certificate, csr }: Omit<RenewRequest, 'proof'>): Buffer =>
-  textOf('renew', cluster, certificate, sha256(csr));
+  signedMessage('renew', cluster, certificate, sha256(csr));
 const answerText = (cluster: string, csr: Uint8Array, { certificate, roots }: Omit<CertificateAnswer, 'signature'>): Buffer =>
-  textOf('answer', cluster, sha256(csr), certificate, ...roots);
+  signedMessage('answer', cluster, sha256(csr), certificate, ...roots);
 
 // ---- signatures with the key of a join token ----
 
@@ -38,23 +38,23 @@ export function newJoinSecret(): { secret: string; key: string } {
   return { secret: seed.toString('base64url'), key: point.toString('base64url') };
 }
 
-export function proveJoin(cluster: string, secret: string, request: Omit<JoinRequest, 'proof'>): Buffer {
+export function signJoin(cluster: string, secret: string, request: Omit<JoinRequest, 'proof'>): Buffer {
   const der = Buffer.concat([SEED_PREFIX, Buffer.from(secret, 'base64url')]);
   return sign(null, joinText(cluster, request), createPrivateKey({ key: der, type: 'pkcs8', format: 'der' }));
 }
 
-export function provesJoin(cluster: string, key: string, request: JoinRequest): boolean {
+export function verifyJoin(cluster: string, key: string, request: JoinRequest): boolean {
   const der = Buffer.concat([PUBLIC_PREFIX, Buffer.from(key, 'base64url')]);
   return verify(null, joinText(cluster, request), createPublicKey({ key: der, type: 'spki', format: 'der' }), request.proof);
 }
 
 // ---- signatures with the keys of certificates ----
 
-export function proveRenewal(cluster: string, key: KeyObject, request: Omit<RenewRequest, 'proof'>): Buffer {
+export function signRenewal(cluster: string, key: KeyObject, request: Omit<RenewRequest, 'proof'>): Buffer {
   return sign('sha256', renewText(cluster, request), key);
 }
 
-export function provesRenewal(cluster: string, key: KeyObject, request: RenewRequest): boolean {
+export function verifyRenewal(cluster: string, key: KeyObject, request: RenewRequest): boolean {
   return verify('sha256', renewText(cluster, request), key, request.proof);
 }
 
@@ -62,6 +62,6 @@ export function signAnswer(cluster: string, key: KeyObject, csr: Uint8Array, ans
   return sign('sha256', answerText(cluster, csr, answer), key);
 }
 
-export function isAnswerOf(cluster: string, key: KeyObject, csr: Uint8Array, answer: CertificateAnswer): boolean {
+export function verifyAnswer(cluster: string, key: KeyObject, csr: Uint8Array, answer: CertificateAnswer): boolean {
   return verify('sha256', answerText(cluster, csr, answer), key, answer.signature);
 }

@@ -2,14 +2,14 @@
 import { createPublicKey } from 'node:crypto';
 import { messageOf } from '../../base/errors.ts';
 import { ZhongkuiError } from '../contract.ts';
-import { type Requested, requestProblem } from '../core/admission.ts';
+import { type CsrContents, requestProblem } from '../core/admission.ts';
 import { isDer } from '../core/der.ts';
 import { fullHostName } from '../core/host-names.ts';
 import { CSR_BYTES_MAX } from '../join-contract.ts';
 import { canonicalAddress, fingerprintOf, isP256 } from './encodings.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from './x509.ts';
 
-export async function createRequest(
+export async function createCsr(
   privateKeyPem: string,
   { machine, cluster, addresses }: { machine: string; cluster: string; addresses: readonly string[] },
 ): Promise<Buffer> {
@@ -29,7 +29,7 @@ export function subjectAltName(name: string, addresses: readonly string[]): Inst
   ]);
 }
 
-export interface ReadRequest extends Requested {
+export interface ParsedCsr extends CsrContents {
   readonly spki: Uint8Array;
 }
 
@@ -37,9 +37,9 @@ const EXTENSION_REQUEST = '1.2.840.113549.1.9.14';
 const SUBJECT_ALT_NAME = '2.5.29.17';
 
 /** Parses a request from an untrusted sender. Errors: only CertificateRefused. */
-export async function readRequest(der: Uint8Array, cluster: string): Promise<ReadRequest> {
+export async function parseCsr(der: Uint8Array, cluster: string): Promise<ParsedCsr> {
   if (der.length > CSR_BYTES_MAX) throw refused(`it has more than ${CSR_BYTES_MAX} bytes`);
-  let read: ReadRequest | string;
+  let read: ParsedCsr | string;
   try {
     read = await parse(der);
   } catch (error) {
@@ -47,17 +47,17 @@ export async function readRequest(der: Uint8Array, cluster: string): Promise<Rea
   }
   const problem = typeof read === 'string' ? read : requestProblem(read, cluster);
   if (problem) throw refused(problem);
-  return read as ReadRequest;
+  return read as ParsedCsr;
 }
 
 /** @returns the parsed request, or a description of its problem */
-async function parse(der: Uint8Array): Promise<ReadRequest | string> {
+async function parse(der: Uint8Array): Promise<ParsedCsr | string> {
   // Reject extra bytes at the end and lengths in a longer form than necessary, so that each request has only one encoding.
   if (!isDer(der)) return 'it is not valid DER';
   const request = new x509.Pkcs10CertificateRequest(der as never);
   const spki = Buffer.from(request.publicKey.rawData);
   if (!isP256(createPublicKey({ key: spki, type: 'spki', format: 'der' }))) return 'its key must be of P-256';
-  if (!isExact(der, Buffer.from(request.signature))) return 'its signature is not valid DER';
+  if (!hasCanonicalEnvelope(der, Buffer.from(request.signature))) return 'its signature is not valid DER';
   if (!(await request.verify())) return 'it is not signed by the key it is for';
 
   if (request.attributes.some(({ type }) => type !== EXTENSION_REQUEST)) return 'it asks for more than names';
@@ -84,7 +84,7 @@ const ALGORITHM_DER = Buffer.from('300a06082a8648ce3d040302', 'hex');
  * Checks that the parts which the signature does not cover are in their only valid DER form: the outer frame, the algorithm and the signature itself. The
  * library also accepts signatures with wrong lengths, so without this check one request could have several encodings.
  */
-function isExact(der: Uint8Array, signature: Buffer): boolean {
+function hasCanonicalEnvelope(der: Uint8Array, signature: Buffer): boolean {
   const end = Buffer.concat([ALGORITHM_DER, Buffer.from([0x03, signature.length + 1, 0x00]), signature]);
   return contentOf(der) !== undefined && end.equals(der.subarray(-end.length)) && isSignature(signature);
 }

@@ -7,7 +7,7 @@
  *   - An address belongs to the host that has a valid certificate for it, unless the token lists it. Any host may have loopback addresses.
  *   - A renewal may not ask for more than the current certificate contains.
  */
-import { addressProblem, fullHostName, isLabel, isLoopback } from './host-names.ts';
+import { addressProblem, fullHostName, isDnsLabel, isLoopback } from './host-names.ts';
 
 /** The certificate authority's record of a join token, the one-time secret with which a new host gets its first certificate. */
 export interface TokenRecord {
@@ -41,7 +41,7 @@ export interface HostRecord {
 }
 
 /** The contents of a certificate request. */
-export interface Requested {
+export interface CsrContents {
   /** The host's name, from the subject's common name. */
   readonly machine: string;
   readonly names: readonly string[];
@@ -54,9 +54,9 @@ export interface Requested {
 export const ADDRESSES_MAX = 16;
 
 /** Checks a request, independent of who sent it. */
-export function requestProblem(requested: Requested, cluster: string): string | undefined {
+export function requestProblem(requested: CsrContents, cluster: string): string | undefined {
   const { machine, names, addresses } = requested;
-  if (!isLabel(machine)) return 'the subject must be CN=<host>, in lower-case letters, digits and dashes';
+  if (!isDnsLabel(machine)) return 'the subject must be CN=<host>, in lower-case letters, digits and dashes';
   const own = fullHostName(machine, cluster);
   if (names.length !== 1 || names[0] !== own) return `its only name must be ${own}`;
   if (addresses.length > ADDRESSES_MAX) return `it has more than ${ADDRESSES_MAX} addresses`;
@@ -69,7 +69,7 @@ export function requestProblem(requested: Requested, cluster: string): string | 
 }
 
 /** Checks whether a token admits this key. `use`: the token's first use, if any. */
-export function tokenProblem(token: TokenRecord, use: TokenUse | undefined, requested: Requested, nowMs: number): string | undefined {
+export function tokenProblem(token: TokenRecord, use: TokenUse | undefined, requested: CsrContents, nowMs: number): string | undefined {
   if (nowMs >= token.expiresAtMs) return 'the token has expired';
   if (use && (use.key !== requested.key || use.machine !== requested.machine))
     return `the token was used${use.key === requested.key ? ` for ${use.machine}` : ', by another key'}`;
@@ -77,7 +77,7 @@ export function tokenProblem(token: TokenRecord, use: TokenUse | undefined, requ
 }
 
 /** Checks whether a token is valid for this host name and its addresses. */
-export function hostProblem(token: TokenRecord, requested: Requested, hosts: Iterable<HostRecord>, nowMs: number): string | undefined {
+export function hostProblem(token: TokenRecord, requested: CsrContents, hosts: Iterable<HostRecord>, nowMs: number): string | undefined {
   const { machine, addresses } = requested;
   if (token.machine !== undefined && token.machine !== machine) return `the token is for ${token.machine}, not for ${machine}`;
   for (const known of hosts) {
@@ -97,8 +97,8 @@ export function hostProblem(token: TokenRecord, requested: Requested, hosts: Ite
 
 /** Checks whether a certificate may be renewed with the requested contents. */
 export function renewalProblem(
-  current: Pick<Requested, 'machine' | 'addresses'>,
-  requested: Requested,
+  current: Pick<CsrContents, 'machine' | 'addresses'>,
+  requested: CsrContents,
   known: HostRecord | undefined,
 ): string | undefined {
   const { machine } = current;

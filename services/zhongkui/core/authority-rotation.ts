@@ -29,19 +29,19 @@ export const SUPERSEDED_MS = CERTIFICATE_LIFE_MS + 3_600_000;
 /** Two years. A root signs for about one year, because the next one is announced at half its lifetime. */
 export const ROOT_LIFE_MS = 2 * 365 * 24 * 3_600_000;
 
-function inOrder<R extends RootTimes>(roots: readonly R[]): R[] {
+function bySigningTime<R extends RootTimes>(roots: readonly R[]): R[] {
   return [...roots].sort((a, b) => a.signsFromMs - b.signsFromMs);
 }
 
 /** The root that signs now; undefined if no root may sign yet, or if it expires too soon. */
 export function signingRoot<R extends RootTimes>(roots: readonly R[], nowMs: number): R | undefined {
-  const signing = inOrder(roots).findLast((root) => root.signsFromMs <= nowMs);
+  const signing = bySigningTime(roots).findLast((root) => root.signsFromMs <= nowMs);
   return signing && nowMs < signing.notAfterMs - CERTIFICATE_LIFE_MS ? signing : undefined;
 }
 
 /** The roots that hosts must trust: announced ones, the signing one, and superseded ones that may still have valid certificates. */
 export function trustedRoots<R extends RootTimes>(roots: readonly R[], nowMs: number): R[] {
-  const ordered = inOrder(roots);
+  const ordered = bySigningTime(roots);
   return ordered.filter((root, i) => {
     const successor = ordered[i + 1];
     return nowMs < root.notAfterMs && (successor === undefined || nowMs < successor.signsFromMs + SUPERSEDED_MS);
@@ -63,7 +63,7 @@ export function rotationProblem(roots: readonly RootTimes[], nowMs: number): str
 
 /** Whether the next root should be announced now. */
 export function rotationDue(roots: readonly RootTimes[], nowMs: number): boolean {
-  const latest = inOrder(roots).at(-1);
+  const latest = bySigningTime(roots).at(-1);
   if (latest === undefined || rotationProblem(roots, nowMs) !== undefined) return false;
   return nowMs >= latest.notBeforeMs + (latest.notAfterMs - latest.notBeforeMs) / 2;
 }

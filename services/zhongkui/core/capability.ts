@@ -27,7 +27,7 @@ export function isNarrower(child: Capability, parents: readonly Capability[]): b
 }
 
 /** Returns `wanted` if `parents` allow all of it. Otherwise throws. */
-export function narrow(parents: readonly Capability[], wanted: readonly Capability[]): readonly Capability[] {
+export function assertNarrower(parents: readonly Capability[], wanted: readonly Capability[]): readonly Capability[] {
   const wider = wanted.find((capability) => !isNarrower(capability, parents));
   if (wider) throw new ZhongkuiError('TokenWidened', `${formatCapability(wider)} is not allowed by the token that it is delegated from`);
   return wanted;

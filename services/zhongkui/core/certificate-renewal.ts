@@ -28,10 +28,10 @@ export interface RenewalPlan {
   readonly waitMs: number;
 }
 
-const DUE_SHARE = 2 / 3;
-const JITTER_SHARE = 1 / 20;
+const DUE_FRACTION = 2 / 3;
+const JITTER_FRACTION = 1 / 20;
 /** Retry delay as a fraction of the remaining time. It allows about seven attempts until the remaining time has halved. */
-const PAUSE_SHARE = 1 / 10;
+const PAUSE_FRACTION = 1 / 10;
 /** Bounds of the retry delay. The minimum prevents a flood of requests near the expiry; the maximum lets a recovered authority be noticed soon. */
 export const PAUSE_MS_MIN = 1_000;
 export const PAUSE_MS_MAX = 600_000;
@@ -39,7 +39,7 @@ export const PAUSE_MS_MAX = 600_000;
 export const PAUSE_EXPIRED_MS = 60_000;
 
 export function renewalDueMs({ notBeforeMs, notAfterMs }: Validity, jitter: number): number {
-  return notBeforeMs + (notAfterMs - notBeforeMs) * (DUE_SHARE - JITTER_SHARE * jitter);
+  return notBeforeMs + (notAfterMs - notBeforeMs) * (DUE_FRACTION - JITTER_FRACTION * jitter);
 }
 
 /** `failedAtMs`: time of the last failed attempt, if any. `jitter`: in [0, 1), chosen once per certificate. */
@@ -57,5 +57,5 @@ function urgencyAt({ notAfterMs }: Validity, nowMs: number, dueMs: number): Urge
 
 function pauseMs(leftMs: number, jitter: number): number {
   if (leftMs <= 0) return PAUSE_EXPIRED_MS;
-  return Math.max(PAUSE_MS_MIN, Math.min(PAUSE_MS_MAX, leftMs * PAUSE_SHARE * (0.75 + 0.5 * jitter)));
+  return Math.max(PAUSE_MS_MIN, Math.min(PAUSE_MS_MAX, leftMs * PAUSE_FRACTION * (0.75 + 0.5 * jitter)));
 }

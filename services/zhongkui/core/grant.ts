@@ -1,6 +1,6 @@
 /** Validates a token's chain of links (the issuer's, then one per delegation) and derives its grant: what it allows, for whom, until when. */
 import { CHAIN_LINKS_MAX, CLOCK_SKEW_MS_MAX, type Grant, type ZhongkuiCode, ZhongkuiError } from '../contract.ts';
-import { narrow } from './capability.ts';
+import { assertNarrower } from './capability.ts';
 import type { Link } from './link.ts';
 import { isDelegatedName } from './names.ts';
 
@@ -45,7 +45,7 @@ function checkDelegation(parent: ChainLink, child: ChainLink): void {
       'TokenWidened',
       `${parent.name} cannot delegate under the name ${child.name}: it must start with its own name, or name an attempt`,
     );
-  narrow(parent.capabilities, child.capabilities);
+  assertNarrower(parent.capabilities, child.capabilities);
 }
 
 /**

@@ -5,7 +5,7 @@
 
 const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
-export function isLabel(text: string): boolean {
+export function isDnsLabel(text: string): boolean {
   return LABEL.test(text);
 }
 
@@ -16,12 +16,12 @@ export function fullHostName(host: string, cluster: string): string {
 /** The host label of a full name; undefined if it is not a host of this cluster. */
 export function hostLabelOf(name: string, cluster: string): string | undefined {
   const host = name.endsWith(`.${cluster}`) ? name.slice(0, -cluster.length - 1) : '';
-  return isLabel(host) ? host : undefined;
+  return isDnsLabel(host) ? host : undefined;
 }
 
 /** The name to expect in a peer's certificate. A host may be addressed by its short name, without the cluster. */
 export function certifiedNameOf(host: string, cluster: string): string {
-  return isLabel(host) && !/^\d+$/.test(host) ? fullHostName(host, cluster) : host;
+  return isDnsLabel(host) && !/^\d+$/.test(host) ? fullHostName(host, cluster) : host;
 }
 
 /** Loopback addresses exist on every host, so they do not identify one. The address must be in canonical form, as `node:net` writes it. */

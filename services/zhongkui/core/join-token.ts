@@ -1,5 +1,5 @@
 import { CERTIFICATE_LIFE_MS } from './authority-rotation.ts';
-import { isLabel } from './host-names.ts';
+import { isDnsLabel } from './host-names.ts';
 
 /**
  * A *join token* lets one new host join the cluster, once. Its text is:
@@ -35,11 +35,11 @@ export function formatJoinToken({ cluster, id, secret, roots }: JoinToken): stri
 export function parseJoinToken(text: string): JoinToken | undefined {
   if (text.length > JOIN_TOKEN_LENGTH_MAX) return undefined;
   const [prefix, cluster = '', id = '', secret = '', ...roots] = text.split('.');
-  const wellFormed = prefix === PREFIX && isLabel(cluster) && ID.test(id) && BYTES_32.test(secret);
-  const rooted = (roots.length === 1 || roots.length === 2) && roots.every((root) => BYTES_32.test(root));
-  return wellFormed && rooted ? { cluster, id, secret, roots } : undefined;
+  const wellFormed = prefix === PREFIX && isDnsLabel(cluster) && ID.test(id) && BYTES_32.test(secret);
+  const hasValidRoots = (roots.length === 1 || roots.length === 2) && roots.every((root) => BYTES_32.test(root));
+  return wellFormed && hasValidRoots ? { cluster, id, secret, roots } : undefined;
 }
 
-export function isTokenId(text: string): boolean {
+export function isJoinTokenId(text: string): boolean {
   return ID.test(text);
 }

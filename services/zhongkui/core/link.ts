@@ -57,7 +57,7 @@ export function formatLink({ id, cluster, name, key, capabilities, notBeforeSeco
 }
 
 export function parseLink(text: string): Link {
-  const parsed = claims.safeParse(jsonOf(text));
+  const parsed = claims.safeParse(tryParseJson(text));
   if (!parsed.success) throw malformed('its claims are not those of a link');
   const { jti, aud, sub, cnf, cap, nbf, exp, prev } = parsed.data;
   const link: Link = {
@@ -92,7 +92,7 @@ const limitsOf = ({ cps, bpc }: z.infer<typeof limits>): CapabilityLimits => ({
   ...(bpc === undefined ? {} : { bytesPerCall: bpc }),
 });
 
-export function jsonOf(text: string): unknown {
+export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

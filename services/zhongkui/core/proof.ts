@@ -12,7 +12,7 @@ export const NONCE_BYTES = 32;
 export const PROOF_BYTES = 64;
 const PREFIX = 'feitian proof 1\0';
 
-export interface ProofFacts {
+export interface ProofFields {
   readonly cluster: string;
   readonly nonce: Uint8Array;
   readonly binding?: Uint8Array;
@@ -21,7 +21,7 @@ export interface ProofFacts {
 
 const encoder = new TextEncoder();
 
-export function proofText({ cluster, nonce, binding, tokenDigest }: ProofFacts): Uint8Array {
+export function proofText({ cluster, nonce, binding, tokenDigest }: ProofFields): Uint8Array {
   const bound = binding === undefined ? Uint8Array.of(0) : Uint8Array.of(1, ...binding);
   const fields = [encoder.encode(cluster), nonce, bound, tokenDigest];
   const prefix = encoder.encode(PREFIX);

@@ -38,7 +38,7 @@ export interface AppliedRevocation {
 }
 
 /** The revocation that invalidates a token first, possibly in the future. `revocableBy`: all link ids and key fingerprints in the token's chain. */
-export function applyRevocations(revocableBy: readonly string[], revocations: Revocations): AppliedRevocation | undefined {
+export function earliestRevocation(revocableBy: readonly string[], revocations: Revocations): AppliedRevocation | undefined {
   let first: AppliedRevocation | undefined;
   for (const of of revocableBy) {
     const found = revocations.get(of);
@@ -53,4 +53,4 @@ export function applyRevocations(revocableBy: readonly string[], revocations: Re
 export const freshUntilMs = (confirmedAtMs: number): number => confirmedAtMs + REVOCATION_FRESH_MS;
 
 /** Whether all affected tokens have expired by the clock of every host. */
-export const hasEnded = ({ expiresAtMs }: Revocation, nowMs: number): boolean => expiresAtMs + 2 * CLOCK_SKEW_MS_MAX < nowMs;
+export const isObsolete = ({ expiresAtMs }: Revocation, nowMs: number): boolean => expiresAtMs + 2 * CLOCK_SKEW_MS_MAX < nowMs;

@@ -5,7 +5,7 @@ import { basename, dirname } from 'node:path';
 /** Interval for polling the file, because change events can be lost, and some file systems do not send any. */
 const POLL_MS = 5_000;
 /** A file that seems unchanged is still reported once in this many polls, in case the last read failed. */
-const READ_EVERY = 12;
+const REREAD_EVERY_POLLS = 12;
 /** Debounce time for change events, because one change usually causes several. */
 const DEBOUNCE_MS = 20;
 
@@ -25,7 +25,7 @@ export function watchFile(path: string, onChange: () => void): () => void {
   const check = async (): Promise<void> => {
     const found = await stat(path).catch(() => undefined);
     const version = found ? `${found.ino} ${found.size} ${found.mtimeMs} ${found.ctimeMs}` : 'none';
-    if (version === last.version && ++last.checks < READ_EVERY) return;
+    if (version === last.version && ++last.checks < REREAD_EVERY_POLLS) return;
     last = { version, checks: 0 };
     onChange();
   };

@@ -7,7 +7,7 @@ import { type Logger, silentLogger } from '../../base/log.ts';
 import type { Challenge, Credentials, Identity } from '../../kuafu/guard-contract.ts';
 import { type Grant, ZhongkuiError } from '../contract.ts';
 import { decodeToken } from '../tokens/decode-token.ts';
-import type { Holding } from '../tokens/delegate.ts';
+import type { KeyWithToken } from '../tokens/delegate.ts';
 import { signProof } from '../tokens/proof.ts';
 import { watchFile } from './file-watch.ts';
 import { formatPrivateKey, type KeyPair, parsePrivateKey } from './key-pair.ts';
@@ -52,14 +52,14 @@ export function writeKeyFile(path: string, file: KeyFile, options?: { fresh?: bo
 }
 
 /** An identity that can authenticate itself and delegate its capabilities. */
-export interface HeldIdentity extends Identity, Holding {
+export interface HeldIdentity extends Identity, KeyWithToken {
   readonly name: string;
   readonly cluster: string;
   readonly grant: Grant;
 }
 
 /** Creates an identity, whose `present` answers a server's authentication challenge. Errors: TokenMalformed, WrongHolder. */
-export function identityOf({ keyPair, token }: Holding, version = 1): HeldIdentity {
+export function identityOf({ keyPair, token }: KeyWithToken, version = 1): HeldIdentity {
   const { grant, cluster } = decodeToken(token);
   if (grant.holder !== keyPair.fingerprint) throw new ZhongkuiError('WrongHolder', `the token of ${grant.name} belongs to another key`);
   return {
@@ -89,17 +89,17 @@ export interface FileIdentity extends HeldIdentity {
 /** The identity in a file. When the file changes, the new key and token are used. Errors: those of readKeyFile, and NoSuchKey if there is no token. */
 export async function openIdentity(path: string, options: { log?: Logger; watch?: boolean } = {}): Promise<FileIdentity> {
   const { log = silentLogger, watch = true } = options;
-  let held = identityOf(await readHolding(path));
+  let current = identityOf(await readKeyWithToken(path));
   let problem: string | undefined;
   const listeners = new Set<() => void>();
   let loading: Promise<void> = Promise.resolve();
   const load = async (): Promise<void> => {
     try {
-      const found = await readHolding(path);
+      const found = await readKeyWithToken(path);
       problem = undefined;
-      if (found.token === held.token && found.keyPair.fingerprint === held.keyPair.fingerprint) return;
-      held = identityOf(found, held.version + 1);
-      log.info({ file: path, who: held.name, key: held.grant.holder, version: held.version }, 'zhongkui.identity.changed');
+      if (found.token === current.token && found.keyPair.fingerprint === current.keyPair.fingerprint) return;
+      current = identityOf(found, current.version + 1);
+      log.info({ file: path, who: current.name, key: current.grant.holder, version: current.version }, 'zhongkui.identity.changed');
       for (const listener of listeners) listener();
     } catch (error) {
       if (messageOf(error) !== problem) log.warn({ file: path, problem: messageOf(error) }, 'zhongkui.identity.refused');
@@ -110,24 +110,24 @@ export async function openIdentity(path: string, options: { log?: Logger; watch?
   const stop = watch ? watchFile(path, () => void reload()) : () => {};
   return {
     get version() {
-      return held.version;
+      return current.version;
     },
     get keyPair() {
-      return held.keyPair;
+      return current.keyPair;
     },
     get token() {
-      return held.token;
+      return current.token;
     },
     get name() {
-      return held.name;
+      return current.name;
     },
     get cluster() {
-      return held.cluster;
+      return current.cluster;
     },
     get grant() {
-      return held.grant;
+      return current.grant;
     },
-    present: (challenge) => held.present(challenge),
+    present: (challenge) => current.present(challenge),
     reload,
     onChanged(listener) {
       listeners.add(listener);
@@ -137,7 +137,7 @@ export async function openIdentity(path: string, options: { log?: Logger; watch?
   };
 }
 
-export async function readHolding(path: string): Promise<Holding> {
+export async function readKeyWithToken(path: string): Promise<KeyWithToken> {
   const { keyPair, token } = await readKeyFile(path);
   if (token === undefined) throw new ZhongkuiError('NoSuchKey', `${path} has a key but no token: to create one, use feitian key grant`);
   return { keyPair, token };

@@ -29,7 +29,7 @@ export function formatPrivateKey({ privateKey }: KeyPair): string {
 }
 
 export function parsePrivateKey(pem: string): KeyPair {
-  return keyPairOf(reading('no private key in PEM', () => createPrivateKey(pem)));
+  return keyPairOf(parseOrThrow('no private key in PEM', () => createPrivateKey(pem)));
 }
 
 export function formatPublicKey({ key }: PublicKey): string {
@@ -37,7 +37,7 @@ export function formatPublicKey({ key }: PublicKey): string {
 }
 
 export function parsePublicKey(pem: string): PublicKey {
-  return publicKeyOf(reading('no public key in PEM', () => createPublicKey(pem)));
+  return publicKeyOf(parseOrThrow('no public key in PEM', () => createPublicKey(pem)));
 }
 
 export function publicKeyFromX(x: string): PublicKey {
@@ -45,7 +45,7 @@ export function publicKeyFromX(x: string): PublicKey {
   if (bytes.length !== 32 || bytes.toString('base64url') !== x || !isReduced(bytes))
     throw new ZhongkuiError('KeyMalformed', 'the public key is not an Ed25519 key');
   return {
-    key: reading('no Ed25519 key', () => createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })),
+    key: parseOrThrow('no Ed25519 key', () => createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })),
     x,
     fingerprint: fingerprintOf(x),
   };
@@ -71,7 +71,7 @@ function isReduced(bytes: Buffer): boolean {
 }
 
 /** Runs `read` and replaces its error. OpenSSL's message is dropped, because it may contain parts of the key. */
-function reading<T>(problem: string, read: () => T): T {
+function parseOrThrow<T>(problem: string, read: () => T): T {
   try {
     return read();
   } catch {

@@ -6,7 +6,7 @@ import { constants } from 'node:fs';
 import { type FileHandle, mkdir, open, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { decodeText } from '../../base/decode-text.ts';
-import { unlessErrno } from '../../base/errno.ts';
+import { ignoreErrno } from '../../base/errno.ts';
 import { messageOf } from '../../base/errors.ts';
 import { createFile, replaceFile } from '../../base/replace-file.ts';
 import { ZhongkuiError } from '../contract.ts';
@@ -24,7 +24,7 @@ export function readTrustedFile(path: string): Promise<string> {
 }
 
 async function readChecked(path: string, forbidden: number, problem: string): Promise<string> {
-  const file = await opened(path);
+  const file = await openRegularFile(path);
   try {
     // Check the open file, so that nobody can replace it between the check and the read.
     const { mode, uid, size } = await file.stat();
@@ -50,7 +50,7 @@ function textOf(bytes: Uint8Array, path: string): string {
   }
 }
 
-async function opened(path: string): Promise<FileHandle> {
+async function openRegularFile(path: string): Promise<FileHandle> {
   try {
     // Non-blocking, because opening a pipe could otherwise wait forever.
     const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -94,6 +94,6 @@ export async function writePrivateFile(path: string, content: string, options: {
 
 /** Keeps a device or a pipe from being replaced by a file. Errors: KeyUnsafe. */
 export async function assertReplaceable(path: string): Promise<void> {
-  const found = await stat(path).catch(unlessErrno('ENOENT'));
+  const found = await stat(path).catch(ignoreErrno('ENOENT'));
   if (found && !found.isFile()) throw new ZhongkuiError('KeyUnsafe', `${path} is not a regular file and was not replaced`);
 }

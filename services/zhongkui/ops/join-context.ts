@@ -3,7 +3,7 @@ import type { Logger } from '../../base/log.ts';
 import type { Authority, SigningRoot } from '../certificates/authority.ts';
 import type { JoinStore } from '../certificates/join-store.ts';
 import { signAnswer } from '../certificates/proofs.ts';
-import type { ReadRequest } from '../certificates/request.ts';
+import type { ParsedCsr } from '../certificates/request.ts';
 import type { HostRecord } from '../core/admission.ts';
 import type { CertificateAnswer } from '../join-contract.ts';
 
@@ -30,9 +30,9 @@ export function createJoinContext(parts: Omit<JoinContext, 'inTurn'>): JoinConte
 }
 
 /** Issues a certificate for a validated request, and stores the host's record first. `token` is the id of the join token that the host used. */
-export async function certify(
+export async function issueCertificate(
   { authority, store }: JoinContext,
-  request: ReadRequest,
+  request: ParsedCsr,
   csr: Uint8Array,
   token: HostRecord['token'],
 ): Promise<CertificateAnswer & { serial: string }> {

@@ -1,10 +1,10 @@
-import { provesJoin } from '../certificates/proofs.ts';
-import { readRequest } from '../certificates/request.ts';
+import { verifyJoin } from '../certificates/proofs.ts';
+import { parseCsr } from '../certificates/request.ts';
 import { ZhongkuiError } from '../contract.ts';
 import { hostProblem, tokenProblem } from '../core/admission.ts';
-import { isTokenId } from '../core/join-token.ts';
+import { isJoinTokenId } from '../core/join-token.ts';
 import type { CertificateAnswer, JoinRequest } from '../join-contract.ts';
-import { certify, type JoinContext } from './join-context.ts';
+import { issueCertificate, type JoinContext } from './join-context.ts';
 
 /**
  * Issues the first certificate of a new host in exchange for a join token. Cheap checks and the proof of the token come first. The token is claimed
@@ -14,26 +14,26 @@ export function join(context: JoinContext) {
   return async (request: JoinRequest): Promise<CertificateAnswer> => {
     const { authority, store, clock, log } = context;
     const { token: id, csr } = request;
-    const token = isTokenId(id) ? await store.find(id) : undefined;
+    const token = isJoinTokenId(id) ? await store.find(id) : undefined;
     // The same error for a wrong proof and for an unknown token, so that callers can't find out which tokens exist.
-    if (!token || !provesJoin(authority.cluster, token.key, request)) {
-      log.warn({ token: isTokenId(id) ? id : undefined, known: token !== undefined }, 'join.refused');
+    if (!token || !verifyJoin(authority.cluster, token.key, request)) {
+      log.warn({ token: isJoinTokenId(id) ? id : undefined, known: token !== undefined }, 'join.refused');
       throw refused('the token is not known');
     }
     try {
       return await context.inTurn(async () => {
-        const requested = await readRequest(csr, authority.cluster);
+        const requested = await parseCsr(csr, authority.cluster);
         const nowMs = clock.nowMs();
-        const known = await store.useOf(id);
-        const rejection = tokenProblem(token, known, requested, nowMs);
-        if (rejection) throw refused(rejection, known !== undefined);
+        const firstUse = await store.useOf(id);
+        const rejection = tokenProblem(token, firstUse, requested, nowMs);
+        if (rejection) throw refused(rejection, firstUse !== undefined);
         const problem = hostProblem(token, requested, await store.hosts(), nowMs);
         if (problem) throw refused(problem);
         // Another process with the same files may have claimed the token in the meantime.
         const use = await store.claim(id, { key: requested.key, machine: requested.machine, atMs: nowMs });
-        const late = tokenProblem(token, use, requested, nowMs);
-        if (late) throw refused(late, true);
-        const { serial, ...answer } = await certify(context, requested, csr, id);
+        const claimProblem = tokenProblem(token, use, requested, nowMs);
+        if (claimProblem) throw refused(claimProblem, true);
+        const { serial, ...answer } = await issueCertificate(context, requested, csr, id);
         log.info({ machine: requested.machine, addresses: requested.addresses, token: id, serial }, 'machine.joined');
         return answer;
       });

@@ -13,16 +13,16 @@ export async function renewToken(
   caller: Pick<Caller, 'name' | 'key'>,
   nowMs: number,
 ): Promise<{ token: string }> {
-  const [issuer, holder, present] = [await openIssuer(keys), parsePublicKey(publicKey), await keys.store.get(id)];
-  const isCallers = present?.holder === caller.key && holder.fingerprint === caller.key && present.name === caller.name;
-  if (!isCallers || !present.name.startsWith('service/') || present.expiresAtMs < nowMs)
+  const [issuer, holder, current] = [await openIssuer(keys), parsePublicKey(publicKey), await keys.store.get(id)];
+  const belongsToCaller = current?.holder === caller.key && holder.fingerprint === caller.key && current.name === caller.name;
+  if (!belongsToCaller || !current.name.startsWith('service/') || current.expiresAtMs < nowMs)
     throw new ZhongkuiError('NoSuchKey', 'only a process can renew a token: its own, which this issuer has made and which has not expired');
   // After a rotation of the issuer's key, other hosts may not trust the new key yet.
-  if (present.issuer !== issuer.keyPair.fingerprint)
+  if (current.issuer !== issuer.keyPair.fingerprint)
     throw new ZhongkuiError('NoSuchKey', "the issuer's key was replaced: run feitian key roles, and copy its files to the hosts");
-  const newest = (await newestOf(keys, present))!;
-  if (present.revoked || newest.revoked) throw new ZhongkuiError('TokenRevoked', `the token of ${present.name} was revoked`);
-  return { token: (await issue(issuer, { ...termsOf(newest), holder }, nowMs)).token };
+  const newest = (await newestOf(keys, current))!;
+  if (current.revoked || newest.revoked) throw new ZhongkuiError('TokenRevoked', `the token of ${current.name} was revoked`);
+  return { token: (await issue(issuer, { ...reissueOptions(newest), holder }, nowMs)).token };
 }
 
 /** Renews the token of the administrator's key, which is in the key directory itself. Does nothing if it was revoked. */
@@ -31,7 +31,7 @@ export async function renewAdmin(keys: KeyDirectory, nowMs: number): Promise<voi
   const { fingerprint } = (await readKeyFile(file)).keyPair;
   const [issuer, newest] = [await openIssuer(keys), await newestOf(keys, { name: ADMIN, holder: fingerprint })];
   if (!newest || newest.revoked || newest.issuer !== issuer.keyPair.fingerprint || (await keys.store.get(fingerprint))?.revoked) return;
-  await ensureIdentity(issuer, file, termsOf(newest), nowMs);
+  await ensureIdentity(issuer, file, reissueOptions(newest), nowMs);
 }
 
 const newestOf = async (
@@ -40,7 +40,7 @@ const newestOf = async (
 ): Promise<IssuedRecord | undefined> => (await store.list()).findLast((each) => each.name === name && each.holder === holder);
 
 /** The options that reissue a token. The TTL is rounded, because tokens expire at whole seconds. */
-const termsOf = ({ name, capabilities, issuedAtMs, expiresAtMs }: IssuedRecord) => ({
+const reissueOptions = ({ name, capabilities, issuedAtMs, expiresAtMs }: IssuedRecord) => ({
   name,
   capabilities,
   ttlMs: Math.min(TOKEN_TTL_MS_MAX, Math.round((expiresAtMs - issuedAtMs) / 1_000) * 1_000),

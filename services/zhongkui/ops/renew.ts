@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
-import { issuerOf } from '../certificates/authority.ts';
+import { issuingRoot } from '../certificates/authority.ts';
 import { isP256 } from '../certificates/encodings.ts';
-import { subjectOf } from '../certificates/host-certificate.ts';
-import { provesRenewal } from '../certificates/proofs.ts';
-import { readRequest } from '../certificates/request.ts';
+import { certifiedHost } from '../certificates/host-certificate.ts';
+import { verifyRenewal } from '../certificates/proofs.ts';
+import { parseCsr } from '../certificates/request.ts';
 import { CLOCK_SKEW_MS_MAX, ZhongkuiError } from '../contract.ts';
 import { renewalProblem } from '../core/admission.ts';
 import type { CertificateAnswer, RenewRequest } from '../join-contract.ts';
-import { certify, type JoinContext } from './join-context.ts';
+import { issueCertificate, type JoinContext } from './join-context.ts';
 
 /** RPC method: renews a host's certificate, for a new key. The request must be signed with the key of its current, unexpired certificate. */
 export function renew(context: JoinContext) {
@@ -15,21 +15,21 @@ export function renew(context: JoinContext) {
     const { authority, store, clock, log } = context;
     const { cluster } = authority;
     const certificate = readCertificate(request.certificate);
-    if (!issuerOf(certificate, await authority.trusted(), clock.nowMs(), CLOCK_SKEW_MS_MAX))
+    if (!issuingRoot(certificate, await authority.trusted(), clock.nowMs(), CLOCK_SKEW_MS_MAX))
       throw refused('it was not issued by this authority, or has expired: join again with a token');
-    const current = subjectOf(certificate, cluster);
+    const current = certifiedHost(certificate, cluster);
     if (!current) throw refused(`it was not issued for a host of ${cluster}`);
-    if (!isP256(certificate.publicKey) || !provesRenewal(cluster, certificate.publicKey, request))
+    if (!isP256(certificate.publicKey) || !verifyRenewal(cluster, certificate.publicKey, request))
       throw refused('the request is not signed by its key');
     return await context.inTurn(async () => {
-      const requested = await readRequest(request.csr, cluster);
+      const requested = await parseCsr(request.csr, cluster);
       const known = (await store.hosts()).find(({ machine }) => machine === current.machine);
       const problem = renewalProblem(current, requested, known);
       if (problem) {
         log.warn({ machine: current.machine, reason: problem }, 'renewal.refused');
         throw refused(problem);
       }
-      const { serial, ...answer } = await certify(context, requested, request.csr, known?.token ?? '');
+      const { serial, ...answer } = await issueCertificate(context, requested, request.csr, known?.token ?? '');
       log.info({ machine: current.machine, serial }, 'certificate.renewed');
       return answer;
     });

@@ -10,9 +10,9 @@ import { hasCode, messageOf } from '../../base/errors.ts';
 import type { Logger } from '../../base/log.ts';
 import { pause } from '../../base/pause.ts';
 import { keepFollowing } from '../../nuwa/client.ts';
-import type { Followed, NuwaClient } from '../../nuwa/contract.ts';
+import type { FollowUpdate, NuwaClient } from '../../nuwa/contract.ts';
 import { REVOCATION_FRESH_MS, REVOCATIONS_PATH } from '../contract.ts';
-import { freshUntilMs, hasEnded, parseRevocation, type Revocation, type Revocations } from '../core/revocation.ts';
+import { freshUntilMs, isObsolete, parseRevocation, type Revocation, type Revocations } from '../core/revocation.ts';
 import type { RevocationView } from './view.ts';
 
 export interface FollowerOptions {
@@ -35,7 +35,7 @@ export interface RevocationFollower extends RevocationView {
 
 export function followRevocations({ nuwa, log, signal, clock = systemClock }: FollowerOptions): RevocationFollower {
   const copy = new LocalCopy(clock);
-  let refuse: (why: unknown) => void = () => {};
+  let rejectFresh: (why: unknown) => void = () => {};
   const confirmLoop = async (): Promise<void> => {
     while (!signal.aborted) {
       const askedAtMs = clock.monotonicMs();
@@ -58,12 +58,12 @@ export function followRevocations({ nuwa, log, signal, clock = systemClock }: Fo
     onError(error) {
       // The copy is no longer updated. When it is too old, the guard rejects all callers, as intended.
       if (!signal.aborted) log.error({ problem: messageOf(error) }, 'zhongkui.revocations.ended');
-      refuse(error);
+      rejectFresh(error);
     },
   });
   const fresh = new Promise<void>((resolve, reject) => {
     copy.onFresh = resolve;
-    refuse = reject;
+    rejectFresh = reject;
     const abort = (): void => reject(signal.reason);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
@@ -113,7 +113,7 @@ class LocalCopy implements RevocationView {
     return this.#entries;
   }
 
-  take(update: Followed): void {
+  take(update: FollowUpdate): void {
     if (update.kind === 'snapshot') {
       this.#entries.clear();
       for (const { path, value } of update.nodes) this.#put(path, value);
@@ -135,7 +135,7 @@ class LocalCopy implements RevocationView {
   /** Deletes entries whose tokens have all expired. Nuwa deletes them too, but later, by their TTL. */
   forgetEnded(): void {
     const nowMs = this.#clock.nowMs();
-    for (const [name, revocation] of this.#entries) if (hasEnded(revocation, nowMs)) this.#entries.delete(name);
+    for (const [name, revocation] of this.#entries) if (isObsolete(revocation, nowMs)) this.#entries.delete(name);
   }
 
   #put(path: string, value: Uint8Array): void {

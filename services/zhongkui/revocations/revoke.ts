@@ -1,4 +1,4 @@
-import { hasCode, unless } from '../../base/errors.ts';
+import { hasCode, ignoreCodes } from '../../base/errors.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { CLOCK_SKEW_MS_MAX, REVOCATIONS_PATH, ZhongkuiError } from '../contract.ts';
 import { REVOCABLE, type Revocation } from '../core/revocation.ts';
@@ -18,7 +18,7 @@ export async function revoke(
 ): Promise<void> {
   if (!REVOCABLE.test(of))
     throw new ZhongkuiError('NoSuchKey', `${JSON.stringify(of.slice(0, 80))} is neither the id of a token nor the fingerprint of a key`);
-  await nuwa.create(REVOCATIONS_PATH, new Uint8Array(), { parents: true }).catch(unless('NodeExists'));
+  await nuwa.create(REVOCATIONS_PATH, new Uint8Array(), { parents: true }).catch(ignoreCodes('NodeExists'));
   const path = `${REVOCATIONS_PATH}/${of}`;
   const value = Buffer.from(JSON.stringify(revocation));
   const ttlMs = Math.max(0, Math.ceil(revocation.expiresAtMs - nowMs)) + MARGIN_MS;

@@ -1,13 +1,13 @@
 /** Delegation: the holder of a token appends a signed link that gives some of its capabilities to another key. No issuer or network is needed. */
 import { newId } from '../../base/ids.ts';
 import { type Capability, CHAIN_LINKS_MAX, TOKEN_BYTES_MAX, ZhongkuiError } from '../contract.ts';
-import { checkCapabilities, narrow } from '../core/capability.ts';
+import { checkCapabilities, assertNarrower } from '../core/capability.ts';
 import { isDelegatedName, isName } from '../core/names.ts';
 import type { KeyPair, PublicKey } from '../keys/key-pair.ts';
 import { decodeToken, joinLinks } from './decode-token.ts';
 import { signLink } from './sign-link.ts';
 
-export interface Holding {
+export interface KeyWithToken {
   readonly token: string;
   readonly keyPair: KeyPair;
 }
@@ -32,7 +32,7 @@ export interface IssuedToken {
 }
 
 /** Errors: TokenWidened, InvalidCapability, WrongHolder. */
-export async function delegate({ token, keyPair }: Holding, options: DelegateOptions, nowMs: number): Promise<IssuedToken> {
+export async function delegate({ token, keyPair }: KeyWithToken, options: DelegateOptions, nowMs: number): Promise<IssuedToken> {
   const { grant, links, texts, cluster } = decodeToken(token);
   if (grant.holder !== keyPair.fingerprint) throw new ZhongkuiError('WrongHolder', 'the token belongs to another key');
   if (links.length >= CHAIN_LINKS_MAX) throw new ZhongkuiError('TokenWidened', `a token has at most ${CHAIN_LINKS_MAX} links`);
@@ -42,18 +42,18 @@ export async function delegate({ token, keyPair }: Holding, options: DelegateOpt
       'TokenWidened',
       `${grant.name} cannot delegate under the name ${JSON.stringify(name)}: it must start with its own name, or name an attempt`,
     );
-  const capabilities = narrow(grant.capabilities, checkCapabilities(options.capabilities ?? grant.capabilities));
-  const { notBeforeSeconds, expiresAtSeconds } = lifetime(nowMs, options.ttlMs, grant.expiresAtMs);
+  const capabilities = assertNarrower(grant.capabilities, checkCapabilities(options.capabilities ?? grant.capabilities));
+  const { notBeforeSeconds, expiresAtSeconds } = validityPeriod(nowMs, options.ttlMs, grant.expiresAtMs);
   const id = options.id ?? newId();
   const link = await signLink(
     { id, cluster, name, key: options.holder.x, capabilities, notBeforeSeconds, expiresAtSeconds, previous: links.at(-1)!.digest },
     keyPair,
   );
-  return { token: bounded(joinLinks([...texts, link])), id, expiresAtMs: expiresAtSeconds * 1000 };
+  return { token: checkTokenLength(joinLinks([...texts, link])), id, expiresAtMs: expiresAtSeconds * 1000 };
 }
 
 /** Validity in whole seconds, as tokens store it. It is never shorter than requested. */
-export function lifetime(
+export function validityPeriod(
   nowMs: number,
   ttlMs: number,
   latestMs = Number.POSITIVE_INFINITY,
@@ -65,7 +65,7 @@ export function lifetime(
   return { notBeforeSeconds, expiresAtSeconds };
 }
 
-export function bounded(token: string): string {
+export function checkTokenLength(token: string): string {
   if (token.length > TOKEN_BYTES_MAX) throw new ZhongkuiError('TokenWidened', `the token would be longer than ${TOKEN_BYTES_MAX} bytes`);
   return token;
 }

@@ -7,7 +7,7 @@ import { createPlanWork } from '../../../activities/pangu/plan-work.ts';
 import { createRepairStep } from '../../../activities/pangu/repair-step.ts';
 import type { ServiceClient } from '../../../services/kuafu/contract.ts';
 import { fsck } from '../../../services/pangu/client.ts';
-import { spreadOf } from '../../../services/pangu/core/spread.ts';
+import { imbalanceOf } from '../../../services/pangu/core/spread.ts';
 import { type MasterContract, masterService } from '../../../services/pangu/master-contract.ts';
 import type { WorkStep } from '../../../services/pangu/work-contract.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -56,7 +56,7 @@ describe('balance', () => {
       total.bytes += step.bytes;
     } while (!step.done);
 
-    expect(spreadOf(await nodesNow())).toBeLessThan(0.05);
+    expect(imbalanceOf(await nodesNow())).toBeLessThan(0.05);
     const moved = await entries('replicaMoved');
     expect(new Set(moved.map(({ chunk }) => chunk)).size).toBe(moved.length);
     expect({ replicas: moved.length, bytes: bytesOf(moved) }).toEqual(total);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { ARCHIVE_SETTINGS } from '../../../infra/backup/archive/settings.ts';
-import { removeLinkedData } from '../../../infra/cluster/postgres-data-directory.ts';
+import { removeLinkedPostgresData } from '../../../infra/cluster/postgres-data-directory.ts';
 import { postgresPrograms } from '../../../infra/setup/postgres.ts';
 import { Archiver, type ArchiverOptions } from '../../../services/archive/archiver.ts';
 import type { ArchiveStatus } from '../../../services/archive/contract.ts';
@@ -144,7 +144,7 @@ export class ArchivedDatabase {
 
   async remove(): Promise<void> {
     await this.stopAll();
-    await removeLinkedData(join(this.clusterDir, 'postgres'));
+    await removeLinkedPostgresData(join(this.clusterDir, 'postgres'));
     await rm(this.#base, { recursive: true, force: true });
   }
 }

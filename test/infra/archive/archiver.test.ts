@@ -12,7 +12,7 @@ import { readArchiveStatus } from '../../../infra/backup/archive/status.ts';
 import type { ArchiverOptions } from '../../../services/archive/archiver.ts';
 import { Archiver } from '../../../services/archive/archiver.ts';
 import { isSegment, nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
-import { prefixOf, readSeries, stampOf } from '../../../services/archive/stored-series.ts';
+import { prefixOf, readSeries, formatTimestamp } from '../../../services/archive/stored-series.ts';
 import type { BackupStore } from '../../../services/backup/contract.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -157,7 +157,7 @@ test('a file of the archive is never replaced by one of the same name with other
   const { store } = database;
   const series = (await readSeries(store)).find(({ id }) => id === database.series)!;
   const last = [...series.log.keys()].filter(isSegment).sort().at(-1)!;
-  const name = `${prefixOf(series.id)}log/${nextSegment(last, SEGMENT_BYTES)}.${stampOf(Date.now())}.gz`;
+  const name = `${prefixOf(series.id)}log/${nextSegment(last, SEGMENT_BYTES)}.${formatTimestamp(Date.now())}.gz`;
   await store.put(name, Readable.from([gzipSync('of another server')]));
   await database.startArchiver();
   const writtenMs = await write('after the other file');

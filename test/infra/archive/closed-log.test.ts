@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import postgres from 'postgres';
 import { expect, test } from 'vitest';
 import { ARCHIVE_SETTINGS } from '../../../infra/backup/archive/settings.ts';
-import { removeLinkedData } from '../../../infra/cluster/postgres-data-directory.ts';
+import { removeLinkedPostgresData } from '../../../infra/cluster/postgres-data-directory.ts';
 import { startPostgres } from '../start-postgres.ts';
 
 test('Postgres closes its log in time from its start on, so that the last minutes are archived', async () => {
@@ -19,7 +19,7 @@ test('Postgres closes its log in time from its start on, so that the last minute
   } finally {
     await sql.end();
     await server.stop();
-    await removeLinkedData(join(directory, 'postgres'));
+    await removeLinkedPostgresData(join(directory, 'postgres'));
     await rm(directory, { recursive: true, force: true });
   }
 });

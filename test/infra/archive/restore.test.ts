@@ -2,7 +2,7 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { restoreToPointInTime } from '../../../infra/backup/archive/restore.ts';
-import { removeLinkedData } from '../../../infra/cluster/postgres-data-directory.ts';
+import { removeLinkedPostgresData } from '../../../infra/cluster/postgres-data-directory.ts';
 import { nextSegment, SEGMENT_BYTES } from '../../../services/archive/log-names.ts';
 import { readSeries } from '../../../services/archive/stored-series.ts';
 import { ArchivedDatabase } from './archived-database.ts';
@@ -38,7 +38,7 @@ test('a point in time between two commits brings back the first', async () => {
 });
 
 test('a point in time after the last commit brings back all, also where the database is lost', async () => {
-  await removeLinkedData(join(database.clusterDir, 'postgres'));
+  await removeLinkedPostgresData(join(database.clusterDir, 'postgres'));
   await rm(join(database.clusterDir, 'postgres'), { recursive: true });
   expect(await notesAt(third)).toEqual(['first', 'second', 'third']);
 });

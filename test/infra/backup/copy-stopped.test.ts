@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { copyStopped } from '../../../infra/backup/copy-stopped.ts';
+import { copyWhileSuspended } from '../../../infra/backup/copy-stopped.ts';
 import { processStartTime } from '../../../services/base/process.ts';
 import { lacksLinux } from '../../helpers/requirements.ts';
 
@@ -37,7 +37,7 @@ describe('files of a process that writes all the time', () => {
   it('are copied as they are at one point in time, and it goes on', async () => {
     await goesOn();
     for (let round = 0; round < 20; round++) {
-      const { stoppedMs } = await copyStopped(await identity(), files(), join(directory, 'copy'));
+      const { stoppedMs } = await copyWhileSuspended(await identity(), files(), join(directory, 'copy'));
       const [a, b] = [await numberIn('copy/a'), await numberIn('copy/b')];
       expect([0, 1]).toContain(a - b);
       expect(stoppedMs).toBeLessThan(5_000);
@@ -69,7 +69,7 @@ describe('files of a process that writes all the time', () => {
 
   it('are not copied from a process that is another one by now', async () => {
     const { pid } = await identity();
-    await expect(copyStopped({ pid, startTime: 'earlier' }, files(), join(directory, 'copy'))).rejects.toThrow('has ended');
+    await expect(copyWhileSuspended({ pid, startTime: 'earlier' }, files(), join(directory, 'copy'))).rejects.toThrow('has ended');
     await goesOn();
   });
 });

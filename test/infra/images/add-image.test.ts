@@ -13,10 +13,10 @@ import { addImage } from '../../../infra/images/add-image.ts';
 import { bootSectors } from '../../../infra/images/boot-sectors.ts';
 import { exportDisk } from '../../../infra/images/export-disk.ts';
 import { findProgram, requirePrograms } from '../../../infra/images/programs.ts';
-import { tarPrograms } from '../../../infra/images/tar-to-ext4.ts';
+import { programsForTarToExt4 } from '../../../infra/images/tar-to-ext4.ts';
 import { DISK_CHUNK_BYTES, IMAGES_DIRECTORY, imagePath, MIB } from '../../../services/ecs/contract.ts';
 import { listImages } from '../../../services/ecs/images.ts';
-import type { Objects } from '../../../services/ots/objects.ts';
+import type { OssClient } from '../../../services/ots/objects.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { archiveOf } from '../../helpers/archive-of.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -54,7 +54,7 @@ const disk = bareExt4(2 * MIB).fill(randomBytes(MIB), MIB);
 const objects = {
   list: async () => ({ objects: [{ key: 'disk', size: disk.length, version: '1' }] }),
   read: async ({ offset, length }: { offset: number; length: number }) => ({ attachment: disk.subarray(offset, offset + length) }),
-} as unknown as Objects;
+} as unknown as OssClient;
 
 const tool = (program: string, ...args: string[]): Buffer =>
   execFileSync(findProgram(program)!, args, { stdio: 'pipe', maxBuffer: 8 * MIB });
@@ -203,7 +203,7 @@ test('an export begins at its offset, and never replaces a file', async () => {
   expect((await readFile(at('out.raw'))).equals(disk.subarray(MIB))).toBe(true);
 });
 
-describe.skipIf(lacksAny(...tarPrograms(), 'debugfs', 'e2fsck'))('a tar', () => {
+describe.skipIf(lacksAny(...programsForTarToExt4(), 'debugfs', 'e2fsck'))('a tar', () => {
   const system = archiveOf(
     { path: 'lib/systemd/systemd', mode: 0o755 },
     { path: 'sbin', type: 'SymbolicLink', linkpath: '/usr/sbin' },

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ROLE_NAMES } from '../../../infra/roles/all.ts';
-import { grantsOfAll, roleGrants } from '../../../infra/security/role-grants.ts';
-import { ensureRoleKeys, processesOf } from '../../../infra/security/role-keys.ts';
+import { combinedRoleGrants, roleGrants } from '../../../infra/security/role-grants.ts';
+import { ensureRoleKeys, processesNeedingKeys } from '../../../infra/security/role-keys.ts';
 import { covers, readKeyFile, readTrustFile } from '../../../services/zhongkui/client.ts';
 
 const DAY_MS = 86_400_000;
@@ -12,14 +12,14 @@ const NOW = Date.now();
 
 describe('the processes of a deployment', () => {
   test('are one for each role that belongs to no node, one for each server of Nuwa, and one for each node', () => {
-    const processes = processesOf({ nodes: ['m1', 'm2'], nuwaServers: ['a', 'b'], together: { rest: ['worker', 'shennong'] } });
+    const processes = processesNeedingKeys({ nodes: ['m1', 'm2'], nuwaServers: ['a', 'b'], together: { rest: ['worker', 'shennong'] } });
     const names = processes.map(({ name }) => name);
     expect(names).toEqual(expect.arrayContaining(['worker', 'zhongkui', 'nuwa/a', 'nuwa/b', 'node/m1', 'node/m2', 'rest']));
     expect(names).not.toContain('nuwa');
     expect(new Set(names).size).toBe(names.length);
     expect(processes.find(({ name }) => name === 'node/m1')!.roles).toEqual(expect.arrayContaining(['pangu-chunk', 'tubo']));
     expect(new Set(processes.flatMap(({ roles }) => roles))).toEqual(new Set(ROLE_NAMES));
-    expect(processesOf({}).map(({ name }) => name)).toContain('nuwa');
+    expect(processesNeedingKeys({}).map(({ name }) => name)).toContain('nuwa');
   });
 
   test.each([
@@ -28,13 +28,13 @@ describe('the processes of a deployment', () => {
     [{ together: { all: ['worker', 'fly'] } }, /all has an unknown role: fly/],
     [{ together: { all: ['worker', 'zhongkui'] } }, /zhongkui must run in its own process/],
   ])('make sense or are refused: %j', (deployment, reason) => {
-    expect(() => processesOf(deployment)).toThrow(reason);
+    expect(() => processesNeedingKeys(deployment)).toThrow(reason);
   });
 
   test('may, when they play several roles, what each of these may and nothing else', () => {
     for (const a of ROLE_NAMES)
       for (const b of ROLE_NAMES) {
-        const both = grantsOfAll([a, b], 'local');
+        const both = combinedRoleGrants([a, b], 'local');
         const alone = [...roleGrants(a, 'local'), ...roleGrants(b, 'local')];
         for (const [these, those] of [
           [both, alone],
@@ -58,7 +58,7 @@ describe('the keys of a deployment', () => {
 
   const ensure = (nowMs = NOW, nodes = ['m1']) =>
     ensureRoleKeys(
-      { keys: join(dir, 'issuer'), out: join(dir, 'out'), cluster: 'local', processes: processesOf({ nodes }), ttlMs: 90 * DAY_MS },
+      { keys: join(dir, 'issuer'), out: join(dir, 'out'), cluster: 'local', processes: processesNeedingKeys({ nodes }), ttlMs: 90 * DAY_MS },
       nowMs,
     );
   const filesOf = async ({ identities, trustFile, adminFile }: Awaited<ReturnType<typeof ensure>>) =>

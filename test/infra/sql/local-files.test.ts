@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { fileNames } from '../../../infra/cli/odps/file-names.ts';
+import { localFileTokens } from '../../../infra/cli/odps/file-names.ts';
 import { LocalFiles } from '../../../infra/cli/odps/local-files.ts';
 import type { Odps } from '../../../infra/cli/odps/print-answer.ts';
 
@@ -17,7 +17,7 @@ test.each([
   ["from 'pangu://local/a.csv' union all from 'oss://b/c.csv'", []],
   ["with t as (from 'a.csv') select 'b.csv', x from t group by 'c.csv'", ['a.csv']],
 ])('files are names where tables stand: %s', (sql, names) => {
-  expect(fileNames(sql).map(({ value }) => value)).toEqual(names);
+  expect(localFileTokens(sql).map(({ value }) => value)).toEqual(names);
 });
 
 let directory: string;

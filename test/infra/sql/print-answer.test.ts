@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { LocalFiles } from '../../../infra/cli/odps/local-files.ts';
-import { type Odps, printAnswer } from '../../../infra/cli/odps/print-answer.ts';
+import { type Odps, runStatement } from '../../../infra/cli/odps/print-answer.ts';
 import type { StageProgress } from '../../../services/odps/contract.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -27,6 +27,6 @@ test('the stages of a large query come before its rows, and are not part of them
   );
   const odps = { query: () => call } as unknown as Odps;
   const asking = { odps, files: new LocalFiles(odps, () => {}), format: 'csv' } as const;
-  expect(await printAnswer(asking, 'from cities', new AbortController().signal)).toBe(1);
+  expect(await runStatement(asking, 'from cities', new AbortController().signal)).toBe(1);
   expect(printed.join('')).toBe('city\nParis\n');
 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { LongState, longStepMs } from '../../../services/base/long-state.ts';
+import { LongWorkState, longStepMs } from '../../../services/base/long-state.ts';
 
 test('a pause hides the phase until it is over, and does not outlast the work', () => {
-  const state = new LongState<'copying' | 'checking' | 'done'>('copying', 1_000);
+  const state = new LongWorkState<'copying' | 'checking' | 'done'>('copying', 1_000);
   state.paused = true;
   state.enter('checking');
   expect([state.phase, state.unpausedPhase]).toEqual(['paused', 'checking']);

@@ -1,6 +1,6 @@
 import type { TableFile } from '../../../services/datasets/client.ts';
 import type { TableOptions, TableReading, TextFormat } from '../../../services/datasets/contract.ts';
-import { planTable } from '../../../services/datasets/schema/plan-table.ts';
+import { inferTable } from '../../../services/datasets/schema/infer-table.ts';
 
 /** Files in memory, which come in blocks of `blockBytes`. */
 export const tableFiles = (contents: readonly (string | Buffer)[], blockBytes = 1 << 20): TableFile[] =>
@@ -17,7 +17,7 @@ export const tableFiles = (contents: readonly (string | Buffer)[], blockBytes = 
 export const readingOf = (
   contents: readonly (string | Buffer)[],
   { format = 'csv', query = '', ...options }: TableOptions & { format?: TextFormat; query?: string } = {},
-): Promise<TableReading> => planTable(tableFiles(contents), format, new Set(query.split(' ').filter(Boolean)), options);
+): Promise<TableReading> => inferTable(tableFiles(contents), format, new Set(query.split(' ').filter(Boolean)), options);
 
 /** `name type` of each column. */
 export const columnsOf = async (...args: Parameters<typeof readingOf>): Promise<string[]> =>

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { type GuestStatus, statusOf } from '../../../infra/cli/ecs/status.ts';
+import { type GuestStatus, guestStatus } from '../../../infra/cli/ecs/status.ts';
 import { Guests, Keepers } from '../../../services/ecs/client.ts';
 import type { KeeperStatus } from '../../../services/ecs/keeper-contract.ts';
 import type { TestCluster } from '../../helpers/cluster.ts';
@@ -34,7 +34,7 @@ export function commandsOf(cluster: () => TestCluster) {
     record,
     keeper,
     status: async (name: string): Promise<GuestStatus> =>
-      await statusOf({ ...cluster(), cluster: cluster().cluster.info }, await record(name), cluster().dir),
+      await guestStatus({ ...cluster(), cluster: cluster().cluster.info }, await record(name), cluster().dir),
     bootOf: async (name: string): Promise<string> => (await until(`the keeper of ${name}`, () => keeper(name))).boot!.id,
     /** Waits until a later boot than this one accepts a login. */
     async untilBootedAgain(name: string, boot: string): Promise<void> {

@@ -5,7 +5,7 @@ import { encodeBody } from '../../../services/kuafu/codec.ts';
 import type { KuafuServer } from '../../../services/kuafu/contract.ts';
 import { FLAGS, FRAME_KINDS, FRAME_LIMITS, type Frame } from '../../../services/kuafu/core/frame.ts';
 import { MAGIC, VERSION } from '../../../services/kuafu/core/messages.ts';
-import { unpack } from '../../../services/kuafu/server/unpack.ts';
+import { decompressFrame } from '../../../services/kuafu/server/unpack.ts';
 import { serve } from '../../../services/kuafu/server.ts';
 import type { Channel } from '../../../services/kuafu/transport.ts';
 import { tcpTransport } from '../../../services/kuafu/transports/tcp.ts';
@@ -63,7 +63,7 @@ describe('a compressed frame', () => {
     ['goes on behind its end', frameOf([10, 90], Buffer.concat([packed(100), Buffer.from('more')])), /4 bytes behind its end/],
     ['has no sizes', { ...frameOf([0, 1], packed(1)), body: NOTHING }, /sizes/],
   ])('that %s is refused', (_name, frame, problem) => {
-    expect(unpack(frame)).toMatch(problem);
+    expect(decompressFrame(frame)).toMatch(problem);
   });
 
   test('of a call is read as if it had come plain, and the reply is plain', async () => {

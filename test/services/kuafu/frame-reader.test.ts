@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { FRAME_KINDS, FRAME_LIMITS, type Frame } from '../../../services/kuafu/core/frame.ts';
-import { FrameReader, readInto } from '../../../services/kuafu/transports/frame-reader.ts';
+import { FrameReader, adoptAcceptedSocket } from '../../../services/kuafu/transports/frame-reader.ts';
 import { Outbox } from '../../../services/kuafu/transports/outbox.ts';
 
 test.each([
@@ -21,7 +21,7 @@ test.each([
       (frame) => frames.push({ ...frame, body: Buffer.from(frame.body) }),
       (problem) => expect.unreachable(problem),
     );
-    moved = readInto(accepted, reader);
+    moved = adoptAcceptedSocket(accepted, reader);
     expect(moved === accepted).toBe(!ownBuffers);
   });
   server.listen(0, '127.0.0.1');

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { TimeSlicer, type Worker } from '../../../services/nuwa/time-slicer.ts';
+import { TimeSlicer, type SlicedWorker } from '../../../services/nuwa/time-slicer.ts';
 
 let nowMs: number;
 let turns: (() => void)[];
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 
 /** Each step takes a millisecond. */
-function worker(name: string, steps: number): Worker & { left: number } {
+function worker(name: string, steps: number): SlicedWorker & { left: number } {
   return {
     left: steps,
     work(untilMs) {
@@ -77,7 +77,7 @@ describe('what clients get of a turn', () => {
   });
 
   it('lets a worker that makes work for itself go on in the row, once', () => {
-    const again: Worker = {
+    const again: SlicedWorker = {
       work() {
         done.push('again');
         nowMs++;

@@ -8,7 +8,7 @@ import type { ExportState } from '../../../services/ots/core/copies/export.ts';
 import { answerCall } from '../../../services/ots/ops/calls.ts';
 import { SNAPSHOTS_MAX } from '../../../services/ots/store/snapshots.ts';
 import { findTask, updateTask } from '../../../services/ots/store/tasks.ts';
-import { stagingOf } from '../../../services/ots/work/export.ts';
+import { stagingDirectoryOf } from '../../../services/ots/work/export.ts';
 import { IDLE_MS_MAX } from '../../../services/ots/work/export-snapshot.ts';
 import { BUCKET, type Copies, type Row } from './copies-under-test.ts';
 
@@ -61,7 +61,7 @@ export function exportSuite(get: () => Copies): void {
     expect(await describe()).toMatchObject({ ExportStatus: 'COMPLETED', ItemCount: 10 });
     expect(await exported(describe)).toHaveLength(10);
     expect((await c.keys(`odd/AWSDynamoDB/${task}/data/`)).length).toBeGreaterThan(1);
-    await expect(c.oss.cluster.pangu.stat(stagingOf(task))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(c.oss.cluster.pangu.stat(stagingDirectoryOf(task))).rejects.toMatchObject({ code: 'ENOENT' });
 
     expect(await c.work('import', await c.startImport('odd-copy', 'odd/'))).toMatchObject({ objects: 10 });
     const stored = async (name: string) =>
@@ -164,12 +164,12 @@ export function exportSuite(get: () => Copies): void {
     expect(await c.step('export', last.task, 1)).toMatchObject({ obstacle: 'waiting for other exports to end' });
     const { task, describe } = running[0]!;
     await c.step('export', task, 2);
-    await c.oss.cluster.pangu.stat(stagingOf(task));
+    await c.oss.cluster.pangu.stat(stagingDirectoryOf(task));
     for (const each of running) await c.abandon('export', each.task, true);
     await untilReleased();
     expect(await describe()).toMatchObject({ ExportStatus: 'FAILED', FailureCode: 'Cancelled' });
     await expect(c.work('export', { task })).rejects.toThrow('the export was cancelled');
-    await expect(c.oss.cluster.pangu.stat(stagingOf(task))).rejects.toMatchObject({ code: 'ENOENT' });
+    await expect(c.oss.cluster.pangu.stat(stagingDirectoryOf(task))).rejects.toMatchObject({ code: 'ENOENT' });
     expect(await c.keys('many/')).toEqual([]);
     expect(await c.work('export', last)).toMatchObject({ objects: 5 });
   });

@@ -6,7 +6,7 @@ import { filesHandlers } from '../../../services/oss/files/handlers.ts';
 import { tableArn } from '../../../services/ots/core/describe.ts';
 import type { Frontend } from '../../../services/ots/frontend.ts';
 import { serveTables } from '../../../services/ots/http/server.ts';
-import { listObjects, type Objects, readObject } from '../../../services/ots/objects.ts';
+import { listObjects, type OssClient, readObject } from '../../../services/ots/objects.ts';
 import { exportTable } from '../../../services/ots/work/export.ts';
 import { workHandlers } from '../../../services/ots/work/handlers.ts';
 import { importTable } from '../../../services/ots/work/import.ts';
@@ -32,7 +32,7 @@ export async function withCopies() {
   const oss = await withStore();
   await oss.store.createBucket({ name: BUCKET, owner: 'test', settings: {} });
   const { pangu, databaseUrl } = oss.cluster;
-  const objects = filesHandlers(oss) as unknown as Objects;
+  const objects = filesHandlers(oss) as unknown as OssClient;
   const parts = { kuafu: { service: () => objects } as unknown as KuafuClient, pangu: async () => pangu };
   const capabilities = ['ots', 'oss'].map((scheme) => parseCapability(`${scheme}://local/:read,write,admin`));
   /** Its client has rights on objects too. */

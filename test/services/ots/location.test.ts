@@ -23,7 +23,7 @@ import type { Call } from '../../../services/ots/ops/call.ts';
 import { answerCall } from '../../../services/ots/ops/calls.ts';
 import { insertTable } from '../../../services/ots/store/catalogue.ts';
 import { limits, tables } from '../../../services/ots/tables.ts';
-import { Records } from '../../../services/rds/client.ts';
+import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { keyPath } from '../../../services/rds/contract.ts';
 import { emptyDraft } from '../../../services/rds/core/new-database.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -47,7 +47,7 @@ async function addDatabase(name: string): Promise<void> {
   const [id, port] = [`id${++made}`, Number(new URL(server.url).port)];
   await ensureSharedKey(parts.nuwa, keyPath(id));
   const draft = emptyDraft({ database: name, user: 'test' });
-  await new Records(parts.nuwa).create({ ...draft, id, state: 'open', nodes: [], port, readPort: port, createdAtMs: 0 });
+  await new DatabaseRecords(parts.nuwa).create({ ...draft, id, state: 'open', nodes: [], port, readPort: port, createdAtMs: 0 });
 }
 
 const context = { caller: NOBODY } as never;
@@ -156,7 +156,7 @@ test('while the database is away, frontends say so, also one that starts meanwhi
 test('a new database with the name of the removed one is used only by force', async () => {
   await addDatabase('twice');
   await use('twice');
-  const records = new Records(parts.nuwa);
+  const records = new DatabaseRecords(parts.nuwa);
   await records.remove(await records.get('twice'), 1);
   for (const text of ['drop database twice with (force)', 'drop role twice']) await admin.db.execute(sql.raw(text));
   await addDatabase('twice');

@@ -3,7 +3,7 @@ import { sql } from 'drizzle-orm';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../services/base/clock.ts';
 import { rows } from '../../../services/base/database.ts';
-import { startWantedWork } from '../../../services/ots/background/start-work.ts';
+import { startPendingWork } from '../../../services/ots/background/start-work.ts';
 import { setLimit } from '../../../services/ots/ops/limits.ts';
 import { RequestLimits } from '../../../services/ots/request-limits.ts';
 import { sweep } from '../../../services/ots/store/sweep.ts';
@@ -34,7 +34,7 @@ const addIndex = (TableName: string) =>
 
 async function wantedWork(): Promise<string[]> {
   const started: string[] = [];
-  await startWantedWork(first.front, async () => ({ startOtsWork: async (kind, { table }) => void started.push(`${kind} ${table}`) }));
+  await startPendingWork(first.front, async () => ({ startOtsWork: async (kind, { table }) => void started.push(`${kind} ${table}`) }));
   return started;
 }
 

@@ -3,7 +3,7 @@ import { open, rm } from 'node:fs/promises';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { chunkServerService } from '../../../services/pangu/chunk-contract.ts';
-import { type Adopted, adoptLostFile, findLostFiles, type Skipped } from '../../../services/pangu/client/adopt.ts';
+import { type AdoptOutcome, adoptLostFile, findLostFiles, type Skipped } from '../../../services/pangu/client/adopt.ts';
 import type { ChunkLocation } from '../../../services/pangu/contract.ts';
 import type { StrayFile } from '../../../services/pangu/core/adoption.ts';
 import { TABLE_OFFSET } from '../../../services/pangu/core/chunk-format.ts';
@@ -43,7 +43,7 @@ async function findLost(skipped: Skipped[] = []): Promise<StrayFile[]> {
   return found;
 }
 
-const adopt = (file: StrayFile, options: { into?: string; partial?: boolean } = {}): Promise<Adopted> =>
+const adopt = (file: StrayFile, options: { into?: string; partial?: boolean } = {}): Promise<AdoptOutcome> =>
   adoptLostFile(cluster.cluster.kuafu, 'test', file, { into: '/recovered', ...options });
 
 async function adoptAll(): Promise<(string | undefined)[]> {

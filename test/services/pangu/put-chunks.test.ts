@@ -9,15 +9,15 @@ import { DirectoryStore } from '../../../services/backup/client.ts';
 import { type OpenDatabase, openDatabase, rows } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { closeNodeStores, openNodeStores } from '../../../services/pangu/chunk/restore/node-stores.ts';
-import { type PutChunksOptions, type PutOutcome, putChunks } from '../../../services/pangu/chunk/restore/put-chunks.ts';
+import { type PutChunksOptions, type PutOutcome, restoreChunks } from '../../../services/pangu/chunk/restore/restore-chunks.ts';
 import { CHUNKS_TO_SAVE, type ChunkToSave, fsck, type StoredChunk, saveChunks } from '../../../services/pangu/client.ts';
 import { BLOCK_BYTES, type PanguClient, type PanguFile } from '../../../services/pangu/contract.ts';
 import { TABLE_OFFSET } from '../../../services/pangu/core/chunk-format.ts';
 import { decodeOrigin } from '../../../services/pangu/core/chunk-origin.ts';
 import { FIRST_VERSION } from '../../../services/pangu/core/random-format.ts';
 import { crc } from '../../../services/pangu/crc.ts';
-import { chunksToPut } from '../../../services/pangu/master/restore/chunks-to-put.ts';
-import { settleRestored } from '../../../services/pangu/master/restore/settle-restored.ts';
+import { locateChunksToRestore } from '../../../services/pangu/master/restore/chunks-to-restore.ts';
+import { adaptRestoredPanguTables } from '../../../services/pangu/master/restore/adapt-restored-tables.ts';
 import { masterService } from '../../../services/pangu/master-contract.ts';
 import { MemoryObjects } from '../../helpers/memory-objects.ts';
 import { type PanguCluster, startPanguCluster } from '../../helpers/pangu-cluster.ts';
@@ -45,7 +45,7 @@ const bytesOf = (length: number, seed: number): Buffer =>
 async function put(options: Partial<PutChunksOptions> = {}, until = Number.POSITIVE_INFINITY): Promise<PutOutcome[]> {
   const found: PutOutcome[] = [];
   const nodes = NODES.map((node) => ({ node, dataDir: join(directory, node) }));
-  for await (const outcome of putChunks({ cluster: 'test', nodes, store: objects, chunks: chunksToPut(database.db, stored), ...options })) {
+  for await (const outcome of restoreChunks({ cluster: 'test', nodes, store: objects, chunks: locateChunksToRestore(database.db, stored), ...options })) {
     found.push(outcome);
     if (found.length === until) break;
   }
@@ -116,7 +116,7 @@ beforeAll(async () => {
   }
   await changes;
 
-  await settleRestored(database.db, stored);
+  await adaptRestoredPanguTables(database.db, stored);
   outcomes.push(await put({}, 5), await put(), await put());
   const nodes = NODES.map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', dataDir: join(directory, id) }));
   restored = await startPanguCluster({ databaseUrl: postgres.url, nodes, control: { watchMs: 20, repairMs: 100, markMs: 50 } });

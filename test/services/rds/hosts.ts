@@ -9,7 +9,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type DatabaseStatus, statusOf } from '../../../infra/cli/rds/status.ts';
+import { type DatabaseStatus, databaseStatus } from '../../../infra/cli/rds/status.ts';
 import { readClusterInfo } from '../../../infra/cluster/cluster-file.ts';
 import { freePort } from '../../../infra/cluster/ports.ts';
 import { temporalCommand } from '../../../infra/cluster/temporal.ts';
@@ -17,7 +17,7 @@ import { ensureTemporalCli } from '../../../infra/setup/temporal.ts';
 import { joinSockets } from '../../../services/base/join-sockets.ts';
 import { sendSignal } from '../../../services/base/process.ts';
 import { joinCluster } from '../../../services/nuwa/client.ts';
-import { Records } from '../../../services/rds/client.ts';
+import { DatabaseRecords } from '../../../services/rds/client.ts';
 import { eventually } from '../../helpers/eventually.ts';
 import { type TestPostgres, withPostgres } from '../../helpers/postgres.ts';
 import { COMMAND, feitian } from '../../infra/feitian.ts';
@@ -92,7 +92,7 @@ export class Hosts {
   async status(name: string): Promise<DatabaseStatus> {
     const cluster = await readClusterInfo(this.dir);
     const member = await (this.#member ??= joinCluster({ cluster: cluster.name, nuwa: cluster.nuwa.kuafu, creator: 'test' }));
-    return await statusOf({ ...member, cluster }, await new Records(member.nuwa).get(name), this.dir);
+    return await databaseStatus({ ...member, cluster }, await new DatabaseRecords(member.nuwa).get(name), this.dir);
   }
 
   /** Runs the command line. @returns its output */

@@ -1,6 +1,6 @@
-import type { Followed, NuwaClient, Presence } from '../../../services/nuwa/contract.ts';
+import type { FollowUpdate, NuwaClient, Presence } from '../../../services/nuwa/contract.ts';
 
-type News = Followed;
+type News = FollowUpdate;
 
 /** A stub for Nuwa: what is registered, and who follows it. */
 export class Registry implements Pick<NuwaClient, 'follow' | 'set' | 'create' | 'present'> {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { routerForTables } from '../../../infra/cli/cluster/cluster-file.ts';
+import { routerForOts } from '../../../infra/cli/cluster/cluster-file.ts';
 import { clientAddresses } from '../../../infra/cluster/registered-processes.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import type { RoleConfig } from '../../../services/roles/config-contract.ts';
@@ -74,8 +74,8 @@ test('cluster.json names a router for tables only if there are several frontends
     addresses: { [role]: { address, hasTls } },
   });
   const known = [at('router', 'm1', '10.77.0.1:8000'), at('router', 'm2', '10.77.0.2:8000'), at('ots', 'm1', '10.77.0.1:8001')];
-  expect(routerForTables(known)).toBeUndefined();
-  expect(routerForTables([...known, at('ots', 'm2', '10.77.0.2:8001')])?.address).toBe('10.77.0.1:8000');
-  expect(routerForTables([...known, at('ots', 'm2', '127.0.0.1:8001')])?.address).toBe('10.77.0.2:8000');
-  expect(routerForTables([...known, at('ots', 'm2', '10.77.0.2:8001', true)])).toBeUndefined();
+  expect(routerForOts(known)).toBeUndefined();
+  expect(routerForOts([...known, at('ots', 'm2', '10.77.0.2:8001')])?.address).toBe('10.77.0.1:8000');
+  expect(routerForOts([...known, at('ots', 'm2', '127.0.0.1:8001')])?.address).toBe('10.77.0.2:8000');
+  expect(routerForOts([...known, at('ots', 'm2', '10.77.0.2:8001', true)])).toBeUndefined();
 });

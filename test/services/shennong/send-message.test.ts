@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseNotify } from '../../../infra/cli/shennong/notify.ts';
 import { withoutLogin } from '../../../infra/prometheus/notify.ts';
-import { shownTarget, testMessage } from '../../../services/shennong/core/job-message.ts';
+import { redactedTarget, testMessage } from '../../../services/shennong/core/job-message.ts';
 import { sendMessage } from '../../../services/shennong/send-message.ts';
 
 const logins: (string | undefined)[] = [];
@@ -34,7 +34,7 @@ test.each([
   const target = `${start}${host}/hook?key=1`;
   await send(target);
   expect(logins.at(-1)).toBe(`Basic ${Buffer.from(login).toString('base64')}`);
-  expect(shownTarget(target).replace('slack:', '')).toBe(`http://${host}/…`);
+  expect(redactedTarget(target).replace('slack:', '')).toBe(`http://${host}/…`);
   expect(withoutLogin(target)).toBe(`${start.split('//')[0]}//…@${host}/hook?key=1`);
 });
 

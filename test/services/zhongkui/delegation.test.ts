@@ -4,7 +4,7 @@ import { hasCode } from '../../../services/base/errors.ts';
 import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import { OPERATIONS } from '../../../services/zhongkui/contract.ts';
 import { createGuard } from '../../../services/zhongkui/guard.ts';
-import type { Holding } from '../../../services/zhongkui/tokens/delegate.ts';
+import type { KeyWithToken } from '../../../services/zhongkui/tokens/delegate.ts';
 import { capabilities, childrenOf, localResource, resource } from './arbitraries.ts';
 import { challengeOf, credentialsOf, Stage } from './stage.ts';
 
@@ -12,14 +12,14 @@ test('a delegated token never allows what its parent does not: real tokens, befo
   const stage = new Stage();
   const guard = createGuard({ cluster: 'local', trust: stage.trust, revocations: stage.revocations, clock: stage.clock });
   const challenge = challengeOf();
-  const admit = async (holding: Holding): Promise<Caller> => await guard.admit(credentialsOf(holding, challenge), challenge);
+  const admit = async (holding: KeyWithToken): Promise<Caller> => await guard.admit(credentialsOf(holding, challenge), challenge);
   const family = capabilities().chain((parents) => childrenOf(parents).map((children) => ({ parents, children })));
   let delegated = 0;
   let allowed = 0;
   await fc.assert(
     fc.asyncProperty(family, fc.array(fc.oneof(localResource, resource), { minLength: 10 }), async ({ parents, children }, resources) => {
       const parent = await stage.issued({ capabilities: parents });
-      let child: Holding;
+      let child: KeyWithToken;
       try {
         child = await stage.delegated(parent, { capabilities: children });
       } catch (error) {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ensureIdentity, ensureIssuer, keyDirectory, rotateIssuer } from '../../../services/zhongkui/key-directory.ts';
-import { readHolding, writeKeyFile } from '../../../services/zhongkui/keys/identity-file.ts';
+import { readKeyWithToken, writeKeyFile } from '../../../services/zhongkui/keys/identity-file.ts';
 import { decodeToken } from '../../../services/zhongkui/tokens/decode-token.ts';
 import { can, HOUR_MS, NOW_MS, Stage } from './stage.ts';
 
@@ -22,7 +22,7 @@ test('an identity stays as it is while it has what is wanted, and gets a new tok
   const file = keys.fileOf(wanted.name);
   const ensured = async (options = wanted, nowMs = NOW_MS, by = issuer) => {
     await ensureIdentity(by, file, options, nowMs);
-    const { token, keyPair } = await readHolding(file);
+    const { token, keyPair } = await readKeyWithToken(file);
     return { token, key: keyPair.fingerprint, grant: decodeToken(token).grant };
   };
   const first = await ensured();
@@ -39,7 +39,7 @@ test('an identity stays as it is while it has what is wanted, and gets a new tok
   const { issuer: next } = await rotateIssuer(keys, HOUR_MS, NOW_MS);
   expect((await ensured(wanted, NOW_MS, next)).grant.revocableBy[0]).toBe(next.keyPair.fingerprint);
   // A token of somebody else's key that got into the file.
-  await writeKeyFile(file, { keyPair: (await readHolding(file)).keyPair, token: (await new Stage().issued()).token });
+  await writeKeyFile(file, { keyPair: (await readKeyWithToken(file)).keyPair, token: (await new Stage().issued()).token });
   expect((await ensured(wanted, NOW_MS, next)).grant.holder).toBe(first.key);
   // Records are of what was issued, and hold no token.
   const records = await keys.store.list();
@@ -70,7 +70,7 @@ test('an identity whose key or token was revoked is made anew, so that whoever s
   const keys = keyDirectory(join(dir, 'keys'));
   const issuer = await ensureIssuer(keys, 'local');
   const file = keys.fileOf(wanted.name);
-  const held = async () => decodeToken((await readHolding(file)).token).grant;
+  const held = async () => decodeToken((await readKeyWithToken(file)).token).grant;
   const ensured = () => ensureIdentity(issuer, file, wanted, NOW_MS);
   const revoked = { fromMs: NOW_MS, reason: 'stolen' };
   await ensured();

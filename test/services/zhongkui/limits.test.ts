@@ -4,7 +4,7 @@ import type { Caller } from '../../../services/kuafu/guard-contract.ts';
 import type { Capability } from '../../../services/zhongkui/contract.ts';
 import { createGuard } from '../../../services/zhongkui/guard.ts';
 import { decodeToken } from '../../../services/zhongkui/tokens/decode-token.ts';
-import type { Holding } from '../../../services/zhongkui/tokens/delegate.ts';
+import type { KeyWithToken } from '../../../services/zhongkui/tokens/delegate.ts';
 import { can, challengeOf, credentialsOf, Stage } from './stage.ts';
 
 const A = 'pangu://local/a';
@@ -15,7 +15,7 @@ function staged() {
   const stage = new Stage();
   const guard = createGuard({ cluster: 'local', trust: stage.trust, revocations: stage.revocations, clock: stage.clock });
   const challenge = challengeOf();
-  const admit = async (holding: Holding): Promise<Caller> => await guard.admit(credentialsOf(holding, challenge), challenge);
+  const admit = async (holding: KeyWithToken): Promise<Caller> => await guard.admit(credentialsOf(holding, challenge), challenge);
   return { stage, admit, issued: async (...capabilities: Capability[]) => stage.issued({ capabilities }) };
 }
 

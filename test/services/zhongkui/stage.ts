@@ -8,7 +8,7 @@ import { identityOf } from '../../../services/zhongkui/keys/identity-file.ts';
 import { createKeyPair, type KeyPair } from '../../../services/zhongkui/keys/key-pair.ts';
 import { trustOf } from '../../../services/zhongkui/keys/trust-file.ts';
 import type { RevocationView } from '../../../services/zhongkui/revocations/view.ts';
-import { type DelegateOptions, delegate, type Holding } from '../../../services/zhongkui/tokens/delegate.ts';
+import { type DelegateOptions, delegate, type KeyWithToken } from '../../../services/zhongkui/tokens/delegate.ts';
 
 export const NOW_MS = Date.UTC(2026, 10, 25);
 export const HOUR_MS = 3_600_000;
@@ -27,7 +27,7 @@ export class Stage {
 
   async issued(
     options: { name?: string; capabilities?: Capability[]; ttlMs?: number; keyPair?: KeyPair; cluster?: string; by?: KeyPair } = {},
-  ): Promise<Holding & { id: string }> {
+  ): Promise<KeyWithToken & { id: string }> {
     const {
       name = 'user/alice',
       capabilities = EVERYTHING,
@@ -40,7 +40,7 @@ export class Stage {
     return { token, id, keyPair };
   }
 
-  async delegated(from: Holding, options: Partial<DelegateOptions> & { keyPair?: KeyPair } = {}): Promise<Holding & { id: string }> {
+  async delegated(from: KeyWithToken, options: Partial<DelegateOptions> & { keyPair?: KeyPair } = {}): Promise<KeyWithToken & { id: string }> {
     const { keyPair = createKeyPair(), ...rest } = options;
     const { token, id } = await delegate(from, { holder: keyPair, ttlMs: HOUR_MS, ...rest }, this.clock.nowMs());
     return { token, id, keyPair };
@@ -58,4 +58,4 @@ export class ManualRevocations implements RevocationView {
   }
 }
 
-export const credentialsOf = (holding: Holding, challenge: Challenge) => identityOf(holding).present(challenge);
+export const credentialsOf = (holding: KeyWithToken, challenge: Challenge) => identityOf(holding).present(challenge);

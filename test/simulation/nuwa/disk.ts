@@ -1,11 +1,11 @@
 import type { Random } from '../../../services/base/random.ts';
 import type { NuwaEvent } from '../../../services/nuwa/contract.ts';
-import type { DiskWrite, Entry, GroupConfig, HardState, SnapshotMark } from '../../../services/nuwa/core/raft/types.ts';
+import type { DiskWrite, Entry, GroupConfig, HardState, SnapshotMetadata } from '../../../services/nuwa/core/raft/types.ts';
 import { newState } from '../../../services/nuwa/core/tree/state.ts';
 import { type Snapshot, takeSnapshot } from '../../services/nuwa/core/tree/whole-snapshot.ts';
 
 export interface StoredSnapshot {
-  mark: SnapshotMark;
+  mark: SnapshotMetadata;
   tree: Snapshot;
   events: readonly NuwaEvent[];
 }

@@ -5,18 +5,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createScheduleActivities } from '../../../activities/fuxi/read-schedule.ts';
 import type { Activities } from '../../../activities/index.ts';
 import { scheduleProblems } from '../../../infra/cli/fuxi/schedule-health.ts';
-import { scheduleTable, shownSchedule } from '../../../infra/cli/fuxi/schedule-view.ts';
+import { scheduleTable, scheduleView } from '../../../infra/cli/fuxi/schedule-view.ts';
 import { migrateDatabase } from '../../../infra/database.ts';
 import { createJobRuns } from '../../../infra/temporal/job-runs.ts';
 import { applySchedule, findSchedule, scheduleHandle, scheduleOptions } from '../../../infra/temporal/job-schedules.ts';
 import { runStatus } from '../../../infra/temporal/running-workflows.ts';
 import { readScheduleFields } from '../../../infra/temporal/schedule-fields.ts';
-import { isBufferFull, planChange } from '../../../infra/temporal/skipped-runs.ts';
+import { isBufferFull, planScheduleChange } from '../../../infra/temporal/skipped-runs.ts';
 import { workflowBundle } from '../../../infra/workflow-bundle.ts';
 import { type OpenDatabase, openDatabase } from '../../../services/base/database.ts';
 import { silentLogger } from '../../../services/base/log.ts';
 import { FEITIAN_QUEUE, type JobProgress } from '../../../services/fuxi/contract.ts';
-import { jobTroubles, recordJob } from '../../../services/shennong/job-records.ts';
+import { failedOrLateJobs, recordJob } from '../../../services/shennong/job-records.ts';
 import { createEndRecorder } from '../../../services/shennong/record-ends.ts';
 import { type Ledger, succeededJob } from '../../../services/shennong/succeeded-job.ts';
 import { eventually } from '../../helpers/eventually.ts';
@@ -97,7 +97,7 @@ const asked = async (name: string, date: string, more = {}) => {
 };
 const troubles = async () => {
   await ledger.recordEnds();
-  return (await jobTroubles(ledger.db, { sinceMs: 0, limit: 100 })).jobs;
+  return (await failedOrLateJobs(ledger.db, { sinceMs: 0, limit: 100 })).jobs;
 };
 
 describe('the ledger', () => {
@@ -249,7 +249,7 @@ describe('health', () => {
     const timezone = `Etc/GMT${hours < 0 ? '' : '+'}${hours}`;
     const at = (hour: number) => job('moved', 'x', { timezone, schedule: { cron: `0 ${hour} * * *` } });
     const move = async (hour: number) => {
-      const { leftOut, kept } = await planChange(client, (await findSchedule(client, 'moved'))!, at(hour));
+      const { leftOut, kept } = await planScheduleChange(client, (await findSchedule(client, 'moved'))!, at(hour));
       await applySchedule(client, at(hour), { leftOut: kept });
       await eventually(async () => expect((await findSchedule(client, 'moved'))!.document).toEqual(at(hour)));
       return leftOut;
@@ -280,6 +280,6 @@ describe('health', () => {
     // It takes Temporal minutes to fill one.
     Object.assign(schedule.described.raw.info!, { bufferSize: 1_000, bufferDropped: 3 });
     expect(isBufferFull(schedule)).toBe(true);
-    expect(scheduleTable([shownSchedule(schedule)])).toContain('full has left out 3 runs because 1,000 were waiting');
+    expect(scheduleTable([scheduleView(schedule)])).toContain('full has left out 3 runs because 1,000 were waiting');
   });
 });

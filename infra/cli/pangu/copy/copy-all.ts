@@ -6,7 +6,7 @@ import { describeError } from '../../../terminal/action.ts';
 import { createCopyBar } from '../../../terminal/bars.ts';
 import { quantity } from '../../../terminal/units.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
-import { checkPlan, type Failed, type FileCopy, isPerFileError, type Plan } from './plan.ts';
+import { checkPlan, type FailedFile, type FileCopy, isPerFileError, type Plan } from './plan.ts';
 
 /** Concurrency limit; a small file takes one slot. Enough to hide the round trips of create, write and commit. */
 const SLOTS = 32;
@@ -22,7 +22,7 @@ export interface CopyResult {
   /** Files that needed no copy: finished by an earlier run of the same command, or identical byte for byte. */
   skipped: number;
   /** Files that could not be copied, with the reasons. */
-  failed: Failed[];
+  failed: FailedFile[];
 }
 
 /** How to compare and copy files, depending on the direction of the copy. */
@@ -44,11 +44,11 @@ export interface CopyOptions {
 }
 
 /** Checks the plan, then creates its directories. @param into whether the sources are copied into the destination directory */
-export async function prepare(plan: Plan, into: boolean, journal: CopyJournal, make: (path: string) => Promise<void>): Promise<void> {
+export async function prepareTargets(plan: Plan, into: boolean, journal: CopyJournal, makeDirectory: (path: string) => Promise<void>): Promise<void> {
   checkPlan(plan);
   await journal.begin(into);
   try {
-    await inParallel(plan.directories, DIRECTORIES_AT_ONCE, () => true, make);
+    await inParallel(plan.directories, DIRECTORIES_AT_ONCE, () => true, makeDirectory);
   } catch (error) {
     await journal.close(journal.isNew);
     throw error;

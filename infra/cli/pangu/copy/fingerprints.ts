@@ -3,7 +3,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import type { FileStat, PanguClient } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 
-export const PIECE_BYTES = 1024 * 1024;
+export const READ_BUFFER_BYTES = 1024 * 1024;
 
 /** Fingerprint of a file's contents: length and CRC32C. Different fingerprints mean different contents. */
 export const contentFingerprint = (bytes: number, sum: number): string => `${bytes}:${sum}`;
@@ -25,7 +25,7 @@ export async function localFingerprint(path: string): Promise<string | undefined
 
 /** CRC32C of the first `length` bytes, or of the whole file if it is shorter. */
 export async function localChecksum(handle: FileHandle, length: number): Promise<number> {
-  const buffer = Buffer.allocUnsafe(Math.max(1, Math.min(PIECE_BYTES, length)));
+  const buffer = Buffer.allocUnsafe(Math.max(1, Math.min(READ_BUFFER_BYTES, length)));
   let sum = 0;
   for (let at = 0; at < length; ) {
     const { bytesRead } = await handle.read(buffer, 0, Math.min(buffer.length, length - at), at);

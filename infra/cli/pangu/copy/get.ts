@@ -4,9 +4,9 @@ import { basename, dirname, join, posix, resolve } from 'node:path';
 import type { FileStat, PanguClient } from '../../../../services/pangu/contract.ts';
 import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
-import { STDIO_NAME, toStandardOutput } from '../../../terminal/stdio.ts';
-import { childrenOf, expand, panguStat } from '../pangu-paths.ts';
-import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
+import { STDIO_NAME, pipeToStdout } from '../../../terminal/stdio.ts';
+import { childrenOf, expandGlob, statIfExists } from '../pangu-paths.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './copy-all.ts';
 import { contentFingerprint, localChecksum, localFingerprint, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { CopyJournal, DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
@@ -23,7 +23,7 @@ export async function get(
   destination: string,
   copyOptions: CopyOptions,
 ): Promise<CopyResult> {
-  const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
+  const found = (await Promise.all(sources.map((source) => expandGlob(pangu, source)))).flat();
   if (destination === STDIO_NAME) return getToStdout(pangu, found);
   const parent = dirname(resolve(destination));
   // As with `cp`, a missing parent is an error, so that a typo does not create directories.
@@ -33,7 +33,7 @@ export async function get(
   const plan = emptyPlan();
   const stats: PlannedGet = new Map();
   for (const file of found) await planGet(pangu, file, into ? join(destination, posix.basename(file.path)) : destination, plan, stats);
-  await prepare(plan, into, copyOptions.journal, async (directory) => {
+  await prepareTargets(plan, into, copyOptions.journal, async (directory) => {
     await mkdir(directory, { recursive: true });
   });
   return copyAll(
@@ -55,7 +55,7 @@ export async function get(
 async function getToStdout(pangu: PanguClient, found: readonly FileStat[]): Promise<CopyResult> {
   const directory = found.find((file) => file.type === 'directory');
   if (directory) throw new UsageError(`${directory.path} is a directory; only files can go to standard output`);
-  for (const file of found) if (!(await toStandardOutput(pangu.createReadStream(file.path)))) break;
+  for (const file of found) if (!(await pipeToStdout(pangu.createReadStream(file.path)))) break;
   return { files: found.length, directories: 0, bytes: found.reduce((sum, file) => sum + file.size, 0), skipped: 0, failed: [] };
 }
 
@@ -105,7 +105,7 @@ async function getFile(
       await part.close();
     }
     // A resumed part file has bytes of the old source. If the source was replaced meanwhile, old and new bytes must not be mixed.
-    const now = resumed && (await panguStat(pangu, from));
+    const now = resumed && (await statIfExists(pangu, from));
     if (resumed && (!now || statFingerprint(now) !== source)) throw new FileCopyError('it was changed since the copy started');
     await rename(unfinished, resolved.path);
   } catch (error) {

@@ -8,7 +8,7 @@ export interface Plan {
   files: FileCopy[];
   directories: string[];
   /** Files that are already known to fail. */
-  failed: Failed[];
+  failed: FailedFile[];
 }
 
 export interface FileCopy {
@@ -18,7 +18,7 @@ export interface FileCopy {
   bytes: number;
 }
 
-export interface Failed {
+export interface FailedFile {
   path: string;
   why: string;
 }

@@ -9,10 +9,10 @@ import { crc } from '../../../../services/pangu/crc.ts';
 import { UsageError } from '../../../terminal/action.ts';
 import { createBytesBar } from '../../../terminal/bars.ts';
 import { sanitizeLine } from '../../../terminal/sanitize.ts';
-import { counting, STDIO_NAME } from '../../../terminal/stdio.ts';
-import { childPath, closedFile, panguStat } from '../pangu-paths.ts';
-import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
-import { contentFingerprint, localFingerprint, PIECE_BYTES, panguFingerprint, statFingerprint } from './fingerprints.ts';
+import { byteCounter, STDIO_NAME } from '../../../terminal/stdio.ts';
+import { childPath, closedFile, statIfExists } from '../pangu-paths.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './copy-all.ts';
+import { contentFingerprint, localFingerprint, READ_BUFFER_BYTES, panguFingerprint, statFingerprint } from './fingerprints.ts';
 import type { DoneEntry } from './journal.ts';
 import { emptyPlan, type FileCopy, FileCopyError, isPerFileError, type Plan } from './plan.ts';
 
@@ -30,7 +30,7 @@ export async function put(
     if (sources.length > 1) throw new UsageError('- (standard input) must be the only source');
     return putStream(pangu, process.stdin, destination, options, copyOptions.signal);
   }
-  const existing = await panguStat(pangu, destination);
+  const existing = await statIfExists(pangu, destination);
   const into = copyOptions.journal.into ?? (sources.length > 1 || destination.endsWith('/') || existing?.type === 'directory');
   const plan = emptyPlan();
   for (const source of sources) {
@@ -41,7 +41,7 @@ export async function put(
     });
     await planPut(source, to, plan, []);
   }
-  await prepare(plan, into, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
+  await prepareTargets(plan, into, copyOptions.journal, (directory) => pangu.mkdir(directory, { recursive: true }));
   const copied = await copyAll('put', plan, putStrategy(pangu, options, copyOptions.signal), copyOptions);
   const isFile = !into && plan.directories.length === 0 && copied.failed.length === 0 && !copyOptions.signal.aborted;
   // `put words.txt /books`: without an extension, a directory was probably meant.
@@ -127,7 +127,7 @@ async function putFile(
   if (!before.isFile()) throw new FileCopyError('it is no longer a file');
   const file = await pangu.open(to, 'w', { ...options, parents: true });
   try {
-    const buffer = Buffer.allocUnsafe(Math.min(PIECE_BYTES, before.size + 1));
+    const buffer = Buffer.allocUnsafe(Math.min(READ_BUFFER_BYTES, before.size + 1));
     let bytes = 0;
     let sum = 0;
     for (;;) {
@@ -159,7 +159,7 @@ async function putStream(
 ): Promise<CopyResult> {
   const bar = createBytesBar('put', undefined);
   let bytes = 0;
-  const count = counting((length) => {
+  const count = byteCounter((length) => {
     bytes += length;
     bar.add(length);
   });

@@ -2,9 +2,9 @@ import { posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type FileStat, type PanguClient, PanguError, type WriteOptions } from '../../../../services/pangu/contract.ts';
 import { isWithin, parsePath } from '../../../../services/pangu/core/path.ts';
-import { counting } from '../../../terminal/stdio.ts';
-import { childPath, childrenOf, closedFile, expand, panguStat } from '../pangu-paths.ts';
-import { type CopyOptions, type CopyResult, copyAll, prepare } from './copy-all.ts';
+import { byteCounter } from '../../../terminal/stdio.ts';
+import { childPath, childrenOf, closedFile, expandGlob, statIfExists } from '../pangu-paths.ts';
+import { type CopyOptions, type CopyResult, copyAll, prepareTargets } from './copy-all.ts';
 import { panguFingerprint, statFingerprint } from './fingerprints.ts';
 import { emptyPlan, type Plan } from './plan.ts';
 
@@ -15,13 +15,13 @@ export async function copyWithin(
   destination: string,
   copyOptions: CopyOptions & { recursive?: boolean | undefined },
 ): Promise<CopyResult> {
-  const found = (await Promise.all(sources.map((source) => expand(pangu, source)))).flat();
+  const found = (await Promise.all(sources.map((source) => expandGlob(pangu, source)))).flat();
   const directory = found.find((file) => file.type === 'directory');
   if (directory && !copyOptions.recursive)
     throw new Error(`EISDIR: ${directory.path} is a directory (add -r to copy it with everything below it)`);
   const into =
     copyOptions.journal.into ??
-    (found.length > 1 || destination.endsWith('/') || (await panguStat(pangu, destination))?.type === 'directory');
+    (found.length > 1 || destination.endsWith('/') || (await statIfExists(pangu, destination))?.type === 'directory');
   const plan = emptyPlan();
   const stats = new Map<string, FileStat>();
   for (const file of found) {
@@ -29,7 +29,7 @@ export async function copyWithin(
     if (isInside(to, file.path)) throw new PanguError('EINVAL', `${to} is ${to === file.path ? 'the same' : `inside ${file.path}`}`);
     await planWithin(pangu, file, to, plan, stats);
   }
-  await prepare(plan, into, copyOptions.journal, (each) => pangu.mkdir(each, { recursive: true }));
+  await prepareTargets(plan, into, copyOptions.journal, (each) => pangu.mkdir(each, { recursive: true }));
   const fingerprintOf = async (path: string): Promise<string | undefined> => {
     const existing = await closedFile(pangu, path);
     return existing && statFingerprint(existing);
@@ -41,10 +41,10 @@ export async function copyWithin(
       sourceFingerprint: ({ from }) => fingerprintOf(from),
       targetFingerprint: ({ to }) => fingerprintOf(to),
       isSame: async ({ from, to, bytes }) =>
-        (await panguStat(pangu, to))?.size === bytes && (await panguFingerprint(pangu, from)) === (await panguFingerprint(pangu, to)),
+        (await statIfExists(pangu, to))?.size === bytes && (await panguFingerprint(pangu, from)) === (await panguFingerprint(pangu, to)),
       copy: async ({ from, to }, onBytes) => {
         let bytes = 0;
-        const count = counting((length) => {
+        const count = byteCounter((length) => {
           bytes += length;
           onBytes(length);
         });

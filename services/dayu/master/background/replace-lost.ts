@@ -3,16 +3,16 @@ import { isDatabaseUnavailable } from '../../../base/database.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import type { Application, Instance } from '../../contract.ts';
 import { automaticRolloutId } from '../../core/automatic-rollouts.ts';
-import { type Attempt, isDue, LOST_MS, releaseToStart, replacement } from '../../core/lost-instances.ts';
+import { type Attempt, isAttemptDue, LOST_MS, releaseToStart, replacementRollout } from '../../core/lost-instances.ts';
 import type { MasterContext } from '../context.ts';
-import { startTimeOf } from '../desired-state.ts';
+import { startTimeoutOf } from '../desired-state.ts';
 import { applications } from '../ops/applications.ts';
 
 /** Poll interval while a node is down but does not count as lost yet. */
 const URGENT_MS = 1_000;
 /** Poll interval while instances are missing or the cluster is being upgraded. */
 const PENDING_MS = 5_000;
-const SETTLED_MS = 60_000;
+const IDLE_MS = 60_000;
 /** Grace period for a node never seen up: when a cluster starts, nodes may register long after the master. */
 const FIRST_SEEN_MS = 30_000;
 
@@ -47,15 +47,15 @@ export function replaceLost(context: MasterContext, clock = systemClock): Loop {
       const release = releaseToStart(application, new Set([...lost, ...(await wipedOf(application))]));
       if (!release) return void attempts.delete(name);
       const last = attempts.get(name);
-      if (!isDue(application, last, now)) return;
+      if (!isAttemptDue(application, last, now)) return;
       attempts.set(name, { ...now, count: (last?.count ?? 0) + 1 });
       context.log.warn({ application: name, ...release }, 'instances.lost');
-      const document = replacement(application, release, await startTimeOf(context.db, name, release.version));
+      const document = replacementRollout(application, release, await startTimeoutOf(context.db, name, release.version));
       await context.workflows.startRollout(automaticRolloutId(name, 'after', rollout), document);
     };
     await Promise.all(all.map(replace));
     if (lost.length < down.length) return URGENT_MS;
-    return attempts.size > 0 || lost.length > 0 ? PENDING_MS : SETTLED_MS;
+    return attempts.size > 0 || lost.length > 0 ? PENDING_MS : IDLE_MS;
   };
   return startLoop({ name: 'lost-instances', intervalMs: URGENT_MS, clock, log: context.log, isPassing: isDatabaseUnavailable, round });
 }

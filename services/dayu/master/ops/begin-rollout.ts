@@ -2,14 +2,14 @@ import { and, count, eq, gt, ne, sql } from 'drizzle-orm';
 import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { KuafuError } from '../../../kuafu/contract.ts';
 import { DayuError, type Descriptor, type PlanFacts, type Rollout } from '../../contract.ts';
-import { isAutomatic, isOvertaken } from '../../core/automatic-rollouts.ts';
+import { isAutomatic, isStaleAutomaticRollout } from '../../core/automatic-rollouts.ts';
 import { assertScalable, wantedInstances } from '../../core/instances.ts';
 import { plan } from '../../core/planner.ts';
 import { rolesWithPage } from '../../core/rollout.ts';
 import { applications, placementHistory, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
-import { isHeld } from '../desired-state.ts';
+import { isHeldSinceRestore } from '../desired-state.ts';
 import {
   assertApplication,
   configurationOf,
@@ -54,17 +54,17 @@ async function begin(
   const { rollout, workflowId, runId } = request;
   const { application, version, user } = rollout;
   await assertApplication(tx, application, { lock: true });
-  const [own] = await tx
+  const [thisRun] = await tx
     .select()
     .from(rollouts)
     .where(and(eq(rollouts.workflowId, workflowId), eq(rollouts.runId, runId)));
-  if (own?.state === 'running') return { facts: own.facts };
-  if (own) throw new DayuError('RolloutInProgress', `this run has already ended: ${own.state}`, { details: { workflowId } });
+  if (thisRun?.state === 'running') return { facts: thisRun.facts };
+  if (thisRun) throw new DayuError('RolloutInProgress', `this run has already ended: ${thisRun.state}`, { details: { workflowId } });
 
   const facts = await gatherFacts(tx, rollout, nodes);
   if (isAutomatic({ workflowId, user })) {
     const now = await readApplication(tx, application);
-    if (isOvertaken({ workflowId, user }, now.rollout) || (await isHeld(tx, now, context.restoredAtMs)))
+    if (isStaleAutomaticRollout({ workflowId, user }, now.rollout) || (await isHeldSinceRestore(tx, now, context.restoredAtMs)))
       throw new DayuError('InvalidRollout', `${application} has changed since this automatic rollout was started`);
     facts.failedStarts = await failedStartsOf(tx, application);
   }

@@ -25,7 +25,7 @@ export async function endIfDead(context: MasterContext, application: string, { w
 }
 
 /** Runs `work`, and retries it once if it was blocked by a rollout that turns out to be dead. */
-export async function despiteDeadRollout<T>(context: MasterContext, application: string, work: () => Promise<T>): Promise<T> {
+export async function retryAfterDeadRollout<T>(context: MasterContext, application: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

@@ -5,17 +5,17 @@ import { DayuError } from '../../contract.ts';
 import { placementHistory, placements, releases, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertApplication, unknownVersion } from '../store.ts';
-import { despiteDeadRollout } from './end-dead-rollout.ts';
+import { retryAfterDeadRollout } from './end-dead-rollout.ts';
 
 /**
  * Stores a placement: which version a node should run, and why. Idempotent. While a rollout has locked the application, only its run may do this;
  * otherwise any workflow may, such as a shrink. Errors: UnknownApplication, UnknownVersion, RolloutInProgress.
  */
 export function place(context: MasterContext, request: Request<'place'>): Promise<Reply<'place'>> {
-  return despiteDeadRollout(context, request.application, () => record(context, request));
+  return retryAfterDeadRollout(context, request.application, () => storePlacement(context, request));
 }
 
-async function record({ db, log }: MasterContext, request: Request<'place'>): Promise<Reply<'place'>> {
+async function storePlacement({ db, log }: MasterContext, request: Request<'place'>): Promise<Reply<'place'>> {
   const { application, node, version, configuration, settled, instances = null, why, workflowId, runId } = request;
   const changed = await inTransaction(db, async (tx) => {
     await assertApplication(tx, application, { lock: true });
@@ -59,12 +59,12 @@ async function assertMayPlace(tx: Queryable, { application, workflowId, runId }:
     throw new DayuError('RolloutInProgress', `${holder.workflowId} has locked ${application}`, {
       details: { workflowId: holder.workflowId },
     });
-  const [own] = await tx
+  const [thisRun] = await tx
     .select()
     .from(rollouts)
     .where(and(eq(rollouts.workflowId, workflowId), eq(rollouts.runId, runId)));
-  if (own)
-    throw new DayuError('RolloutInProgress', `${workflowId} has ended (${own.state}) and no longer has the lock on ${application}`, {
+  if (thisRun)
+    throw new DayuError('RolloutInProgress', `${workflowId} has ended (${thisRun.state}) and no longer has the lock on ${application}`, {
       details: { workflowId },
     });
 }

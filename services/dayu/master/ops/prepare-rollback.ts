@@ -5,7 +5,7 @@ import { changedVariables, describeRoles, describeVariables, rollbackVariables }
 import { configurations, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { isStopped } from '../describe-application.ts';
-import { desiredOf, succeeded } from '../desired-state.ts';
+import { desiredReleaseOf, hasDeployed } from '../desired-state.ts';
 import { assertApplication, configurationOf, deploymentsOf, readApplication, unknownVersion } from '../store.ts';
 
 /** Finds or stores the configuration (variables) for a rollback to a version. If it stores one, it also stores the newest again after it. */
@@ -20,8 +20,8 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     ]);
     if (!target) throw unknownVersion(application, version, now.releases);
     const earlier = target.configuration;
-    const runs = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredOf(tx, now));
-    const [running] = await deploymentsOf(tx, application, runs ? [runs] : []);
+    const current = now.placements.find((placement) => placement.version !== version) ?? now.placements[0] ?? (await desiredReleaseOf(tx, now));
+    const [running] = await deploymentsOf(tx, application, current ? [current] : []);
     const next = rollbackVariables({ earlier, running: running?.configuration ?? newest, newest });
 
     const store = async (): Promise<Configuration> => {
@@ -31,13 +31,13 @@ export async function prepareRollback({ db }: MasterContext, request: Request<'p
     };
     const { version: configuration } = [earlier, newest].find((each) => changedVariables(each, next).length === 0) ?? (await store());
 
-    const returning = changedVariables(next, newest);
+    const newerVariables = changedVariables(next, newest);
     const changes = [
       ...describeVariables({ running: running?.configuration ?? newest, earlier, next }),
       ...(running ? describeRoles(running.release.descriptor, target.release.descriptor, now.scale) : []),
       ...(!running || (await isStopped(tx, application)) ? [`${application} is stopped, and starts`] : []),
-      ...(returning.length > 0
-        ? [`the next deploy, push or restart uses the newer ${returning.join(', ')} again, unless you change that`]
+      ...(newerVariables.length > 0
+        ? [`the next deploy, push or restart uses the newer ${newerVariables.join(', ')} again, unless you change that`]
         : []),
     ];
     return { configuration, changes };
@@ -49,7 +49,7 @@ async function lastConfiguration(tx: Queryable, { application, version }: Reques
   const [last] = await tx
     .select({ facts: rollouts.facts })
     .from(rollouts)
-    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), succeeded))
+    .where(and(eq(rollouts.application, application), eq(rollouts.version, version), hasDeployed))
     .orderBy(desc(rollouts.startedAt))
     .limit(1);
   return last?.facts.deployment.configuration.version;

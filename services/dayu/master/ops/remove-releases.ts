@@ -3,16 +3,16 @@ import { inTransaction, type Queryable } from '../../../base/database.ts';
 import { DayuError } from '../../contract.ts';
 import { releases, rollouts } from '../../tables.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
-import { desiredOf } from '../desired-state.ts';
+import { desiredReleaseOf } from '../desired-state.ts';
 import { assertApplication, readApplication, releasesOf } from '../store.ts';
-import { despiteDeadRollout } from './end-dead-rollout.ts';
+import { retryAfterDeadRollout } from './end-dead-rollout.ts';
 
 /** Rollouts to scan: enough to find two versions, even if autoscaling has rolled out the last one many times. */
 const ROLLOUTS_MAX = 1_000;
 
 /** Removes an application's old releases, except those that it still needs. The caller deletes the packages. */
 export function removeReleases(context: MasterContext, request: Request<'removeReleases'>): Promise<Reply<'removeReleases'>> {
-  return despiteDeadRollout(context, request.application, () => remove(context, request));
+  return retryAfterDeadRollout(context, request.application, () => remove(context, request));
 }
 
 async function remove({ db, log }: MasterContext, { application, keep }: Request<'removeReleases'>): Promise<Reply<'removeReleases'>> {
@@ -50,6 +50,6 @@ async function neededVersions(tx: Queryable, application: string): Promise<Set<s
     .limit(ROLLOUTS_MAX);
   const last = [...new Set(done.map(({ version }) => version))].slice(0, 2);
   const now = await readApplication(tx, application);
-  const desired = await desiredOf(tx, now);
+  const desired = await desiredReleaseOf(tx, now);
   return new Set([...[...now.placements, ...(desired ? [desired] : [])].map(({ version }) => version), ...last]);
 }

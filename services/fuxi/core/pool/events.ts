@@ -35,7 +35,7 @@ import {
   requesterKey,
   type TaskMasterRun,
 } from './state.ts';
-import { clearForServices, clearNodes } from './take-back.ts';
+import { preemptForServices, vacateNodes } from './take-back.ts';
 
 export type FullExchange = z.output<typeof exchangeSchema>;
 
@@ -60,7 +60,7 @@ export type PoolEffect =
   | { kind: 'containersLost'; to: TaskMasterRun; signal: ContainersLostSignal };
 
 /** Changes `pool` in place. */
-export function apply(pool: Pool, event: PoolEvent): PoolEffect[] {
+export function applyPoolEvent(pool: Pool, event: PoolEvent): PoolEffect[] {
   switch (event.kind) {
     case 'nodeUp':
       return handleNodeUp(pool, event.node);
@@ -68,9 +68,9 @@ export function apply(pool: Pool, event: PoolEvent): PoolEffect[] {
       return handleNodeDown(pool, event.node, event.reason);
     case 'groups':
       changeGroups(pool, event.groups);
-      return clearNodes(pool, pool.nodes.values());
+      return vacateNodes(pool, pool.nodes.values());
     case 'drained':
-      return clearNodes(pool, changeDrained(pool, event.nodes));
+      return vacateNodes(pool, changeDrained(pool, event.nodes));
     case 'exchange':
       return handleExchange(pool, event.exchange);
     case 'gone':
@@ -90,7 +90,7 @@ function handleNodeUp(pool: Pool, node: PoolNode): PoolEffect[] {
   const hasRestarted = known !== undefined && known.incarnation !== node.incarnation;
   const effects = hasRestarted ? handleNodeDown(pool, node.id, `the Tubo of ${node.id} restarted`) : [];
   const nodeState = putNode(pool, node);
-  return [...effects, ...clearNodes(pool, [nodeState]), ...clearForServices(pool, nodeState)];
+  return [...effects, ...vacateNodes(pool, [nodeState]), ...preemptForServices(pool, nodeState)];
 }
 
 function handleNodeDown(pool: Pool, id: string, reason: string): PoolEffect[] {

@@ -1,41 +1,41 @@
 /** Answers "why does my job wait?" and "what would I get if I submitted this?" from the pool (FuxiMaster's scheduling state). */
 import type { Explanation, Forecast } from '../../groups-contract.ts';
-import { apply, type FullExchange } from './events.ts';
-import { accessOf, deficitOf, waitingRequesters } from './lines.ts';
+import { applyPoolEvent, type FullExchange } from './events.ts';
+import { constraintsOf, missingContainersOf, waitingRequesters } from './lines.ts';
 import { fits } from './resources.ts';
 import { schedule } from './schedule.ts';
-import { admits } from './shapes.ts';
+import { nodeAllows } from './shapes.ts';
 import { changeGroups, createPool, type Pool, putNode, type Requester, requesterKey, restoreRequester } from './state.ts';
-import { expectsContainers, GRACE_MS } from './take-back.ts';
-import { whyNever, whyWaiting } from './why.ts';
+import { awaitsPreemption, GRACE_MS } from './take-back.ts';
+import { whyNeverFits, whyWaiting } from './why.ts';
 
 /** Maximum number of container holders listed in an explanation. */
 const HOLDERS_MAX = 5;
-const BEFORE_MAX = 20;
+const AHEAD_LISTED_MAX = 20;
 
 /** Explains why a job waits, for each of its requesters (a TaskMaster's request for containers). */
 export function explainJob(pool: Pool, workflowId: string): Explanation[] {
-  const line = waitingRequesters(pool);
+  const waiting = waitingRequesters(pool);
   return [...pool.requesters.values()]
     .filter(({ taskWorkflowId, want }) => want > 0 && (taskWorkflowId === workflowId || taskWorkflowId.startsWith(`${workflowId}/`)))
     .map((requester) => {
       const { taskWorkflowId, task, want, containers } = requester;
-      const known = { taskWorkflowId, task, want, held: containers.size };
-      const position = line.indexOf(requester);
-      if (position < 0) return known;
+      const summary = { taskWorkflowId, task, want, held: containers.size };
+      const position = waiting.indexOf(requester);
+      if (position < 0) return summary;
       const counts = holdersOf(pool, requester);
-      const answer = { ...known, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: largestHolders(counts) };
-      if (whyNever(pool, requester) !== undefined) return answer;
-      if (expectsContainers(pool, requester))
+      const answer = { ...summary, why: whyWaiting(pool, requester, position + 1), place: position + 1, holders: largestHolders(counts) };
+      if (whyNeverFits(pool, requester) !== undefined) return answer;
+      if (awaitsPreemption(pool, requester))
         return {
           ...answer,
           why: `${answer.why}; its group has less than its minimum, so others give containers back`,
           takenBackMs: GRACE_MS,
         };
-      const before = [...new Set([...counts.keys(), ...line.slice(0, position)])];
+      const before = [...new Set([...counts.keys(), ...waiting.slice(0, position)])];
       return {
         ...answer,
-        before: before.slice(0, BEFORE_MAX).map(({ taskWorkflowId, task }) => ({ taskWorkflowId, task })),
+        before: before.slice(0, AHEAD_LISTED_MAX).map(({ taskWorkflowId, task }) => ({ taskWorkflowId, task })),
         beforeCount: before.length,
         containers: [...counts.values()].reduce((sum, count) => sum + count, 0),
       };
@@ -47,7 +47,7 @@ function holdersOf(pool: Pool, requester: Requester): Map<Requester, number> {
   const counts = new Map<Requester, number>();
   for (const { requester: key, node } of pool.containers.values()) {
     const nodeState = pool.nodes.get(node)!;
-    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !admits(nodeState, accessOf(requester))) continue;
+    if (key === requester.key || !fits(requester.resources, nodeState.capacity) || !nodeAllows(nodeState, constraintsOf(requester))) continue;
     const holder = pool.requesters.get(key)!;
     counts.set(holder, (counts.get(holder) ?? 0) + 1);
   }
@@ -67,20 +67,20 @@ function largestHolders(counts: ReadonlyMap<Requester, number>): { taskWorkflowI
 /** Predicts what these requests would get, by running the scheduler on a copy of the pool. */
 export function forecast(pool: Pool, exchanges: readonly FullExchange[], nowMs: number): Forecast[] {
   const copy = copyOf(pool);
-  for (const exchange of exchanges) apply(copy, { kind: 'exchange', exchange });
-  let taken = 0;
+  for (const exchange of exchanges) applyPoolEvent(copy, { kind: 'exchange', exchange });
+  let preempted = 0;
   let decided: ReturnType<typeof schedule>;
   do {
     decided = schedule(copy, nowMs);
-    for (const { kind, signal } of decided.effects) if (kind === 'giveBack') taken += signal.containers.length;
+    for (const { kind, signal } of decided.effects) if (kind === 'giveBack') preempted += signal.containers.length;
   } while (decided.wakeAtMs === nowMs);
-  const line = waitingRequesters(copy);
+  const waiting = waitingRequesters(copy);
   return exchanges.map((exchange) => {
     const requester = copy.requesters.get(requesterKey(exchange))!;
     const now = requester.containers.size;
-    if (deficitOf(requester) === 0) return { now, takenBack: 0 };
-    const why = now > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, line.indexOf(requester) + 1);
-    return { now, takenBack: taken, why };
+    if (missingContainersOf(requester) === 0) return { now, takenBack: 0 };
+    const why = now > 0 ? 'the rest waits for free capacity' : whyWaiting(copy, requester, waiting.indexOf(requester) + 1);
+    return { now, takenBack: preempted, why };
   });
 }
 

@@ -174,22 +174,22 @@ const hasNodes = ({ nodes = {} }: GroupSettings): boolean => Object.keys(nodes).
 
 /** Adds (`times` 1) or removes (-1) a container's load in a group and all its ancestors. */
 export function useLoad(group: Group, load: Load, times: number): void {
-  for (const part of group.path) part.use(load, times);
+  for (const ancestor of group.path) ancestor.use(load, times);
 }
 
-export const mayGrow = (group: Group, load: Load, times = 1): boolean => group.path.every((part) => part.mayHave(load, times));
+export const mayGrow = (group: Group, load: Load, times = 1): boolean => group.path.every((ancestor) => ancestor.mayHave(load, times));
 
 /** Compares two groups. The result is below 0 if `a` is served before `b`. */
 export function compareGroups(a: Group, b: Group): number {
   if (a === b) return 0;
-  const split = splitOf(a, b);
-  const [ours, theirs] = [a.path[split]!, b.path[split]!];
+  const depth = divergenceDepth(a, b);
+  const [ours, theirs] = [a.path[depth]!, b.path[depth]!];
   return ours.rank - theirs.rank || ours.turn - theirs.turn;
 }
 
 /** The depth at which the paths of two groups first differ. */
-export function splitOf(a: Group, b: Group): number {
-  let split = 0;
-  while (a.path[split] === b.path[split]) split++;
-  return split;
+export function divergenceDepth(a: Group, b: Group): number {
+  let depth = 0;
+  while (a.path[depth] === b.path[depth]) depth++;
+  return depth;
 }

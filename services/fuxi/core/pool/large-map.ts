@@ -1,11 +1,11 @@
-const PARTS = 256;
+const SHARDS = 256;
 
 /**
  * A sharded map for hundreds of thousands of entries. A `Map` pauses to rehash as it grows, which takes 20 ms for 100,000 entries. This class
  * consists of many small maps, so that each rehash is short.
  */
 export class LargeMap<V> {
-  readonly #parts = Array.from({ length: PARTS }, () => new Map<string, V>());
+  readonly #parts = Array.from({ length: SHARDS }, () => new Map<string, V>());
 
   get size(): number {
     return this.#parts.reduce((sum, part) => sum + part.size, 0);
@@ -39,6 +39,6 @@ export class LargeMap<V> {
   #partOf(key: string): Map<string, V> {
     let part = 0;
     for (let i = Math.max(0, key.length - 4); i < key.length; i++) part = part * 10 + key.charCodeAt(i);
-    return this.#parts[part % PARTS]!;
+    return this.#parts[part % SHARDS]!;
   }
 }

@@ -3,7 +3,7 @@
  * and allowed nodes), so that only the head of each line must be checked: if it doesn't fit, no request in that line does.
  */
 import { compareGroups, type Group, type Load } from './groups.ts';
-import type { Access, Shape } from './shapes.ts';
+import type { NodeConstraints, Shape } from './shapes.ts';
 import type { Pool, Requester } from './state.ts';
 
 export interface Line {
@@ -15,10 +15,10 @@ export interface Line {
 }
 
 /** How many containers a request still wants. */
-export const deficitOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
+export const missingContainersOf = (requester: Requester): number => Math.max(0, requester.want - requester.containers.size);
 
 /** The smallest number of containers that a request can be granted: one, or all missing ones for a gang (whose instances start together). */
-export const grantSizeOf = (requester: Requester): number => (requester.gang ? deficitOf(requester) : 1);
+export const grantSizeOf = (requester: Requester): number => (requester.gang ? missingContainersOf(requester) : 1);
 
 /** Whether the request's next grant is within the minimum of its group or of an ancestor group. */
 export const isWithinMinimum = (requester: Requester): boolean =>
@@ -28,18 +28,18 @@ export const isWithinMinimum = (requester: Requester): boolean =>
 export const savedFor = (requester: Requester): Requester | undefined =>
   requester.group.path.find(({ savesFor }) => savesFor && savesFor !== requester && compareRequesters(savesFor, requester) < 0)?.savesFor;
 
-export const accessOf = ({ labels, group }: Requester): Access => ({ labels, reserving: group.reserving });
+export const constraintsOf = ({ labels, group }: Requester): NodeConstraints => ({ labels, reserving: group.reserving });
 
 /** Adds the request to its line or removes it. Call after each change to what the request wants or holds. */
 export function updateLine(pool: Pool, requester: Requester): void {
-  const waits = deficitOf(requester) > 0;
+  const waits = missingContainersOf(requester) > 0;
   if (waits && !requester.line) enterLine(pool, requester);
   else if (!waits) leaveLine(requester);
 }
 
 function enterLine(pool: Pool, requester: Requester): void {
   const { group, resources, load } = requester;
-  const shape = pool.shapes.find(resources, accessOf(requester), pool.nodes.values());
+  const shape = pool.shapes.find(resources, constraintsOf(requester), pool.nodes.values());
   let line = group.lines.get(shape);
   if (!line) {
     line = { group, shape, load, requesters: [] };

@@ -5,7 +5,7 @@
  * Jobs are ignored: if an instance needs their resources, their containers are preempted (take-back.ts).
  */
 import type { Resources } from '../../contract.ts';
-import { fits, minus, sumOf } from './resources.ts';
+import { fits, subtractResources, sumResources } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
 import type { NodeAllocations, Pool } from './state.ts';
 
@@ -59,7 +59,7 @@ export function placeServices(
   for (const role of roles) {
     const change = (candidate: Candidate, by: 1 | -1): void => {
       const resources = resourcesOf(role);
-      candidate.left = by > 0 ? minus(candidate.left, resources) : sumOf([candidate.left, resources]);
+      candidate.left = by > 0 ? subtractResources(candidate.left, resources) : sumResources([candidate.left, resources]);
       candidate.instances.set(role.name, countOf(candidate, role) + by);
     };
     for (const candidate of candidates) {
@@ -67,9 +67,9 @@ export function placeServices(
       while (countOf(candidate, role) < here && hasCapacity(candidate, role)) change(candidate, 1);
     }
     let count = candidates.reduce((sum, candidate) => sum + countOf(candidate, role), 0);
-    for (; count > role.count; count--) change(best(candidates, (a, b) => countOf(b, role) - countOf(a, role) || compareIds(b, a))!, -1);
+    for (; count > role.count; count--) change(minBy(candidates, (a, b) => countOf(b, role) - countOf(a, role) || compareIds(b, a))!, -1);
     for (; count < role.count; count++) {
-      const candidate = emptiest(candidates, role);
+      const candidate = bestCandidate(candidates, role);
       if (!candidate) break;
       change(candidate, 1);
     }
@@ -90,7 +90,7 @@ function leftFor({ capacity, services }: NodeAllocations, present: PresentInstan
   const { cpu = 0, memoryMiB = 0 } = present ?? {};
   // The node may not have reported the newest instances yet.
   const others = { cpu: Math.max(0, services.cpu - cpu), memoryMiB: Math.max(0, services.memoryMiB - memoryMiB) };
-  return minus(services.whole, resourcesOf(others));
+  return subtractResources(services.whole, resourcesOf(others));
 }
 
 const hasCapacity = (candidate: Candidate, role: ServiceRole): boolean =>
@@ -99,15 +99,15 @@ const hasCapacity = (candidate: Candidate, role: ServiceRole): boolean =>
 const countOf = ({ instances }: Candidate, { name }: ServiceRole): number => instances.get(name) ?? 0;
 const compareIds = (a: Candidate, b: Candidate): number => (a.node.id < b.node.id ? -1 : 1);
 
-function emptiest(candidates: readonly Candidate[], role: ServiceRole): Candidate | undefined {
+function bestCandidate(candidates: readonly Candidate[], role: ServiceRole): Candidate | undefined {
   const inRacks = new Map<string, number>();
   for (const candidate of candidates) inRacks.set(candidate.node.rack, (inRacks.get(candidate.node.rack) ?? 0) + countOf(candidate, role));
-  const open = candidates.filter(
+  const eligible = candidates.filter(
     (candidate) => isSchedulable(candidate.node) && candidate.node.owners.length === 0 && hasCapacity(candidate, role),
   );
   const needsPreemption = ({ node }: Candidate): number => (fits(resourcesOf(role), node.free) ? 0 : 1);
-  return best(
-    open,
+  return minBy(
+    eligible,
     (a, b) =>
       a.failedStarts - b.failedStarts ||
       inRacks.get(a.node.rack)! - inRacks.get(b.node.rack)! ||
@@ -118,6 +118,6 @@ function emptiest(candidates: readonly Candidate[], role: ServiceRole): Candidat
   );
 }
 
-function best<T>(items: readonly T[], compare: (a: T, b: T) => number): T | undefined {
+function minBy<T>(items: readonly T[], compare: (a: T, b: T) => number): T | undefined {
   return items.reduce<T | undefined>((found, item) => (found === undefined || compare(item, found) < 0 ? item : found), undefined);
 }

@@ -1,5 +1,5 @@
 import type { Resources } from '../../contract.ts';
-import { minus, TOLERANCE } from './resources.ts';
+import { subtractResources, TOLERANCE } from './resources.ts';
 import type { PoolNode } from './state.ts';
 
 /** The record with which a Tubo announces its node in Nuwa, as JSON. FuxiMaster reads the node's resources and labels from `attributes`. */
@@ -26,20 +26,20 @@ export function attributesOf(
   ]);
 }
 
-export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUse): Record<string, number> => ({
+export const attributesOfServices = ({ cpu, memoryMiB }: ServicesUsage): Record<string, number> => ({
   [`${SERVICES}cpu`]: cpu,
   [`${SERVICES}memoryMiB`]: memoryMiB,
 });
 
 /** Total resources that the instances of Dayu's services use on a node. */
-export type ServicesUse = Pick<Resources, 'cpu' | 'memoryMiB'>;
+export type ServicesUsage = Pick<Resources, 'cpu' | 'memoryMiB'>;
 
 /**
  * The capacity that services leave for jobs. CPU is rounded up, because jobs can use the rest of a core that a service partly uses. Otherwise a small
  * service would keep a one-cpu container off a single-core node.
  */
-export function capacityForJobs(whole: Resources, services: ServicesUse): Resources {
-  const left = minus(whole, { ...services, virtual: {} });
+export function capacityForJobs(whole: Resources, services: ServicesUsage): Resources {
+  const left = subtractResources(whole, { ...services, virtual: {} });
   return { ...left, cpu: Math.min(whole.cpu, Math.max(0, Math.ceil(left.cpu - TOLERANCE))), memoryMiB: Math.max(0, left.memoryMiB) };
 }
 

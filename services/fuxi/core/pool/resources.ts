@@ -28,7 +28,7 @@ export function shortages(wanted: Resources, within: Resources): { dimension: st
   ];
 }
 
-export function sumOf(parts: Iterable<Resources>): Resources {
+export function sumResources(parts: Iterable<Resources>): Resources {
   const sum: Resources = { cpu: 0, memoryMiB: 0, virtual: {} };
   for (const { cpu, memoryMiB, virtual } of parts) {
     sum.cpu += cpu;
@@ -39,7 +39,7 @@ export function sumOf(parts: Iterable<Resources>): Resources {
 }
 
 /** `whole` minus `taken`. It is negative where more was taken than there is. */
-export function minus(whole: Resources, taken: Resources): Resources {
+export function subtractResources(whole: Resources, taken: Resources): Resources {
   const virtual: Record<string, number> = {};
   for (const name of new Set([...Object.keys(whole.virtual), ...Object.keys(taken.virtual)]))
     virtual[name] = (whole.virtual[name] ?? 0) - (taken.virtual[name] ?? 0);

@@ -8,7 +8,7 @@ import type { Container } from '../../contract.ts';
 import { containerId } from './container-id.ts';
 import type { PoolEffect } from './events.ts';
 import { type Group, mayGrow } from './groups.ts';
-import { allLines, compareRequesters, deficitOf, endTurn, grantSizeOf, isWithinMinimum, type Line, savedFor } from './lines.ts';
+import { allLines, compareRequesters, missingContainersOf, endTurn, grantSizeOf, isWithinMinimum, type Line, savedFor } from './lines.ts';
 import { fits, TOLERANCE } from './resources.ts';
 import { isSchedulable } from './shapes.ts';
 import {
@@ -22,7 +22,7 @@ import {
   removeContainer,
   stopKeeping,
 } from './state.ts';
-import { expectsContainers, takeBack } from './take-back.ts';
+import { awaitsPreemption, runPreemption } from './take-back.ts';
 
 /** A larger value keeps nodes busier; a smaller one makes large requests wait less. */
 export const PASSED_OVER_MAX = 16;
@@ -41,38 +41,38 @@ const WAITING_MAX = 16;
 
 type Granted = Map<Requester, Container[]>;
 /** Requests that could get a node but wait for one with their input, each with the time at which it accepts any node. */
-type Waits = Map<Requester, number>;
+type LocalityWaits = Map<Requester, number>;
 
 /** Changes `pool` in place. All containers that a requester gets are sent in one grant. `wakeAtMs`: when to call it again at the latest. */
 export function schedule(pool: Pool, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   if (pool.recovering) return { effects: [], wakeAtMs: undefined };
-  const isReading = pool.shapes.readNodes();
+  const isIndexing = pool.shapes.readNodes();
   const granted: Granted = new Map();
-  const waits: Waits = new Map();
+  const localityWaits: LocalityWaits = new Map();
   for (const node of pool.freed) node.freedAtMs = nowMs;
   pool.freed.clear();
   stopSaving(pool);
   useKeptNodes(pool, granted);
-  useOpenNodes(pool, granted, waits, nowMs);
+  useOpenNodes(pool, granted, localityWaits, nowMs);
   let stuck = firstOfGroups(pool);
-  if (openNodesFor(pool, stuck)) {
-    useOpenNodes(pool, granted, waits, nowMs);
+  if (releaseKeptNodesFor(pool, stuck)) {
+    useOpenNodes(pool, granted, localityWaits, nowMs);
     stuck = firstOfGroups(pool);
   }
-  for (const requester of waits.keys()) stuck.delete(requester);
+  for (const requester of localityWaits.keys()) stuck.delete(requester);
   for (const requester of stuck) {
     requester.stuckSinceMs ??= nowMs;
     countPassedOver(requester, granted);
     if (mayKeepNode(pool, requester)) maybeKeepNode(pool, requester);
   }
   for (const { lines } of pool.groups.groups) for (const line of lines.values()) maybeSave(line, granted);
-  const preemption = takeBack(pool, stuck, nowMs);
+  const preemption = runPreemption(pool, stuck, nowMs);
   const grants = [...granted].map(([requester, containers]): PoolEffect => {
     const { taskWorkflowId, taskRunId, task } = requester;
     const number = ++requester.grants;
     return { kind: 'grant', to: { taskWorkflowId, taskRunId, task }, signal: { epoch: epochName(pool), number, containers, task } };
   });
-  const wakeAtMs = isReading ? nowMs : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...waits.values());
+  const wakeAtMs = isIndexing ? nowMs : Math.min(preemption.wakeAtMs ?? Number.POSITIVE_INFINITY, ...localityWaits.values());
   return { effects: [...grants, ...preemption.effects], wakeAtMs: wakeAtMs === Number.POSITIVE_INFINITY ? undefined : wakeAtMs };
 }
 
@@ -92,7 +92,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
     );
     // Kept nodes stay closed until all preempted containers are back. Otherwise other requests would take the first ones that are freed, and a gang
     // (a task that needs all its containers at once) would never start.
-    const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || expectsContainers(pool, requester));
+    const isKept = mayHaveMore(requester) && (requester.passedOver >= PASSED_OVER_MAX || awaitsPreemption(pool, requester));
     for (const node of requester.kept) if (!isKept || !isSchedulable(node) || requester.avoid.includes(node.id)) stopKeeping(pool, node);
   }
 }
@@ -100,7 +100,7 @@ function useKeptNodes(pool: Pool, granted: Granted): void {
 const keptNode = ({ kept, resources }: Requester): NodeAllocations | undefined => kept.find(({ free }) => fits(resources, free));
 
 /** Releases kept nodes that have capacity for a stuck request within its group's minimum. @returns whether there were any */
-function openNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
+function releaseKeptNodesFor(pool: Pool, stuck: Iterable<Requester>): boolean {
   let opened = false;
   if (pool.keeping.size === 0) return opened;
   for (const requester of stuck) {
@@ -134,11 +134,11 @@ function maybeKeepNode(pool: Pool, requester: Requester): void {
 /** If the head of a line is blocked by a group's maximum and was passed over too often, that group stops granting to later requests. */
 function maybeSave({ group, load, requesters }: Line, granted: Granted): void {
   const requester = requesters[0]!;
-  const least = grantSizeOf(requester);
-  const full = group.path.find((part) => !part.mayHave(load, least));
-  if (!full || full.savesFor || !group.path.every((part) => part.couldHave(load, least))) return;
-  countPassedOver(requester, granted, full);
-  if (requester.passedOver >= PASSED_OVER_MAX) full.savesFor = requester;
+  const grantSize = grantSizeOf(requester);
+  const groupAtMaximum = group.path.find((ancestor) => !ancestor.mayHave(load, grantSize));
+  if (!groupAtMaximum || groupAtMaximum.savesFor || !group.path.every((ancestor) => ancestor.couldHave(load, grantSize))) return;
+  countPassedOver(requester, granted, groupAtMaximum);
+  if (requester.passedOver >= PASSED_OVER_MAX) groupAtMaximum.savesFor = requester;
 }
 
 /** Groups stop saving once their request has its containers or has been withdrawn. */
@@ -149,7 +149,7 @@ function stopSaving({ groups }: Pool): void {
 
 // ---- all other nodes ----
 
-function useOpenNodes(pool: Pool, granted: Granted, waits: Waits, nowMs: number): void {
+function useOpenNodes(pool: Pool, granted: Granted, localityWaits: LocalityWaits, nowMs: number): void {
   let open = [...allLines(pool)].map((line) => ({ line, skipped: 0 }));
   for (;;) {
     open = open.filter(
@@ -159,7 +159,7 @@ function useOpenNodes(pool: Pool, granted: Granted, waits: Waits, nowMs: number)
     const next = firstOf(open);
     if (!next) return;
     // Skip a request that avoids the free nodes, waits for locality, or is a gang that doesn't fit. Later ones may fit.
-    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, waits, nowMs)))
+    if (!grantTo(pool, next.line.requesters[next.skipped]!, granted, (requester) => maybeWait(pool, requester, localityWaits, nowMs)))
       next.skipped++;
   }
 }
@@ -171,18 +171,18 @@ function firstOf(open: { line: Line; skipped: number }[]): { line: Line; skipped
   return first;
 }
 
-const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined => nearNode(pool, requester) ?? anyNode(pool, requester);
+const openNode = (pool: Pool, requester: Requester): NodeAllocations | undefined => nodeWithInput(pool, requester) ?? anyNode(pool, requester);
 
 /** Like `openNode`, but the request may wait for a node with its input. @returns undefined if it waits or no node fits */
-function maybeWait(pool: Pool, requester: Requester, waits: Waits, nowMs: number): NodeAllocations | undefined {
-  const near = nearNode(pool, requester);
+function maybeWait(pool: Pool, requester: Requester, localityWaits: LocalityWaits, nowMs: number): NodeAllocations | undefined {
+  const near = nodeWithInput(pool, requester);
   if (near) requester.waitsSinceMs = undefined;
-  if (near || waits.size >= WAITING_MAX || !mayWait(pool, requester)) return near ?? anyNode(pool, requester);
+  if (near || localityWaits.size >= WAITING_MAX || !mayWait(pool, requester)) return near ?? anyNode(pool, requester);
   requester.waitsSinceMs ??= nowMs;
   const untilMs = requester.waitsSinceMs + LOCALITY_WAIT_MS;
   if (nowMs >= untilMs) return anyNode(pool, requester);
   const node = anyNode(pool, requester, ({ freedAtMs }) => nowMs >= freedAtMs + LOCALITY_WAIT_MS);
-  if (!node) waits.set(requester, untilMs);
+  if (!node) localityWaits.set(requester, untilMs);
   return node;
 }
 
@@ -197,7 +197,7 @@ function mayWait({ nodes }: Pool, requester: Requester): boolean {
 }
 
 /** Finds a free node on which the requester has fewer containers than instances that prefer the node. */
-function nearNode(pool: Pool, requester: Requester): NodeAllocations | undefined {
+function nodeWithInput(pool: Pool, requester: Requester): NodeAllocations | undefined {
   const { avoid, prefer, preferred, line } = requester;
   if (preferred.length === 0) return undefined;
   const { shape } = line!;
@@ -258,7 +258,7 @@ function containersOn({ key }: Requester, node: NodeAllocations): number {
 // ---- requests ----
 
 const mayHaveMore = (requester: Requester): boolean =>
-  deficitOf(requester) > 0 && mayGrow(requester.group, requester.load, grantSizeOf(requester)) && !savedFor(requester);
+  missingContainersOf(requester) > 0 && mayGrow(requester.group, requester.load, grantSizeOf(requester)) && !savedFor(requester);
 
 /** Grants one container, or all missing ones to a gang. @returns false if they don't fit */
 function grantTo(
@@ -296,16 +296,16 @@ function grantTo(
 function firstOfGroups(pool: Pool): Set<Requester> {
   const firsts = new Set<Requester>();
   for (const { lines } of pool.groups.groups) {
-    let [first, covered]: (Requester | undefined)[] = [];
+    let [first, withinMinimum]: (Requester | undefined)[] = [];
     for (const { requesters, shape, group, load } of lines.values()) {
       if (!mayGrow(group, load)) continue;
       const next = requesters.find((requester) => mayHaveMore(requester) && shape.idleCount >= (requester.gang ? requester.want : 1));
       if (!next) continue;
       if (!first || compareRequesters(next, first) < 0) first = next;
-      if (isWithinMinimum(next) && (!covered || compareRequesters(next, covered) < 0)) covered = next;
+      if (isWithinMinimum(next) && (!withinMinimum || compareRequesters(next, withinMinimum) < 0)) withinMinimum = next;
     }
     if (first) firsts.add(first);
-    if (covered) firsts.add(covered);
+    if (withinMinimum) firsts.add(withinMinimum);
   }
   return firsts;
 }

@@ -9,7 +9,7 @@ import type { NodeAllocations } from './state.ts';
 export type Labels = Readonly<Record<string, string>>;
 
 /** The constraints that determine on which nodes a request can run. */
-export interface Access {
+export interface NodeConstraints {
   /** Labels that the node must have. */
   readonly labels: Labels;
   /** Quota groups whose reserved nodes the request can use. */
@@ -17,7 +17,7 @@ export interface Access {
 }
 
 /** Nodes that new shapes index per decision, in about a millisecond. Until a shape is complete, it uses the nodes indexed so far. */
-const NODES_READ_MAX = 1_000;
+const NODES_INDEXED_MAX = 1_000;
 /** Unused shapes are cached up to this number, because the next job often has the same shape. */
 const SHAPES_KEPT_MAX = 200;
 
@@ -43,7 +43,7 @@ class NodeList {
 
 export class Shape {
   readonly resources: Resources;
-  readonly access: Access;
+  readonly access: NodeConstraints;
   readonly #open = new NodeList();
   readonly #large = new NodeList();
   /** Number of containers of this shape that fit in the free capacity of all nodes. */
@@ -56,7 +56,7 @@ export class Shape {
   readonly #freeCountOn: number[] = [];
   readonly #idleCountOn: number[] = [];
 
-  constructor(resources: Resources, access: Access) {
+  constructor(resources: Resources, access: NodeConstraints) {
     this.resources = resources;
     this.access = access;
   }
@@ -91,7 +91,7 @@ export class Shape {
 
   /** Updates the index after a node was added or removed, or its capacity has changed. */
   refreshCapacity(node: NodeAllocations): void {
-    const usable = !node.isGone && !node.leaving && admits(node, this.access);
+    const usable = !node.isGone && !node.leaving && nodeAllows(node, this.access);
     const before = this.#idleCountOn[node.slot] ?? 0;
     const count = usable ? countFitting(this.resources, node.capacity) : 0;
     this.idleCount += count - before;
@@ -113,7 +113,7 @@ export function hasLabels(labels: Labels, wanted: Labels): boolean {
 }
 
 /** Whether the node's labels and reservations allow the request. */
-export function admits({ labels = {}, owners }: NodeAllocations, access: Access): boolean {
+export function nodeAllows({ labels = {}, owners }: NodeAllocations, access: NodeConstraints): boolean {
   return hasLabels(labels, access.labels) && (owners.length === 0 || owners.some((owner) => access.reserving.includes(owner)));
 }
 
@@ -123,7 +123,7 @@ export class Shapes {
   readonly #unread = new Map<Shape, Iterator<NodeAllocations>>();
 
   /** Returns the shape for a request, creating it if needed. `nodes` iterates over all nodes, for indexing a new shape. */
-  find(resources: Resources, { labels, reserving }: Access, nodes: Iterator<NodeAllocations>): Shape {
+  find(resources: Resources, { labels, reserving }: NodeConstraints, nodes: Iterator<NodeAllocations>): Shape {
     const { cpu, memoryMiB, virtual } = resources;
     const key = JSON.stringify([cpu, memoryMiB, sorted(virtual), sorted(labels), reserving]);
     const known = this.#shapes.get(key);
@@ -140,7 +140,7 @@ export class Shapes {
     let read = 0;
     for (const [shape, nodes] of this.#unread)
       for (;;) {
-        if (read === NODES_READ_MAX) return true;
+        if (read === NODES_INDEXED_MAX) return true;
         const { done, value } = nodes.next();
         if (done) break;
         shape.refreshCapacity(value);

@@ -12,10 +12,10 @@ import type { GroupSettings } from '../../groups-contract.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import { type Group, GroupTree, type Load, loadOf, useLoad } from './groups.ts';
 import { LargeMap } from './large-map.ts';
-import { accessOf, isWithinMinimum, type Line, leaveLine, updateLine } from './lines.ts';
-import type { ServicesUse } from './registration.ts';
-import { fits, minus, sumOf } from './resources.ts';
-import { admits, isSchedulable, type Labels, Shapes } from './shapes.ts';
+import { constraintsOf, isWithinMinimum, type Line, leaveLine, updateLine } from './lines.ts';
+import type { ServicesUsage } from './registration.ts';
+import { fits, subtractResources, sumResources } from './resources.ts';
+import { nodeAllows, isSchedulable, type Labels, Shapes } from './shapes.ts';
 import type { Search } from './take-back.ts';
 
 export interface PoolNode {
@@ -26,7 +26,7 @@ export interface PoolNode {
   /** Resources available to jobs. */
   capacity: Resources;
   /** Set if services run on the node: their resources, and in `whole` the node's total. */
-  services?: ServicesUse & { whole: Resources };
+  services?: ServicesUsage & { whole: Resources };
   labels?: Labels;
   /** The node is being removed: its containers may finish, and no new ones are granted. @default false */
   leaving?: boolean;
@@ -48,10 +48,10 @@ export interface PoolContainer {
    */
   age: number;
   /** Set once the container is being preempted (take-back.ts). */
-  askedBack?: AskedBack;
+  askedBack?: Preemption;
 }
 
-interface AskedBack {
+interface Preemption {
   /** The request that needs the container. Absent if a service needs it. */
   for?: Requester;
   /** End of the grace period. Set when the scheduler first handles the preemption. */
@@ -238,7 +238,7 @@ export function dropNode(pool: Pool, node: NodeAllocations): void {
 
 function refreshFree(pool: Pool, node: NodeAllocations): void {
   const { capacity } = node;
-  node.free = minus(capacity, sumOf([...node.containers.values()].map((container) => container.resources)));
+  node.free = subtractResources(capacity, sumResources([...node.containers.values()].map((container) => container.resources)));
   node.freeShare = Math.min(node.free.cpu / capacity.cpu, node.free.memoryMiB / capacity.memoryMiB);
   pool.shapes.refresh(node);
 }
@@ -246,7 +246,7 @@ function refreshFree(pool: Pool, node: NodeAllocations): void {
 /** Whether the node can be kept for the request until it fits there. A request within its group's minimum overrides one that is not. */
 export function mayBeKept(node: NodeAllocations, requester: Requester): boolean {
   const { resources, avoid } = requester;
-  if (!isSchedulable(node) || avoid.includes(node.id) || !fits(resources, node.capacity) || !admits(node, accessOf(requester)))
+  if (!isSchedulable(node) || avoid.includes(node.id) || !fits(resources, node.capacity) || !nodeAllows(node, constraintsOf(requester)))
     return false;
   const { keptFor } = node;
   return !keptFor || (isWithinMinimum(requester) && !isWithinMinimum(keptFor));
@@ -273,7 +273,7 @@ export function stopKeeping(pool: Pool, node: NodeAllocations): void {
 
 /** Copies a request and its containers from another pool. */
 export function restoreRequester(pool: Pool, requester: Requester): void {
-  const own: Requester = {
+  const copy: Requester = {
     ...requester,
     group: pool.groups.leafOf(requester.quotaGroup),
     kept: [],
@@ -281,9 +281,9 @@ export function restoreRequester(pool: Pool, requester: Requester): void {
     search: undefined,
     containers: new Map(),
   };
-  pool.requesters.set(own.key, own);
+  pool.requesters.set(copy.key, copy);
   for (const { askedBack: _asked, ...container } of requester.containers.values()) addContainer(pool, container);
-  updateLine(pool, own);
+  updateLine(pool, copy);
 }
 
 export function dropRequester(pool: Pool, requester: Requester): void {

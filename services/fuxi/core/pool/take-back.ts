@@ -12,10 +12,10 @@
  */
 import type { Resources } from '../../contract.ts';
 import type { PoolEffect } from './events.ts';
-import { type Group, type Load, splitOf, useLoad } from './groups.ts';
-import { accessOf, deficitOf, isWithinMinimum } from './lines.ts';
-import { fits, minus, sumOf } from './resources.ts';
-import { admits } from './shapes.ts';
+import { type Group, type Load, divergenceDepth, useLoad } from './groups.ts';
+import { constraintsOf, missingContainersOf, isWithinMinimum } from './lines.ts';
+import { fits, subtractResources, sumResources } from './resources.ts';
+import { nodeAllows } from './shapes.ts';
 import { keepFor, mayBeKept, type NodeAllocations, type Pool, type PoolContainer, type Requester, removeContainer } from './state.ts';
 
 /** Grace period before a preempted program is killed. Most instances finish within it. */
@@ -31,24 +31,24 @@ const CONSIDERED_MAX = 200;
 const TRIED_MAX = 8;
 
 /** Asks back the containers on nodes that are leaving, unhealthy or reserved for other groups. Running instances may finish. */
-export function clearNodes(pool: Pool, nodes: Iterable<NodeAllocations>): PoolEffect[] {
+export function vacateNodes(pool: Pool, nodes: Iterable<NodeAllocations>): PoolEffect[] {
   const signals = new PreemptionSignals();
   for (const node of nodes)
     for (const container of node.containers.values()) {
       const owner = pool.requesters.get(container.requester)!;
-      const reason = whyClear(node, owner);
+      const reason = whyVacate(node, owner);
       if (reason !== undefined) signals.ask(container, owner, reason, false);
     }
   return signals.effects;
 }
 
 /** Preempts the newest containers that no longer fit because a service was started. Services are never preempted for jobs. */
-export function clearForServices(pool: Pool, node: NodeAllocations): PoolEffect[] {
+export function preemptForServices(pool: Pool, node: NodeAllocations): PoolEffect[] {
   const signals = new PreemptionSignals();
   let free = node.free;
   for (const container of newestFirst(node)) {
     if (fits(NO_RESOURCES, free)) break;
-    free = sumOf([free, container.resources]);
+    free = sumResources([free, container.resources]);
     if (pool.toKill.has(container)) continue;
     if (!container.askedBack) signals.ask(container, pool.requesters.get(container.requester)!, FOR_SERVICE, false);
     container.askedBack = { isKilled: false };
@@ -62,17 +62,17 @@ const FOR_SERVICE = 'a service on its node needs the resources';
 
 const newestFirst = (node: NodeAllocations): PoolContainer[] => [...node.containers.values()].sort((a, b) => b.age - a.age);
 
-function whyClear(node: NodeAllocations, owner: Requester): string | undefined {
+function whyVacate(node: NodeAllocations, owner: Requester): string | undefined {
   const { id, leaving, problem, owners } = node;
   if (leaving) return `${id} is leaving the cluster`;
   if (problem !== undefined) return `${id} gets no new work: ${problem}`;
-  return admits(node, accessOf(owner)) ? undefined : `${id} is reserved for the group ${owners.join(', ')}`;
+  return nodeAllows(node, constraintsOf(owner)) ? undefined : `${id} is reserved for the group ${owners.join(', ')}`;
 }
 
 type Claim = 'minimum' | 'share' | 'priority';
 
 /** Starts and enforces preemptions. `stuck`: the requests that wait for free capacity. */
-export function takeBack(pool: Pool, stuck: Iterable<Requester>, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
+export function runPreemption(pool: Pool, stuck: Iterable<Requester>, nowMs: number): { effects: PoolEffect[]; wakeAtMs: number | undefined } {
   const signals = new PreemptionSignals();
   const wakes: number[] = [];
   const budget = { tries: TRIED_MAX };
@@ -106,7 +106,7 @@ function claim(pool: Pool, requester: Requester, nowMs: number, signals: Preempt
 
 /** An incremental search for containers to preempt. It can span several calls, and does not change the pool. */
 export interface Search {
-  readonly trial: Trial;
+  readonly trial: PreemptionSimulation;
   /** Containers to try, the next one last. */
   left: PoolContainer[];
   readonly chosen: PoolContainer[];
@@ -115,21 +115,21 @@ export interface Search {
 }
 
 /** Whether containers are already being preempted, with a kill deadline, for this request. */
-export function expectsContainers({ toKill }: Pool, requester: Requester): boolean {
+export function awaitsPreemption({ toKill }: Pool, requester: Requester): boolean {
   for (const { askedBack } of toKill) if (askedBack!.for === requester) return true;
   return false;
 }
 
 /** @returns undefined if containers will come back for the request anyway */
 function startSearch(pool: Pool, requester: Requester, nowMs: number): Search | undefined {
-  if (expectsContainers(pool, requester)) return undefined;
+  if (awaitsPreemption(pool, requester)) return undefined;
   requester.takesTurns = nowMs - (requester.stuckSinceMs ?? nowMs) >= TURN_MS;
-  const trial = new Trial(pool, requester);
+  const trial = new PreemptionSimulation(pool, requester);
   // Containers with a kill deadline count as already released.
   for (const container of pool.toKill) trial.take(container);
   const left = newestClaimed(pool, requester).reverse();
   trial.pause();
-  return { trial, left, chosen: [], missing: deficitOf(requester) };
+  return { trial, left, chosen: [], missing: missingContainersOf(requester) };
 }
 
 function continueSearch(pool: Pool, search: Search, budget: { tries: number }): void {
@@ -170,7 +170,7 @@ function preemptChosen(
 }
 
 /** Simulates preemptions by changing the groups' usage temporarily. `pause` restores the real usage, and `resume` reapplies the changes. */
-class Trial {
+class PreemptionSimulation {
   readonly isMinimum: boolean;
   readonly #pool: Pool;
   readonly #requester: Requester;
@@ -210,9 +210,9 @@ class Trial {
       if (claim === undefined || (claim === 'minimum') !== this.isMinimum) continue;
       this.take(container);
       taken.push(container);
-      free = sumOf([free, container.resources]);
+      free = sumResources([free, container.resources]);
       if (!fits(requester.resources, free)) continue;
-      this.#free.set(node, minus(free, requester.resources));
+      this.#free.set(node, subtractResources(free, requester.resources));
       this.#use(requester.group, requester.load, 1);
       return taken;
     }
@@ -249,8 +249,8 @@ const nameOf = ({ name }: Group): string => name.slice(0, -1);
 
 function claimOn(requester: Requester, owner: Requester, load: Load): Claim | undefined {
   if (owner.group === requester.group) return owner.priority < requester.priority ? 'priority' : undefined;
-  const split = splitOf(owner.group, requester.group);
-  const [theirs, ours] = [owner.group.path.slice(split), requester.group.path.slice(split)];
+  const depth = divergenceDepth(owner.group, requester.group);
+  const [theirs, ours] = [owner.group.path.slice(depth), requester.group.path.slice(depth)];
   if (!theirs.every((group) => group.canSpare(load))) return undefined;
   if (ours.some((group) => group.guarantees(requester.load))) return 'minimum';
   if (theirs[0]!.shareWith(load, -1) >= ours[0]!.shareWith(requester.load, 1)) return 'share';
@@ -261,9 +261,9 @@ function claimOn(requester: Requester, owner: Requester, load: Load): Claim | un
 function newestClaimed(pool: Pool, requester: Requester): PoolContainer[] {
   const found: PoolContainer[] = [];
   for (const { holders } of pool.groups.groups) {
-    const most = found.length + CONSIDERED_MAX;
+    const limit = found.length + CONSIDERED_MAX;
     for (const owner of [...holders].slice(-CONSIDERED_MAX).reverse()) {
-      if (found.length >= most || !mayClaim(requester, owner)) break;
+      if (found.length >= limit || !mayClaim(requester, owner)) break;
       if (!claimOn(requester, owner, owner.load)) continue;
       for (const container of owner.containers.values()) if (!pool.toKill.has(container)) found.push(container);
     }
@@ -280,7 +280,7 @@ const mayClaim = (requester: Requester, owner: Requester): boolean =>
 /** Enforces a preemption: kills the program after the grace period, and later declares the container lost. @returns when to check again */
 function enforcePreemption(pool: Pool, container: PoolContainer, nowMs: number, signals: PreemptionSignals): number | undefined {
   const preemption = container.askedBack!;
-  const isMoot = preemption.for ? deficitOf(preemption.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
+  const isMoot = preemption.for ? missingContainersOf(preemption.for) === 0 : fits(NO_RESOURCES, pool.nodes.get(container.node)!.free);
   if (isMoot && !preemption.isKilled) {
     pool.toKill.delete(container);
     return undefined;

@@ -2,15 +2,15 @@
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
 import type { Group } from './groups.ts';
-import { accessOf, grantSizeOf, savedFor, waitingRequesters } from './lines.ts';
+import { constraintsOf, grantSizeOf, savedFor, waitingRequesters } from './lines.ts';
 import { countFitting, fits, shortages } from './resources.ts';
-import { admits, hasLabels, isSchedulable, type Labels } from './shapes.ts';
+import { nodeAllows, hasLabels, isSchedulable, type Labels } from './shapes.ts';
 import type { NodeAllocations, Pool, Requester } from './state.ts';
 
 /** Maximum number of nodes listed in an explanation. In a large cluster, those that come closest to fitting are listed. */
 const NODES_NAMED_MAX = 4;
 
-export interface Waiting {
+export interface WaitingRequest {
   taskWorkflowId: string;
   want: number;
   held: number;
@@ -19,7 +19,7 @@ export interface Waiting {
 }
 
 /** Lists each requester (a TaskMaster) that waits for containers, the next in line first, with the reason as text for users. */
-export function waiting(pool: Pool): Waiting[] {
+export function listWaitingRequests(pool: Pool): WaitingRequest[] {
   return waitingRequesters(pool).map((requester, index) => ({
     taskWorkflowId: requester.taskWorkflowId,
     want: requester.want,
@@ -37,14 +37,14 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
   if (all.length === 0) return `${holds}${needs}; the cluster has no nodes`;
   const nodes = all.filter(isSchedulable);
   if (nodes.length === 0) return `${holds}${needs}; no node takes new work: ${all[0]!.id}, because ${all[0]!.problem}`;
-  const never = whyNever(pool, requester);
+  const never = whyNeverFits(pool, requester);
   if (never !== undefined) return `${holds}${never}`;
-  const full = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
-  if (full)
-    return `${holds}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(full)}, and has less than that left`;
+  const groupAtMaximum = requester.group.path.find((group) => !group.mayHave(requester.load, grantSizeOf(requester)));
+  if (groupAtMaximum)
+    return `${holds}${needs}${requester.gang ? ` for each of ${requester.want} instances at once` : ''}; ${maximumOf(groupAtMaximum)}, and has less than that left`;
   const before = savedFor(requester);
   if (before) return `${holds}${needs}; its group first gives ${before.taskWorkflowId} what that needs of the maximum`;
-  const large = nodes.filter((node) => fits(requester.resources, node.capacity) && admits(node, accessOf(requester)));
+  const large = nodes.filter((node) => fits(requester.resources, node.capacity) && nodeAllows(node, constraintsOf(requester)));
   const allowed = large.filter((node) => !requester.avoid.includes(node.id));
   if (allowed.length === 0) return `${holds}${needs}; it avoids ${listed(large.map((node) => node.id))}, and no other node is large enough`;
   if (requester.gang) {
@@ -52,7 +52,7 @@ export function whyWaiting(pool: Pool, requester: Requester, position: number): 
     return `${holds}${needs} for each of ${requester.want} instances at once, and the nodes have free capacity for ${fitting} now; ${ordinal(position)} in line`;
   }
   const avoided = requester.avoid.length > 0 ? `; avoids ${listed(requester.avoid)}` : '';
-  return `${holds}${needs}; ${closest(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
+  return `${holds}${needs}; ${describeClosestNodes(requester, allowed, freeOf)}${avoided}; ${ordinal(position)} in line`;
 }
 
 const maximumOf = ({ name, settings }: Group): string =>
@@ -61,28 +61,28 @@ const maximumOf = ({ name, settings }: Group): string =>
     .join(', ')}`;
 
 /** Explains why a request can never start: no node would fit it even when idle, or its group's maximum is too small. */
-export function whyNever(pool: Pool, requester: Requester): string | undefined {
+export function whyNeverFits(pool: Pool, requester: Requester): string | undefined {
   if (pool.recovering || pool.nodes.size === 0) return undefined;
   const { resources, labels, group, load, gang, want } = requester;
-  const access = accessOf(requester);
+  const access = constraintsOf(requester);
   const needs = `needs ${describe(resources)}`;
-  const small = group.path.find((part) => !part.couldHave(load, gang ? want : 1));
-  if (small) return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(small)}, so it can never start`;
+  const tooSmallGroup = group.path.find((part) => !part.couldHave(load, gang ? want : 1));
+  if (tooSmallGroup) return `${needs}${gang ? ` for each of ${want} instances at once` : ''}, but ${maximumOf(tooSmallGroup)}, so it can never start`;
   let fitting = 0;
   for (const node of pool.nodes.values()) {
-    if (admits(node, access)) fitting += countFitting(resources, node.capacity);
+    if (nodeAllows(node, access)) fitting += countFitting(resources, node.capacity);
     if (fitting >= (gang ? want : 1)) return undefined;
   }
   if (fitting > 0)
     return `${needs} for each of ${want} instances at once, but all nodes together have capacity for ${fitting}, so it can never start`;
   const labelled = [...pool.nodes.values()].filter((node) => hasLabels(node.labels ?? {}, labels));
   if (labelled.length === 0) return `${needs}, on a node with ${describeLabels(labels)}, and there is none`;
-  const nodes = labelled.filter((node) => admits(node, access));
+  const nodes = labelled.filter((node) => nodeAllows(node, access));
   if (nodes.length === 0)
     return `${needs}, but ${listed(labelled.map(({ id }) => id))} ${labelled.length === 1 ? 'is' : 'are'} reserved for other groups`;
   if (nodes.some(({ services }) => services && fits(resources, services.whole)))
     return `${needs}, but services take too much of each node that is large enough; see: feitian dayu ps`;
-  return `${needs}: more than any node has, so it can never start here (${closest(requester, nodes, capacityOf)})`;
+  return `${needs}: more than any node has, so it can never start here (${describeClosestNodes(requester, nodes, capacityOf)})`;
 }
 
 function describeLabels(wanted: Labels): string {
@@ -98,7 +98,7 @@ const freeOf = (node: NodeAllocations): Resources => node.free;
 const capacityOf = (node: NodeAllocations): Resources => node.capacity;
 
 /** Names the nodes that lack the least: "node-1 has cpu 1 free, node-2 has cpu 0.5 free, 7 other nodes have no more". */
-function closest(requester: Requester, nodes: NodeAllocations[], measure: (node: NodeAllocations) => Resources): string {
+function describeClosestNodes(requester: Requester, nodes: NodeAllocations[], measure: (node: NodeAllocations) => Resources): string {
   const { resources } = requester;
   const word = measure === capacityOf ? 'in total' : 'free';
   const measured = nodes.map((node) => {

@@ -12,7 +12,7 @@ export interface WatchSettingsOptions {
 /** Watches operator settings in Nuwa, such as quota groups, for FuxiMaster. Resolves once `onChange` has the current ones; runs until aborted. */
 export async function watchSettings<T>(
   stored: StoredSettings<T>,
-  take: (settings: [string, T][]) => void,
+  onChange: (settings: [string, T][]) => void,
   { nuwa, log, signal }: WatchSettingsOptions,
 ): Promise<{ ended: Promise<void> }> {
   const { path: parent } = stored;
@@ -33,7 +33,7 @@ export async function watchSettings<T>(
       } else if (update.event.kind === 'deleted') settings.delete(update.event.path);
       else put(update.event.path, update.event.value!);
       log.info({ path: parent, count: settings.size }, 'settings.changed');
-      take([...settings.values()]);
+      onChange([...settings.values()]);
     },
   });
 }

@@ -1,7 +1,7 @@
 import type { FullExchange } from '../../core/pool/events.ts';
-import { deficitOf } from '../../core/pool/lines.ts';
+import { missingContainersOf } from '../../core/pool/lines.ts';
 import { epochName, requesterKey } from '../../core/pool/state.ts';
-import { whyNever } from '../../core/pool/why.ts';
+import { whyNeverFits } from '../../core/pool/why.ts';
 import type { GrantSignal } from '../../master-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
@@ -17,8 +17,8 @@ export function createExchange(master: FuxiMaster) {
     const { sequence } = exchange;
     if (granted) requester.replied = { sequence, grant: granted };
     const grant = requester.replied?.sequence === sequence ? requester.replied.grant : undefined;
-    const waiting = deficitOf(requester);
-    const never = waiting > 0 ? whyNever(master.pool, requester) : undefined;
+    const waiting = missingContainersOf(requester);
+    const never = waiting > 0 ? whyNeverFits(master.pool, requester) : undefined;
     return {
       epoch: epochName(master.pool),
       held: requester.containers.size,

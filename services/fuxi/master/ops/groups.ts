@@ -1,5 +1,5 @@
 import { amountsOf } from '../../core/pool/groups.ts';
-import { deficitOf } from '../../core/pool/lines.ts';
+import { missingContainersOf } from '../../core/pool/lines.ts';
 import type { GroupState } from '../../groups-contract.ts';
 import type { FuxiMaster } from '../master.ts';
 
@@ -19,8 +19,8 @@ export function groupStates({ pool, nowMs }: Pick<FuxiMaster, 'pool' | 'nowMs'>)
       if (!state) continue;
       const { containers, stuckSinceMs } = requester;
       state.containers += containers.size;
-      state.waiting += deficitOf(requester);
-      if (stuckSinceMs !== undefined && deficitOf(requester) > 0) state.waitingMs = Math.max(state.waitingMs ?? 0, nowMs - stuckSinceMs);
+      state.waiting += missingContainersOf(requester);
+      if (stuckSinceMs !== undefined && missingContainersOf(requester) > 0) state.waitingMs = Math.max(state.waitingMs ?? 0, nowMs - stuckSinceMs);
     }
   return [...states.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -1,12 +1,12 @@
-import { sumOf } from '../../core/pool/resources.ts';
-import { waiting } from '../../core/pool/why.ts';
+import { sumResources } from '../../core/pool/resources.ts';
+import { listWaitingRequests } from '../../core/pool/why.ts';
 import type { FuxiMaster } from '../master.ts';
 
 /** FuxiMaster's method `nodes`: lists the nodes with their used resources, and the TaskMasters that wait for containers, with the reasons. */
 export function createNodes({ pool }: FuxiMaster) {
   return async () => {
     const nodes = [...pool.nodes.values()].map(({ id, rack, capacity, services, containers, problem, owners }) => {
-      const used = sumOf([...containers.values()].map((container) => container.resources));
+      const used = sumResources([...containers.values()].map((container) => container.resources));
       const { cpu, memoryMiB } = services?.whole ?? capacity;
       return {
         id,
@@ -22,6 +22,6 @@ export function createNodes({ pool }: FuxiMaster) {
       };
     });
     nodes.sort((a, b) => (a.id < b.id ? -1 : 1));
-    return { nodes, waiting: waiting(pool) };
+    return { nodes, waiting: listWaitingRequests(pool) };
   };
 }

@@ -14,7 +14,7 @@ import type { NuwaEvent } from '../../contract.ts';
  * delivered or are queued, and none after it; 3. the position of a joined follower is that of the feed or beyond; 4. the queue is within its limits,
  * or has a single batch.
  */
-export interface Batch {
+export interface ChangeBatch {
   /** Changes of the watched nodes, in order. */
   readonly events: readonly NuwaEvent[];
   /** The batch covers all changes up to this revision. */
@@ -74,7 +74,7 @@ export class Follower {
   }
 
   /** @returns false if the queue is full; the batch was then not added */
-  offer(batch: Batch, bytes: number): boolean {
+  offer(batch: ChangeBatch, bytes: number): boolean {
     const { events, revision } = batch;
     if (revision <= this.#position) return true;
     const at = firstAfter(events, this.#position);
@@ -123,7 +123,7 @@ export class Feed {
   }
 
   /** Delivers a batch to all followers. Calls `wake` for each follower whose queue was empty and has events now. */
-  publish(batch: Batch, wake: (follower: Follower) => void): void {
+  publish(batch: ChangeBatch, wake: (follower: Follower) => void): void {
     this.#revision = Math.max(this.#revision!, batch.revision);
     const bytes = bytesOf(batch.events);
     for (const follower of this.#followers) {

@@ -1,6 +1,6 @@
 import { assertNever } from '../../../base/assert.ts';
 import type { Acl } from '../../contract.ts';
-import type { Change, Check, Command, Guard, Write } from '../tree/command.ts';
+import type { Change, Check, Command, VersionCondition, Write } from '../tree/command.ts';
 import { BytesReader } from './bytes-reader.ts';
 import { BytesWriter } from './bytes-writer.ts';
 
@@ -100,7 +100,7 @@ function writeCommand(command: Command): void {
       writer.uint(command.modifyRevision);
       return;
     default:
-      writeWrite(command);
+      writeChangeRequest(command);
   }
 }
 
@@ -125,7 +125,7 @@ function readCommand(reader: BytesReader): Command {
     case KIND.reap:
       return { kind: 'reap', path: reader.text(), createRevision: reader.uint(), modifyRevision: reader.uint() };
     default:
-      return readWrite(reader, kind);
+      return readChangeRequest(reader, kind);
   }
 }
 
@@ -135,7 +135,7 @@ const WITH_IDENTITIES = 1;
 const WITH_STAT = 2;
 const WITH_CONNECTION = 4;
 
-function writeWrite(write: Write): void {
+function writeChangeRequest(write: Write): void {
   writer.byte(KIND[write.kind]);
   writer.byte(
     (write.identities ? WITH_IDENTITIES : 0) | (write.wantStat ? WITH_STAT : 0) | (write.connection === undefined ? 0 : WITH_CONNECTION),
@@ -155,7 +155,7 @@ function writeWrite(write: Write): void {
   }
 }
 
-function readWrite(reader: BytesReader, kind: number): Write {
+function readChangeRequest(reader: BytesReader, kind: number): Write {
   const flags = reader.byte();
   const session = reader.text();
   const request = reader.uint();
@@ -206,14 +206,14 @@ function writeOperation(operation: Change | Check): void {
       return;
     }
     case 'set':
-      writeGuard(operation, operation.noValue ? SET_TO_NONE : 0);
+      writeCondition(operation, operation.noValue ? SET_TO_NONE : 0);
       writer.text(operation.path);
       return writer.bytes(operation.value);
     case 'delete':
-      writeGuard(operation, operation.recursive ? RECURSIVE : 0);
+      writeCondition(operation, operation.recursive ? RECURSIVE : 0);
       return writer.text(operation.path);
     case 'check':
-      writeGuard(operation, operation.absent ? ABSENT : 0);
+      writeCondition(operation, operation.absent ? ABSENT : 0);
       return writer.text(operation.path);
     case 'setAcl':
       writer.byte(operation.aclVersion === undefined ? 0 : WITH_VERSION);
@@ -268,7 +268,7 @@ function readOperation(reader: BytesReader, kind: number): Change | Check {
   }
 }
 
-function writeGuard({ version, createRevision }: Guard, flags: number): void {
+function writeCondition({ version, createRevision }: VersionCondition, flags: number): void {
   writer.byte(flags | (version === undefined ? 0 : WITH_VERSION) | (createRevision === undefined ? 0 : WITH_CREATE_REVISION));
   if (version !== undefined) writer.int(version);
   if (createRevision !== undefined) writer.int(createRevision);

@@ -1,4 +1,4 @@
-import { type PackedBytes, packPart } from '../tree/bytes.ts';
+import { type PackedBytes, packByteRange } from '../tree/bytes.ts';
 
 /**
  * Decodes the varints, texts and byte strings of log entries and snapshots, as BytesWriter wrote them. Throws if the data ends too early.
@@ -74,7 +74,7 @@ export class BytesReader {
     const length = this.uint();
     const from = this.#at;
     this.#skip(length);
-    return packPart(this.#bytes, from, this.#at);
+    return packByteRange(this.#bytes, from, this.#at);
   }
 
   get atEnd(): boolean {

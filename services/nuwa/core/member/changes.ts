@@ -13,7 +13,7 @@ import type { WaitId } from './types.ts';
  * leader that nobody can reach any more. So this server never sends it again. Its client does, with the same request number, so that it is applied
  * only once.
  */
-export interface OwnBatch {
+export interface PendingBatch {
   readonly firstId: WaitId;
   readonly commands: readonly Command[];
   /** Tick at which the batch was received, or sent to the leader. */
@@ -25,10 +25,10 @@ export interface OwnBatch {
 const BATCH_COMMANDS_MAX = 1_024;
 const BATCH_BYTES_MAX = 512 * 1024;
 
-export class OwnChanges {
+export class PendingChanges {
   readonly #origin: string;
   /** Pending batches by first id, in order of arrival. */
-  readonly #batches = new Map<WaitId, OwnBatch>();
+  readonly #batches = new Map<WaitId, PendingBatch>();
   #held = 0;
 
   constructor(origin: string) {
@@ -51,29 +51,29 @@ export class OwnChanges {
     return this.#held > 0;
   }
 
-  held(): OwnBatch[] {
-    const held: OwnBatch[] = [];
+  held(): PendingBatch[] {
+    const held: PendingBatch[] = [];
     for (const batch of this.#batches.values()) if (batch.sentTo === undefined) held.push(batch);
     return held;
   }
 
-  encode({ firstId, commands }: OwnBatch): Uint8Array {
+  encode({ firstId, commands }: PendingBatch): Uint8Array {
     return encodeBatch({ origin: this.#origin, firstId, commands });
   }
 
-  sent(batch: OwnBatch, to: ServerId, tick: number): void {
+  sent(batch: PendingBatch, to: ServerId, tick: number): void {
     batch.sentTo = to;
     batch.sinceTick = tick;
     this.#held--;
   }
 
   /** Removes and returns the batch that belongs to this log entry, if it is one of ours. */
-  take(data: Uint8Array): OwnBatch | undefined {
+  take(data: Uint8Array): PendingBatch | undefined {
     const { origin, firstId } = decodeHead(data);
     return origin === this.#origin ? this.remove(firstId) : undefined;
   }
 
-  remove(firstId: WaitId): OwnBatch | undefined {
+  remove(firstId: WaitId): PendingBatch | undefined {
     const batch = this.#batches.get(firstId);
     if (!batch) return undefined;
     this.#batches.delete(firstId);
@@ -82,8 +82,8 @@ export class OwnChanges {
   }
 
   /** Removes and returns all batches for which `isLost` is true. */
-  removeAll(isLost: (batch: OwnBatch) => boolean): OwnBatch[] {
-    const lost: OwnBatch[] = [];
+  removeAll(isLost: (batch: PendingBatch) => boolean): PendingBatch[] {
+    const lost: PendingBatch[] = [];
     for (const batch of this.#batches.values()) if (isLost(batch)) lost.push(batch);
     for (const { firstId } of lost) this.remove(firstId);
     return lost;

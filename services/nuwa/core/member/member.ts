@@ -1,17 +1,17 @@
 import { assertNever } from '../../../base/assert.ts';
 import type { NuwaEvent } from '../../contract.ts';
 import { Raft } from '../raft/raft.ts';
-import type { Effects, Entry, RaftEvent, ServerId, SnapshotMark } from '../raft/types.ts';
+import type { RaftEffects, Entry, RaftEvent, ServerId, SnapshotMetadata } from '../raft/types.ts';
 import type { Command } from '../tree/command.ts';
 import type { EventRing } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
 import { AdminRequests } from './admin-requests.ts';
 import { decodeBatch, decodeHead } from './batch.ts';
-import { type OwnBatch, OwnChanges } from './changes.ts';
-import { joinWrites, newEffects } from './effects.ts';
+import { type PendingBatch, PendingChanges } from './changes.ts';
+import { mergeDiskWrites, newEffects } from './effects.ts';
 import { LeaderDuties } from './leader-duties.ts';
 import { type PeerRead, PeerReads } from './peer-reads.ts';
-import { type Confirmed, OwnReads, type ReadIndexRequest } from './reads.ts';
+import { type ConfirmedRead, PendingReads, type ReadIndexRequest } from './reads.ts';
 import {
   ASKS_PER_BOOT_UNIT,
   HELD_TIMEOUTS,
@@ -40,8 +40,8 @@ export class Member {
   readonly id: ServerId;
   readonly #raft: Raft;
   readonly #tree: MemberTree;
-  readonly #changes: OwnChanges;
-  readonly #reads = new OwnReads();
+  readonly #changes: PendingChanges;
+  readonly #reads = new PendingReads();
   readonly #adminRequests = new AdminRequests();
   readonly #electionTicks: number;
   /** Session expiry and node cleanup. Set exactly while this server is the leader. */
@@ -67,7 +67,7 @@ export class Member {
     this.id = id;
     this.#raft = new Raft({ id, stored, timing, limits, random });
     this.#tree = new MemberTree(ring, loaded.state, loaded.events);
-    this.#changes = new OwnChanges(`${id}#${boot}`);
+    this.#changes = new PendingChanges(`${id}#${boot}`);
     this.#electionTicks = timing.electionTicks;
     this.#nextAskId = boot * ASKS_PER_BOOT_UNIT + 1;
   }
@@ -208,7 +208,7 @@ export class Member {
     if (this.#reads.anyHeld) for (const ask of this.#reads.takeHeld()) this.#requestReadIndex(ask);
   }
 
-  #proposeHeld(held: readonly OwnBatch[]): void {
+  #proposeHeld(held: readonly PendingBatch[]): void {
     const payloads = held.map((batch) => this.#changes.encode(batch));
     for (const batch of held) this.#changes.sent(batch, this.id, this.#tick);
     const { refused } = this.#stepRaft({ kind: 'propose', timeMs: this.#now.wallMs, payloads });
@@ -222,7 +222,7 @@ export class Member {
     }
   }
 
-  #lose({ firstId, commands }: OwnBatch): void {
+  #lose({ firstId, commands }: PendingBatch): void {
     if (firstId < 0) return this.#duties?.ended(commands);
     for (let i = 0; i < commands.length; i++) this.#effects.lost.push(firstId + i);
   }
@@ -234,14 +234,14 @@ export class Member {
         this.#tree.apply(entry, NO_COMMANDS, events);
         continue;
       }
-      const own = this.#changes.take(entry.data);
-      const commands = own?.commands ?? decodeBatch(entry.data).commands;
+      const ownBatch = this.#changes.take(entry.data);
+      const commands = ownBatch?.commands ?? decodeBatch(entry.data).commands;
       const applied = this.#tree.apply(entry, commands, events);
-      if (own && own.firstId >= 0) for (let i = 0; i < applied.length; i++) replies.push({ id: own.firstId + i, reply: applied[i]!.reply });
+      if (ownBatch && ownBatch.firstId >= 0) for (let i = 0; i < applied.length; i++) replies.push({ id: ownBatch.firstId + i, reply: applied[i]!.reply });
       const duties = this.#duties;
       if (!duties) continue;
       for (const command of commands) duties.applied(this.state, command, this.#now);
-      if (!own || own.firstId >= 0) continue;
+      if (!ownBatch || ownBatch.firstId >= 0) continue;
       duties.ended(commands);
       if (commands[0]!.kind === 'closeSession') this.sessionsExpired += commands.length;
     }
@@ -265,7 +265,7 @@ export class Member {
     for (const { ask, index } of this.#peerReads.takeReady(this.state.index)) this.#answer(ask, index);
   }
 
-  #release({ ask, endedSessions: gone }: Confirmed): void {
+  #release({ ask, endedSessions: gone }: ConfirmedRead): void {
     for (const id of ask.reads) this.#effects.readable.push(id);
     for (const { id, session } of ask.keepAlives) {
       // This server may no longer be the leader. But it renewed the session while it certainly was; see `#requestReadIndex`.
@@ -316,9 +316,9 @@ export class Member {
   #handleForward(from: ServerId, term: number, batchId: number, batch: Uint8Array): void {
     if (!this.#duties || term !== this.#raft.term) return this.#send(from, { kind: 'refused', batchId });
     const { origin } = decodeHead(batch);
-    const taken = this.#forwarded.get(origin) ?? 0;
+    const lastBatchId = this.#forwarded.get(origin) ?? 0;
     // A duplicate or reordered batch. The sender learns the result from the log or by a timeout.
-    if (batchId <= taken) return;
+    if (batchId <= lastBatchId) return;
     const { refused } = this.#stepRaft({ kind: 'propose', timeMs: this.#now.wallMs, payloads: [batch] });
     if (refused !== undefined) return this.#send(from, { kind: 'refused', batchId });
     this.#forwarded.set(origin, batchId);
@@ -332,18 +332,18 @@ export class Member {
     this.#stepRaft({ kind: 'read', id, from: ask.from, term, nowMs: this.#now.monotonicMs });
   }
 
-  #handleSnapshot(mark: SnapshotMark, state: TreeState, events: readonly NuwaEvent[]): void {
+  #handleSnapshot(snapshotMark: SnapshotMetadata, state: TreeState, events: readonly NuwaEvent[]): void {
     const missing = this.#tree.replace(state, events);
     if (missing) this.#effects.events.push(...missing);
     else this.#effects.eventsMissed = true;
-    this.#stepRaft({ kind: 'snapshotLoaded', mark });
+    this.#stepRaft({ kind: 'snapshotLoaded', mark: snapshotMark });
     // The snapshot may include our own changes, but not their replies.
     this.#loseSent();
   }
 
   // ---- the group ----
 
-  #handleChangeMembers(id: WaitId, raftEffects: Effects): void {
+  #handleChangeMembers(id: WaitId, raftEffects: RaftEffects): void {
     if (raftEffects.refused !== undefined) this.#effects.done.push({ id, problem: raftEffects.refused });
     else this.#adminRequests.changing(id, raftEffects.proposed!.firstIndex);
   }
@@ -357,10 +357,10 @@ export class Member {
 
   // ---- Raft ----
 
-  #stepRaft(event: RaftEvent): Effects {
+  #stepRaft(event: RaftEvent): RaftEffects {
     const raftEffects = this.#raft.step(event);
     const effects = this.#effects;
-    if (raftEffects.write) effects.write = joinWrites(effects.write, raftEffects.write);
+    if (raftEffects.write) effects.write = mergeDiskWrites(effects.write, raftEffects.write);
     for (const { to, message } of raftEffects.messages) effects.messages.push({ to, message: { kind: 'raft', message } });
     for (const { to, message } of raftEffects.afterWrite) effects.afterWrite.push({ to, message: { kind: 'raft', message } });
     if (raftEffects.fetchSnapshot) effects.fetchSnapshot = raftEffects.fetchSnapshot;

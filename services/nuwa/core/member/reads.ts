@@ -15,17 +15,17 @@ export interface ReadIndexRequest {
   readonly sinceTick: number;
 }
 
-export interface Confirmed {
+export interface ConfirmedRead {
   readonly ask: ReadIndexRequest;
   readonly index: number;
   /** The keep-alives' sessions that have ended. Undefined if this server is the leader; it then checks them when it has applied `index`. */
   readonly endedSessions: readonly string[] | undefined;
 }
 
-export class OwnReads {
+export class PendingReads {
   #held: ReadIndexRequest[] = [];
   readonly #asked = new Map<number, ReadIndexRequest>();
-  #confirmed: Confirmed[] = [];
+  #confirmed: ConfirmedRead[] = [];
 
   hold(ask: ReadIndexRequest): void {
     this.#held.push(ask);
@@ -66,7 +66,7 @@ export class OwnReads {
     this.#asked.clear();
   }
 
-  takeReady(appliedIndex: number): Confirmed[] {
+  takeReady(appliedIndex: number): ConfirmedRead[] {
     if (this.#confirmed.length === 0) return [];
     const ready = this.#confirmed.filter(({ index }) => index <= appliedIndex);
     if (ready.length > 0) this.#confirmed = this.#confirmed.filter(({ index }) => index > appliedIndex);

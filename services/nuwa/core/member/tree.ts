@@ -7,7 +7,7 @@ import { EventRing, type RingBounds } from '../tree/event-ring.ts';
 import type { TreeState } from '../tree/state.ts';
 
 /** A sentinel timestamp: it marks the first log entry of a group that was restored from a backup. No other configuration entry has it. */
-export const RESTORED_MS = 0;
+export const RESTORE_ENTRY_TIME_MS = 0;
 
 /**
  * The state machine to which a Nuwa server applies its Raft log: the tree of nodes, and a ring buffer of its recent changes (events).
@@ -54,8 +54,8 @@ export class MemberTree {
    */
   #skipRevisionsAfterRestore({ kind, timeMs }: Entry): void {
     const state = this.#state;
-    if (kind === 'config' && timeMs === RESTORED_MS) state.restored = true;
-    if (!state.restored || timeMs === RESTORED_MS) return;
+    if (kind === 'config' && timeMs === RESTORE_ENTRY_TIME_MS) state.restored = true;
+    if (!state.restored || timeMs === RESTORE_ENTRY_TIME_MS) return;
     state.restored = false;
     state.revision = Math.max(state.revision, timeMs * 1_000);
     this.#events = new EventRing(this.#bounds, state.revision);
@@ -66,8 +66,8 @@ export class MemberTree {
     const before = this.#events.revision;
     assertInvariant(state.revision >= before, `a snapshot of revision ${state.revision} must not be older than ${before}`);
     this.#state = state;
-    const known = state.revision - events.length <= before;
-    if (!known) {
+    const hasAllEvents = state.revision - events.length <= before;
+    if (!hasAllEvents) {
       this.#events = ringOf(this.#bounds, state, events);
       return undefined;
     }

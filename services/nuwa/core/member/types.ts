@@ -1,5 +1,5 @@
 import type { NuwaEvent } from '../../contract.ts';
-import type { DiskWrite, GroupConfig, MemberChange, RaftMessage, RaftStatus, ServerId, SnapshotMark } from '../raft/types.ts';
+import type { DiskWrite, GroupConfig, MemberChange, RaftMessage, RaftStatus, ServerId, SnapshotMetadata } from '../raft/types.ts';
 import type { Command, Reply } from '../tree/command.ts';
 import type { TreeState } from '../tree/state.ts';
 
@@ -35,7 +35,7 @@ export type MemberEvent =
   | { readonly kind: 'written'; readonly seq: number }
   | { readonly kind: 'compacted'; readonly index: number }
   /** The requested snapshot, with the latest events before it for watchers. */
-  | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMark; readonly state: TreeState; readonly events: readonly NuwaEvent[] }
+  | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMetadata; readonly state: TreeState; readonly events: readonly NuwaEvent[] }
   /** The snapshot could not be fetched. Each started fetch must end with one of these two events. */
   | { readonly kind: 'snapshotFailed' }
   | { readonly kind: 'peerLost'; readonly peer: ServerId }

@@ -21,7 +21,7 @@ import type { RaftMessage, ServerId } from './types.ts';
 /** Followers that lost the connection to their leader campaign within this fraction of an election timeout, at random times to avoid split votes. */
 const LOST_LEADER_FRACTION = 1 / 4;
 
-function lostLeaderTicks(server: Server): number {
+function shortRandomDelayTicks(server: Server): number {
   return 1 + server.random.int(Math.max(2, Math.floor(server.timing.electionTicks * LOST_LEADER_FRACTION)));
 }
 
@@ -39,7 +39,7 @@ export function tickElection(server: Server): void {
 export function handlePeerLost(server: Server, peer: ServerId): void {
   if (server.role !== 'follower' || server.leader !== peer || usesLeases(server)) return;
   server.leader = undefined;
-  campaignSoon(server, lostLeaderTicks(server));
+  campaignSoon(server, shortRandomDelayTicks(server));
 }
 
 function campaignSoon(server: Server, ticks: number): void {
@@ -98,8 +98,8 @@ export function handleVote(server: Server, from: ServerId, message: RaftMessage 
     return;
   }
   if (term > server.term && !pre) becomeFollower(server, term, undefined);
-  const free = server.leader === undefined && (server.vote === undefined || server.vote === from);
-  if (!(term > server.term || (term === server.term && free)) || !isUpToDate(server, message)) {
+  const canVoteForSender = server.leader === undefined && (server.vote === undefined || server.vote === from);
+  if (!(term > server.term || (term === server.term && canVoteForSender)) || !isUpToDate(server, message)) {
     server.send(from, { kind: 'voteReply', term: server.term, pre, granted: false });
     return;
   }
@@ -115,7 +115,7 @@ export function handleVote(server: Server, from: ServerId, message: RaftMessage 
 }
 
 function deferCampaign(server: Server): void {
-  const ticks = lostLeaderTicks(server);
+  const ticks = shortRandomDelayTicks(server);
   if (server.timerStartTick + server.timeoutTicks - server.tick < ticks) server.campaignAfter(ticks);
 }
 
@@ -144,7 +144,7 @@ export function handleVoteReply(server: Server, from: ServerId, reply: RaftMessa
   // After a refusal, campaign again after a short random delay. A server that refuses a pre-vote heard from the leader slightly later than we did, so
   // it will soon time out too. A refused vote means that there is a rival candidate, and both may fail: the one with the shorter delay tries again
   // first. The delay is long enough for votes in transit to arrive and decide the election after all.
-  if (!reply.granted && server.election === election) campaignSoon(server, lostLeaderTicks(server) + 1);
+  if (!reply.granted && server.election === election) campaignSoon(server, shortRandomDelayTicks(server) + 1);
 }
 
 /** Counts our own vote when it is on disk. */

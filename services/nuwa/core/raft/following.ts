@@ -1,7 +1,7 @@
 import { assertInvariant } from '../../../base/assert.ts';
-import { loseReads } from './reads.ts';
+import { failPendingReads } from './reads.ts';
 import type { Server } from './server.ts';
-import type { Entry, RaftMessage, ServerId, SnapshotMark } from './types.ts';
+import type { Entry, RaftMessage, ServerId, SnapshotMetadata } from './types.ts';
 
 /**
  * The follower's side of Raft's replication (Ongaro's dissertation, sections 3.5, 5.1 and 5.3): receives entries, or a snapshot if the leader no
@@ -23,17 +23,17 @@ export function handleAppend(server: Server, from: ServerId, message: RaftMessag
   const { log } = server;
   const { prevIndex, round } = message;
   // Committed entries are the same in every leader's log (leader completeness). Only later ones can differ.
-  const known = Math.min(Math.max(server.commitIndex - prevIndex, 0), message.entries.length);
-  const agreed = prevIndex + known;
-  if (agreed < server.commitIndex) {
+  const committedCount = Math.min(Math.max(server.commitIndex - prevIndex, 0), message.entries.length);
+  const agreedIndex = prevIndex + committedCount;
+  if (agreedIndex < server.commitIndex) {
     accept(server, from, round, server.commitIndex);
     return;
   }
-  if (known === 0 && log.termAt(prevIndex) !== message.prevTerm) {
+  if (committedCount === 0 && log.termAt(prevIndex) !== message.prevTerm) {
     refuse(server, from, message);
     return;
   }
-  const appended = appendNew(server, message.entries, known);
+  const appended = appendNew(server, message.entries, committedCount);
   const matchIndex = prevIndex + message.entries.length;
   server.commitIndex = Math.max(server.commitIndex, Math.min(message.commit, matchIndex));
   if (appended) acceptAfterWrite(server, from, round, matchIndex);
@@ -42,9 +42,9 @@ export function handleAppend(server: Server, from: ServerId, message: RaftMessag
 }
 
 /** Keeps entries that are already here. Removes the first one that differs and all after it (section 3.5). @returns whether any entry is new */
-function appendNew(server: Server, entries: readonly Entry[], known: number): boolean {
+function appendNew(server: Server, entries: readonly Entry[], committedCount: number): boolean {
   const { log } = server;
-  for (let i = known; i < entries.length; i++) {
+  for (let i = committedCount; i < entries.length; i++) {
     const { index, term } = entries[i]!;
     if (index <= log.lastIndex && log.termAt(index) === term) continue;
     if (index <= log.lastIndex) server.truncateFrom(index);
@@ -86,8 +86,8 @@ export function handleSnapshot(server: Server, from: ServerId, message: RaftMess
   noteLeaderContact(server, from);
   const { log } = server;
   const { index, round } = message;
-  const has = index <= log.lastIndex && log.termAt(index) === message.indexTerm;
-  if (has) server.commitIndex = Math.max(server.commitIndex, index);
+  const hasLastEntry = index <= log.lastIndex && log.termAt(index) === message.indexTerm;
+  if (hasLastEntry) server.commitIndex = Math.max(server.commitIndex, index);
   if (index > server.commitIndex) {
     // Another leader may offer an older snapshot, which is fine, because this log does not even have that entry.
     server.wantedSnapshot = Math.min(server.wantedSnapshot ?? index, index);
@@ -96,20 +96,20 @@ export function handleSnapshot(server: Server, from: ServerId, message: RaftMess
   accept(server, from, round, server.commitIndex);
 }
 
-export function handleSnapshotLoaded(server: Server, mark: SnapshotMark): void {
-  assertInvariant(server.wantedSnapshot !== undefined, `an unrequested snapshot of ${mark.index} was loaded`);
-  assertInvariant(mark.index >= server.wantedSnapshot, `a snapshot of ${mark.index} was loaded for one of ${server.wantedSnapshot}`);
-  assertInvariant(server.role !== 'leader', `a leader loads a snapshot of ${mark.index}`);
+export function handleSnapshotLoaded(server: Server, snapshot: SnapshotMetadata): void {
+  assertInvariant(server.wantedSnapshot !== undefined, `an unrequested snapshot of ${snapshot.index} was loaded`);
+  assertInvariant(snapshot.index >= server.wantedSnapshot, `a snapshot of ${snapshot.index} was loaded for one of ${server.wantedSnapshot}`);
+  assertInvariant(server.role !== 'leader', `a leader loads a snapshot of ${snapshot.index}`);
   server.wantedSnapshot = undefined;
-  server.resetLog(mark);
-  if (server.role === 'follower' && server.leader !== undefined) accept(server, server.leader, server.answeredRound, mark.index);
+  server.resetLog(snapshot);
+  if (server.role === 'follower' && server.leader !== undefined) accept(server, server.leader, server.answeredRound, snapshot.index);
 }
 
 export function becomeFollower(server: Server, term: number, leader: ServerId | undefined): void {
   if (term > server.term || leader !== server.leader) server.answeredRound = server.answeredMatch = 0;
   if (term > server.term) server.setTerm(term, undefined);
   if (server.leading) {
-    loseReads(server);
+    failPendingReads(server);
     server.leading = undefined;
     server.randomizeElectionTimer();
   }

@@ -3,7 +3,7 @@ import { becomeFollower } from './following.ts';
 import { Lease } from './lease.ts';
 import { Progress } from './progress.ts';
 import { hasMajority } from './quorum.ts';
-import { beginRound } from './reads.ts';
+import { beginHeartbeatRound } from './reads.ts';
 import { sendAppends } from './sending.ts';
 import type { LeaderState, Server } from './server.ts';
 import { tickTransfer } from './transfer.ts';
@@ -32,12 +32,12 @@ export function becomeLeader(server: Server): void {
     lease: new Lease(),
     reads: [],
   };
-  appendOwn(server, [{ index: log.lastIndex + 1, term: server.term, kind: 'noop', timeMs: log.lastTimeMs, data: NO_DATA }]);
-  followConfig(server);
+  appendAndReplicate(server, [{ index: log.lastIndex + 1, term: server.term, kind: 'noop', timeMs: log.lastTimeMs, data: NO_DATA }]);
+  syncProgressWithConfig(server);
 }
 
 /** Appends entries that this leader created, and sends them to the followers. */
-export function appendOwn(server: Server, entries: readonly Entry[]): void {
+export function appendAndReplicate(server: Server, entries: readonly Entry[]): void {
   server.append(entries);
   for (const [id, progress] of server.leading!.progress) sendAppends(server, id, progress);
 }
@@ -51,7 +51,7 @@ export function propose(server: Server, timeMs: number, payloads: readonly Uint8
   const firstIndex = log.lastIndex + 1;
   const time = Math.max(timeMs, log.lastTimeMs);
   const { term } = server;
-  appendOwn(
+  appendAndReplicate(
     server,
     payloads.map((data, i) => ({ index: firstIndex + i, term, kind: 'commands', timeMs: time, data })),
   );
@@ -59,7 +59,7 @@ export function propose(server: Server, timeMs: number, payloads: readonly Uint8
 }
 
 /** Replicates to the members of the latest configuration. A new member is first sent the end of the log; its refusal says which entries it has. */
-export function followConfig(server: Server): void {
+export function syncProgressWithConfig(server: Server): void {
   const { progress } = server.leading!;
   const { members } = server.log.config;
   for (const id of progress.keys()) if (!members.some((member) => member.id === id)) progress.delete(id);
@@ -77,7 +77,7 @@ export function tickLeader(server: Server, leading: LeaderState, nowMs: number |
     return;
   }
   tickTransfer(server, leading);
-  if (++leading.heartbeatElapsedTicks >= server.timing.heartbeatTicks) beginRound(server, leading, nowMs);
+  if (++leading.heartbeatElapsedTicks >= server.timing.heartbeatTicks) beginHeartbeatRound(server, leading, nowMs);
 }
 
 /** CheckQuorum (section 6.2): a leader steps down if it has not heard from a majority for an election timeout. */

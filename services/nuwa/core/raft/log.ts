@@ -1,5 +1,5 @@
 import { assertInvariant } from '../../../base/assert.ts';
-import type { Entry, GroupConfig, SnapshotMark } from './types.ts';
+import type { Entry, GroupConfig, SnapshotMetadata } from './types.ts';
 
 /**
  * Raft's log in memory (Ongaro's dissertation, sections 3.5 and 5.1). Its beginning is replaced by a snapshot, whose last entry is `mark`. Some
@@ -19,7 +19,7 @@ export class RaftLog {
   #mark: { index: number; term: number };
   #configs: { index: number; config: GroupConfig }[];
 
-  constructor(snapshot: SnapshotMark, stored: readonly Entry[] = []) {
+  constructor(snapshot: SnapshotMetadata, stored: readonly Entry[] = []) {
     this.#base = { index: snapshot.index, term: snapshot.term, timeMs: 0 };
     this.#mark = { index: snapshot.index, term: snapshot.term };
     this.#configs = [{ index: snapshot.index, config: snapshot.config }];
@@ -114,7 +114,7 @@ export class RaftLog {
   }
 
   /** Replaces the whole log by a snapshot from another server. */
-  reset(mark: SnapshotMark): void {
+  reset(mark: SnapshotMetadata): void {
     this.#entries = [];
     this.#base = { index: mark.index, term: mark.term, timeMs: 0 };
     this.#mark = { index: mark.index, term: mark.term };

@@ -1,6 +1,6 @@
 import { quantity } from '../../../base/units.ts';
 import { becomeFollower } from './following.ts';
-import { appendOwn, followConfig } from './leading.ts';
+import { appendAndReplicate, syncProgressWithConfig } from './leading.ts';
 import { applyMemberChange, memberOf, votersOf } from './members.ts';
 import { hasMajority } from './quorum.ts';
 import type { LeaderState, Server } from './server.ts';
@@ -36,21 +36,21 @@ export function changeMembers(server: Server, timeMs: number, change: MemberChan
     return;
   }
   const index = log.lastIndex + 1;
-  appendOwn(server, [{ index, term, kind: 'config', timeMs: Math.max(timeMs, log.lastTimeMs), data: NO_DATA, config }]);
-  followConfig(server);
+  appendAndReplicate(server, [{ index, term, kind: 'config', timeMs: Math.max(timeMs, log.lastTimeMs), data: NO_DATA, config }]);
+  syncProgressWithConfig(server);
   out.proposed = { firstIndex: index, term };
 }
 
 /** The group after the change, or the reason for refusing it. */
 function configAfter(server: Server, leading: LeaderState, change: MemberChange): GroupConfig | string {
-  const problem = problemNow(server, leading);
+  const problem = whyChangeMustWait(server, leading);
   if (problem !== undefined) return problem;
   const config = applyMemberChange(server.log.config, change);
   if (typeof config === 'string') return config;
-  return problemAfter(server, leading, config, change) ?? config;
+  return whyChangeIsUnsafe(server, leading, config, change) ?? config;
 }
 
-function problemNow({ commitIndex, log }: Server, { firstIndex, transfer }: LeaderState): string | undefined {
+function whyChangeMustWait({ commitIndex, log }: Server, { firstIndex, transfer }: LeaderState): string | undefined {
   if (transfer) return `leadership goes to ${transfer.to}`;
   if (commitIndex < firstIndex) return 'no entry of this term is committed yet';
   if (log.configIndex > commitIndex) return 'another change is in progress';
@@ -58,7 +58,7 @@ function problemNow({ commitIndex, log }: Server, { firstIndex, transfer }: Lead
 }
 
 /** Refuses changes that Raft allows but that would leave the group unable to commit. */
-function problemAfter(server: Server, leading: LeaderState, config: GroupConfig, { kind, id }: MemberChange): string | undefined {
+function whyChangeIsUnsafe(server: Server, leading: LeaderState, config: GroupConfig, { kind, id }: MemberChange): string | undefined {
   if (kind === 'promote') {
     const progress = leading.progress.get(id)!;
     const behind = server.log.lastIndex - progress.matchIndex;

@@ -14,8 +14,8 @@ import { changeMembers } from './membership.ts';
 import { handleRead } from './reads.ts';
 import { advanceCommit, handleAppendReply } from './replication.ts';
 import { type RaftOptions, Server } from './server.ts';
-import { transfer } from './transfer.ts';
-import type { Effects, RaftEvent, RaftMessage, RaftRole, RaftStatus, ServerId } from './types.ts';
+import { transferLeadership } from './transfer.ts';
+import type { RaftEffects, RaftEvent, RaftMessage, RaftRole, RaftStatus, ServerId } from './types.ts';
 
 /**
  * One server's part of the Raft protocol, as a pure state machine: `step` takes an event and returns what to send, write and apply. This file only
@@ -41,7 +41,7 @@ export class Raft {
     return this.#server.leader;
   }
 
-  step(event: RaftEvent): Effects {
+  step(event: RaftEvent): RaftEffects {
     handle(this.#server, event);
     return this.#server.takeEffects();
   }
@@ -96,7 +96,7 @@ function handle(server: Server, event: RaftEvent): void {
       changeMembers(server, event.timeMs, event.change);
       return;
     case 'transfer':
-      transfer(server, event.to);
+      transferLeadership(server, event.to);
       return;
     case 'campaign':
       if (!server.leading && server.mayCampaign) becomePreCandidate(server);

@@ -49,7 +49,7 @@ export function handleRead(server: Server, { id, from, term, nowMs }: RaftEvent 
   }
   const roundInFlight = leading.reads.some(({ round }) => round !== NO_ROUND);
   leading.reads.push(read);
-  if (index !== NO_INDEX && !roundInFlight) beginRound(server, leading, nowMs);
+  if (index !== NO_INDEX && !roundInFlight) beginHeartbeatRound(server, leading, nowMs);
 }
 
 function isConfirmed(server: Server, { progress }: LeaderState, { confirmedBy, round }: PendingRead): boolean {
@@ -57,7 +57,7 @@ function isConfirmed(server: Server, { progress }: LeaderState, { confirmedBy, r
 }
 
 /** Sends heartbeats to all members. This round confirms every read that has arrived so far. */
-export function beginRound(server: Server, leading: LeaderState, nowMs?: number): void {
+export function beginHeartbeatRound(server: Server, leading: LeaderState, nowMs?: number): void {
   leading.heartbeatElapsedTicks = 0;
   leading.round++;
   if (nowMs !== undefined && usesLeases(server)) leading.lease.began(leading.round, nowMs);
@@ -92,9 +92,9 @@ function answerConfirmed(server: Server, leading: LeaderState): void {
   }
   leading.reads = waiting;
   const roundInFlight = waiting.some(({ round }) => round !== NO_ROUND);
-  if (waiting.length > 0 && waiting[0]!.index !== NO_INDEX && !roundInFlight) beginRound(server, leading);
+  if (waiting.length > 0 && waiting[0]!.index !== NO_INDEX && !roundInFlight) beginHeartbeatRound(server, leading);
 }
 
-export function loseReads(server: Server): void {
+export function failPendingReads(server: Server): void {
   for (const { id, from } of server.leading!.reads) server.out.readsLost.push({ id, from });
 }

@@ -7,7 +7,7 @@ import { memberOf, votersOf } from './members.ts';
 import type { Progress } from './progress.ts';
 import type { PendingRead } from './reads.ts';
 import type {
-  Effects,
+  RaftEffects,
   Entry,
   GroupConfig,
   RaftLimits,
@@ -16,7 +16,7 @@ import type {
   RaftStored,
   RaftTiming,
   ServerId,
-  SnapshotMark,
+  SnapshotMetadata,
 } from './types.ts';
 
 export interface RaftOptions {
@@ -87,7 +87,7 @@ export class Server {
   answeredRound = 0;
   answeredMatch = 0;
 
-  out: Effects = noEffects();
+  out: RaftEffects = noEffects();
   #hardStateChanged = false;
   /** The first log entry that has not been handed out for writing. */
   #unissuedIndex: number;
@@ -196,7 +196,7 @@ export class Server {
     this.log.compact(index, this.limits.keptBytesMax);
   }
 
-  resetLog(mark: SnapshotMark): void {
+  resetLog(mark: SnapshotMetadata): void {
     this.log.reset(mark);
     this.disk.reset(mark.index);
     this.#unissuedIndex = mark.index + 1;
@@ -204,7 +204,7 @@ export class Server {
   }
 
   /** Ends a step: combines its changes into one write, and returns newly committed entries that are on this disk. */
-  takeEffects(): Effects {
+  takeEffects(): RaftEffects {
     const { out, log, disk } = this;
     if (this.#hardStateChanged || this.#unissuedIndex <= log.lastIndex) {
       const seq = disk.issue(log.lastIndex, this.#hardStateChanged);
@@ -227,6 +227,6 @@ export class Server {
   }
 }
 
-function noEffects(): Effects {
+function noEffects(): RaftEffects {
   return { messages: [], afterWrite: [], committed: [], readable: [], readsLost: [] };
 }

@@ -6,9 +6,9 @@ import type { ServerId } from './types.ts';
  * campaign at once. The target requests votes with `force`, because the others still hear from their leader (section 4.2.3). If it is not elected
  * within an election timeout, the old leader continues.
  */
-export function transfer(server: Server, to: ServerId): void {
+export function transferLeadership(server: Server, to: ServerId): void {
   const { leading, out } = server;
-  const problem = leading ? problemOf(server, leading, to) : 'not the leader';
+  const problem = leading ? whyTransferIsRefused(server, leading, to) : 'not the leader';
   if (problem !== undefined) {
     out.refused = problem;
     return;
@@ -18,7 +18,7 @@ export function transfer(server: Server, to: ServerId): void {
   maybeHandOver(server, leading!);
 }
 
-function problemOf(server: Server, leading: LeaderState, to: ServerId): string | undefined {
+function whyTransferIsRefused(server: Server, leading: LeaderState, to: ServerId): string | undefined {
   if (leading.transfer) return `leadership goes to ${leading.transfer.to}`;
   if (to === server.id) return `${to} is already the leader`;
   if (!server.isVoter(to)) return `${to} is not a voter`;

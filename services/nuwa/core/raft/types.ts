@@ -47,7 +47,7 @@ export interface Entry {
 }
 
 /** The last entry that a snapshot covers, and the group's configuration at that entry. */
-export interface SnapshotMark {
+export interface SnapshotMetadata {
   readonly index: number;
   readonly term: number;
   readonly config: GroupConfig;
@@ -71,7 +71,7 @@ export type RaftEvent =
   /** A snapshot up to `index` is on disk, so entries up to there can be discarded (some are kept for followers that lag behind). */
   | { readonly kind: 'compacted'; readonly index: number }
   /** The snapshot requested by `effects.fetchSnapshot` is on disk and loaded. The log now starts after it. */
-  | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMark }
+  | { readonly kind: 'snapshotLoaded'; readonly mark: SnapshotMetadata }
   /**
    * The snapshot could not be fetched, and will not be installed later either. Each started fetch must end with one of these two events. Until
    * then no entries are accepted, because installing a snapshot discards the log, including what was acknowledged meanwhile.
@@ -142,7 +142,7 @@ export type RaftMessage =
 
 // ---- actions for the caller ----
 
-export interface Outgoing {
+export interface OutgoingMessage {
   readonly to: ServerId;
   readonly message: RaftMessage;
 }
@@ -159,10 +159,10 @@ export interface DiskWrite {
  * The results of a step. Only one order matters: `afterWrite` must be sent only when all writes up to and including this step's are on disk;
  * report that with `written`. `messages` can be sent at once: a leader sends entries while its own disk is still writing them (section 10.2.1).
  */
-export interface Effects {
+export interface RaftEffects {
   write?: DiskWrite;
-  messages: Outgoing[];
-  afterWrite: Outgoing[];
+  messages: OutgoingMessage[];
+  afterWrite: OutgoingMessage[];
   /** Entries that are committed and on this server's disk. Apply them in this order. Each entry comes once. */
   committed: Entry[];
   /** Reads that can be answered when `index` is applied here. */
@@ -226,6 +226,6 @@ export interface RaftStatus {
 export interface RaftStored {
   readonly hardState: HardState;
   /** The log starts after this entry. If nothing was compacted: index 0 and the first configuration of the group. */
-  readonly snapshot: SnapshotMark;
+  readonly snapshot: SnapshotMetadata;
   readonly entries: readonly Entry[];
 }

@@ -16,12 +16,12 @@ const ACL_ID_BYTES_MAX = 255;
  * Whether the node's ACL gives this permission (one of PERMISSIONS) to one of the identities, `scheme:id` each. Without identities, ACLs are not
  * checked.
  */
-export function allows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
+export function nodeAllows(node: TreeNode, permission: number, identities: readonly string[] | undefined): boolean {
   if (identities === undefined || node.rare?.acl === undefined) return true;
-  return grants(node.acl, permission, identities);
+  return aclGrants(node.acl, permission, identities);
 }
 
-export function grants(acl: Acl, permission: number, identities: readonly string[]): boolean {
+export function aclGrants(acl: Acl, permission: number, identities: readonly string[]): boolean {
   return acl.some((entry) => (entry.permissions & permission) !== 0 && isFor(entry, identities));
 }
 

@@ -1,10 +1,10 @@
 import { assertInvariant } from '../../../base/assert.ts';
 import { applyChange } from './change.ts';
-import type { Applied, At, Command, Reply, Write } from './command.ts';
-import type { Edit } from './edit.ts';
+import type { Applied, EntryPosition, Command, Reply, Write } from './command.ts';
+import type { TreeEdit } from './edit.ts';
 import { applyReap } from './reap.ts';
 import { refused } from './refused.ts';
-import { recallReply, rememberReply, settle } from './replies.ts';
+import { recallReply, rememberReply, discardRepliesBelow } from './replies.ts';
 import { closeSession, openSession } from './sessions.ts';
 import type { TreeState } from './state.ts';
 import { applyTransaction } from './transaction.ts';
@@ -14,24 +14,24 @@ import { applyTransaction } from './transaction.ts';
  * have no commands. Deterministic: the same entries produce the same state, replies and events on every server. So anything that differs between
  * servers is kept elsewhere: watchers, session deadlines, and the current time.
  */
-export function applyBatch(state: TreeState, commands: readonly Command[], at: At): Applied[] {
-  assertInvariant(at.index === state.index + 1, `entry ${at.index} after ${state.index}`);
-  state.index = at.index;
+export function applyBatch(state: TreeState, commands: readonly Command[], entry: EntryPosition): Applied[] {
+  assertInvariant(entry.index === state.index + 1, `entry ${entry.index} after ${state.index}`);
+  state.index = entry.index;
   return commands.map((command) => {
-    const edit: Edit = { state, nowMs: at.nowMs, events: [] };
+    const edit: TreeEdit = { state, nowMs: entry.nowMs, events: [] };
     const revisionBefore = state.revision;
-    const reply = step(edit, command);
+    const reply = applyCommand(edit, command);
     assertInvariant(edit.events.length === state.revision - revisionBefore, 'one event per revision');
     return { reply, events: edit.events };
   });
 }
 
 /** Applies an entry with a single command. */
-export function apply(state: TreeState, command: Command, at: At): Applied {
-  return applyBatch(state, [command], at)[0]!;
+export function apply(state: TreeState, command: Command, entry: EntryPosition): Applied {
+  return applyBatch(state, [command], entry)[0]!;
 }
 
-function step(edit: Edit, command: Command): Reply {
+function applyCommand(edit: TreeEdit, command: Command): Reply {
   switch (command.kind) {
     case 'openSession':
       return openSession(edit.state, command);
@@ -40,20 +40,20 @@ function step(edit: Edit, command: Command): Reply {
     case 'reap':
       return applyReap(edit, command);
     default:
-      return stepWrite(edit, command);
+      return applyWriteOnce(edit, command);
   }
 }
 
-function stepWrite(edit: Edit, write: Write): Reply {
+function applyWriteOnce(edit: TreeEdit, write: Write): Reply {
   const { state } = edit;
   const session = state.sessions.get(write.session);
   if (!session) return refused(state, 'NoSession', `session ${write.session} is unknown or expired`);
   // A stale request, sent before the client moved its session to another server.
   if (write.connection !== undefined && write.connection !== session.connection)
     return refused(state, 'SessionMoved', `session ${write.session} is on another connection`);
-  settle(session, write.settled);
-  const before = write.request === 0 ? undefined : recallReply(state, session, write.request);
-  if (before) return before;
+  discardRepliesBelow(session, write.settled);
+  const storedReply = write.request === 0 ? undefined : recallReply(state, session, write.request);
+  if (storedReply) return storedReply;
   const reply = write.kind === 'transaction' ? applyTransaction(edit, session, write, write) : applyChange(edit, session, write, write);
   if (write.request !== 0) rememberReply(session, write.request, reply);
   return reply;

@@ -21,11 +21,11 @@ const TEXT_BYTES_MAX = 4_096;
 const latin1Slice = (Buffer.prototype as unknown as { latin1Slice(this: Uint8Array, start: number, end: number): string }).latin1Slice;
 
 export function packBytes(bytes: Uint8Array): PackedBytes {
-  return packPart(bytes, 0, bytes.length);
+  return packByteRange(bytes, 0, bytes.length);
 }
 
 /** Packs the bytes from `begin` up to `end`. Avoids creating a view, which would cost as much as the packing. */
-export function packPart(bytes: Uint8Array, begin: number, end: number): PackedBytes {
+export function packByteRange(bytes: Uint8Array, begin: number, end: number): PackedBytes {
   if (end - begin > TEXT_BYTES_MAX) return new Uint8Array(bytes.subarray(begin, end));
   return begin === end ? '' : latin1Slice.call(bytes, begin, end);
 }
@@ -41,7 +41,7 @@ export function unpackBytes(packed: PackedValue): Uint8Array {
  * name that was cut out of a path would keep the path, and a path from a decoded batch would keep the batch. So everything that the tree keeps is
  * copied first.
  */
-export function ownText(text: string): string {
+export function copyString(text: string): string {
   if (text.length < VIEW_LENGTH_MIN) return text;
   if (text.length > scratch.length || !isOneByte(text)) return Buffer.from(text, 'utf16le').toString('utf16le');
   return latin1Slice.call(scratch, 0, scratch.write(text, 'latin1'));

@@ -1,73 +1,73 @@
 import { quantity } from '../../../base/units.ts';
 import { PERMISSIONS, VALUE_BYTES_MAX } from '../../contract.ts';
-import { aclProblem, allows, internAcl } from './acl.ts';
+import { aclProblem, nodeAllows, internAcl } from './acl.ts';
 import type { Change, Delete, Done, Refused, RequestId, SetAcl, SetValue } from './command.ts';
 import { applyCreate } from './create.ts';
-import { type Edit, removeNode, setRare, setValue } from './edit.ts';
-import { guardProblem } from './guard.ts';
-import { rareOf, statOf, type TreeNode } from './node.ts';
+import { type TreeEdit, removeNode, setRareProps, setValue } from './edit.ts';
+import { versionMismatch } from './version-condition.ts';
+import { rarePropsOf, statOf, type TreeNode } from './node.ts';
 import { childPath, lastName, parentPath } from './path.ts';
 import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session } from './state.ts';
 
 /** Applies one change to Nuwa's tree, alone or as a step of a transaction. `edit` holds the tree and collects events; `request` names the caller. */
-export function applyChange(edit: Edit, session: Session, by: RequestId, change: Change): Done | Refused {
+export function applyChange(edit: TreeEdit, session: Session, request: RequestId, change: Change): Done | Refused {
   switch (change.kind) {
     case 'create':
-      return applyCreate(edit, session, by, change);
+      return applyCreate(edit, session, request, change);
     case 'set':
-      return applySet(edit, by, change);
+      return applySet(edit, request, change);
     case 'delete':
-      return applyDelete(edit, by, change);
+      return applyDelete(edit, request, change);
     case 'setAcl':
-      return applySetAcl(edit, by, change);
+      return applySetAcl(edit, request, change);
   }
 }
 
-function applySet(edit: Edit, by: RequestId, command: SetValue): Done | Refused {
+function applySet(edit: TreeEdit, request: RequestId, command: SetValue): Done | Refused {
   const { state } = edit;
   const { path, value, noValue } = command;
   if (value.length > VALUE_BYTES_MAX) return refused(state, 'ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
   const node = nodeAt(state, path);
   if (!node) return refuseMissing(state, path);
-  if (!allows(node, PERMISSIONS.write, by.identities)) return refused(state, 'NoAuth', `this caller cannot set ${path}`);
-  const mismatch = guardProblem(node, path, command);
+  if (!nodeAllows(node, PERMISSIONS.write, request.identities)) return refused(state, 'NoAuth', `this caller cannot set ${path}`);
+  const mismatch = versionMismatch(node, path, command);
   if (mismatch) return refused(state, 'BadVersion', mismatch);
 
   setValue(edit, node, path, value, noValue);
-  return { kind: 'done', revision: state.revision, version: node.version, stat: by.wantStat ? statOf(node) : undefined };
+  return { kind: 'done', revision: state.revision, version: node.version, stat: request.wantStat ? statOf(node) : undefined };
 }
 
 /** Does not change value, version or revision, so watchers are not notified. */
-function applySetAcl(edit: Edit, by: RequestId, command: SetAcl): Done | Refused {
+function applySetAcl(edit: TreeEdit, request: RequestId, command: SetAcl): Done | Refused {
   const { state } = edit;
   const { path, acl, aclVersion } = command;
   const problem = aclProblem(acl);
   if (problem) return refused(state, 'InvalidAcl', problem);
   const node = nodeAt(state, path);
   if (!node) return refuseMissing(state, path);
-  if (!allows(node, PERMISSIONS.admin, by.identities)) return refused(state, 'NoAuth', `this caller cannot change the ACL of ${path}`);
+  if (!nodeAllows(node, PERMISSIONS.admin, request.identities)) return refused(state, 'NoAuth', `this caller cannot change the ACL of ${path}`);
   if (aclVersion !== undefined && aclVersion !== node.aclVersion)
     return refused(state, 'BadVersion', `the ACL of ${path} has version ${node.aclVersion}, not ${aclVersion}`);
 
   const { ephemeralOwner, container, ttlMs } = node;
-  setRare(edit, node, rareOf({ ephemeralOwner, container, ttlMs, acl: internAcl(state, acl), aclVersion: node.aclVersion + 1 }));
-  return { kind: 'done', revision: state.revision, version: node.aclVersion, stat: by.wantStat ? statOf(node) : undefined };
+  setRareProps(edit, node, rarePropsOf({ ephemeralOwner, container, ttlMs, acl: internAcl(state, acl), aclVersion: node.aclVersion + 1 }));
+  return { kind: 'done', revision: state.revision, version: node.aclVersion, stat: request.wantStat ? statOf(node) : undefined };
 }
 
-function applyDelete(edit: Edit, by: RequestId, command: Delete): Done | Refused {
+function applyDelete(edit: TreeEdit, request: RequestId, command: Delete): Done | Refused {
   const { state } = edit;
   const { path, recursive = false } = command;
-  const { identities } = by;
+  const { identities } = request;
   if (path === '/') return refused(state, 'BadPath', '/ cannot be deleted');
   const node = nodeAt(state, path);
   if (!node) return refuseMissing(state, path);
   const parent = nodeAt(state, parentPath(path))!;
-  const deniedPath = allows(parent, PERMISSIONS.delete, identities)
+  const deniedPath = nodeAllows(parent, PERMISSIONS.delete, identities)
     ? recursive && firstUndeletable(path, node, identities)
     : parentPath(path);
   if (deniedPath) return refused(state, 'NoAuth', `this caller cannot delete children of ${deniedPath}`);
-  const mismatch = guardProblem(node, path, command);
+  const mismatch = versionMismatch(node, path, command);
   if (mismatch) return refused(state, 'BadVersion', mismatch);
   if (node.children && !recursive) return refused(state, 'NotEmpty', `${path} has ${quantity(node.childCount, 'child', 'children')}`);
 
@@ -79,7 +79,7 @@ function applyDelete(edit: Edit, by: RequestId, command: Delete): Done | Refused
 function firstUndeletable(path: string, node: TreeNode, identities: readonly string[] | undefined): string | undefined {
   const { children } = node;
   if (identities === undefined || !children) return undefined;
-  if (!allows(node, PERMISSIONS.delete, identities)) return path;
+  if (!nodeAllows(node, PERMISSIONS.delete, identities)) return path;
   for (const name of children.names()) {
     const deniedPath = firstUndeletable(childPath(path, name), children.get(name)!, identities);
     if (deniedPath) return deniedPath;

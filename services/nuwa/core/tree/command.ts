@@ -75,12 +75,12 @@ export interface Create {
 }
 
 /** Compare-and-set condition: the node must have this version, this creation revision, or both. */
-export interface Guard {
+export interface VersionCondition {
   version?: number;
   createRevision?: number;
 }
 
-export interface SetValue extends Guard {
+export interface SetValue extends VersionCondition {
   kind: 'set';
   path: string;
   value: Uint8Array;
@@ -88,7 +88,7 @@ export interface SetValue extends Guard {
   noValue?: boolean;
 }
 
-export interface Delete extends Guard {
+export interface Delete extends VersionCondition {
   kind: 'delete';
   path: string;
   recursive?: boolean;
@@ -102,7 +102,7 @@ export interface SetAcl {
 }
 
 /** Succeeds if the node exists and matches the condition, or, with `absent`, if it does not exist. */
-export interface Check extends Guard {
+export interface Check extends VersionCondition {
   kind: 'check';
   path: string;
   absent?: boolean;
@@ -115,7 +115,7 @@ export interface Transaction {
 }
 
 /** Index and time of the log entry that has the command. Several commands can share an entry. */
-export interface At {
+export interface EntryPosition {
   index: number;
   nowMs: number;
 }

@@ -1,18 +1,18 @@
 import { PERMISSIONS, VALUE_BYTES_MAX } from '../../contract.ts';
-import { aclProblem, allows, internAcl } from './acl.ts';
+import { aclProblem, nodeAllows, internAcl } from './acl.ts';
 import type { Create, Done, Refused, RequestId } from './command.ts';
 import type { Directory } from './directory.ts';
-import { type Edit, insertNode, removeNode, setNextSequence } from './edit.ts';
-import { rareOf, statOf, type TreeNode } from './node.ts';
-import { childPath, childProblem, joinPath, lastName, parentPath, parsePath } from './path.ts';
+import { type TreeEdit, insertNode, removeNode, setNextSequence } from './edit.ts';
+import { rarePropsOf, statOf, type TreeNode } from './node.ts';
+import { childPath, childNameProblem, joinPath, lastName, parentPath, parsePath } from './path.ts';
 import { refused } from './refused.ts';
-import { nodeAt, type Session, type TreeState, walk } from './state.ts';
+import { nodeAt, type Session, type TreeState, walkPath } from './state.ts';
 
 /** Creates a node in Nuwa's tree. All checks come before the first change, so that a refused command creates no parents. */
-export function applyCreate(edit: Edit, session: Session, by: RequestId, command: Create): Done | Refused {
+export function applyCreate(edit: TreeEdit, session: Session, request: RequestId, command: Create): Done | Refused {
   const { state } = edit;
   const { path, value, noValue, ephemeral = false, sequential = false, replace = false, container = false, ttlMs } = command;
-  const { identities } = by;
+  const { identities } = request;
   const problem = optionsProblem(command);
   if (problem) return refused(state, 'BadArguments', problem);
   if (value.length > VALUE_BYTES_MAX) return refused(state, 'ValueTooLarge', `${value.length} bytes, the limit is ${VALUE_BYTES_MAX}`);
@@ -21,7 +21,7 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
   const target = findTarget(state, command);
   if (target.kind === 'refused') return target;
   const { missing } = target;
-  if (!allows(target.parent, PERMISSIONS.create, identities))
+  if (!nodeAllows(target.parent, PERMISSIONS.create, identities))
     return refused(state, 'NoAuth', `this caller cannot create children of ${target.parentPath}`);
 
   const siblings = missing.length === 0 ? target.parent.directory : undefined;
@@ -30,7 +30,7 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
   const existing = siblings?.get(name);
   const replaced = replace && existing?.ephemeralOwner !== undefined;
   if (existing && !replaced) return refused(state, 'NodeExists', `${fullPath} already exists`);
-  if (replaced && !allows(target.parent, PERMISSIONS.delete, identities))
+  if (replaced && !nodeAllows(target.parent, PERMISSIONS.delete, identities))
     return refused(state, 'NoAuth', `this caller cannot delete children of ${target.parentPath}`);
 
   let { parent, parentPath: currentPath } = target;
@@ -41,9 +41,9 @@ export function applyCreate(edit: Edit, session: Session, by: RequestId, command
   }
   if (sequential) setNextSequence(edit, parent, nextSequence);
   const acl = command.acl && internAcl(state, command.acl);
-  const rare = rareOf({ ephemeralOwner: ephemeral ? session.id : undefined, container, ttlMs, acl });
+  const rare = rarePropsOf({ ephemeralOwner: ephemeral ? session.id : undefined, container, ttlMs, acl });
   const node = insertNode(edit, parent, fullPath, name, { creator: session.creator, value, noValue, rare });
-  return { kind: 'done', revision: state.revision, path: fullPath, stat: by.wantStat ? statOf(node) : undefined };
+  return { kind: 'done', revision: state.revision, path: fullPath, stat: request.wantStat ? statOf(node) : undefined };
 }
 
 /** Where in the tree a new node goes. */
@@ -62,7 +62,7 @@ function findTarget(state: TreeState, { path, sequential = false, parents = fals
   const wanted = sequential ? path + counterText(0) : path;
   if (/^\/[^/]/.test(wanted)) {
     const parent = nodeAt(state, parentPath(wanted));
-    if (parent && !childProblem(wanted, lastName(wanted))) {
+    if (parent && !childNameProblem(wanted, lastName(wanted))) {
       if (parent.ephemeralOwner !== undefined) return refused(state, 'EphemeralChild', `${parentPath(wanted)} is ephemeral`);
       return { kind: 'place', parent, parentPath: parentPath(wanted), missing: [], name: lastName(path) };
     }
@@ -71,7 +71,7 @@ function findTarget(state: TreeState, { path, sequential = false, parents = fals
   if (!segments) return refused(state, 'BadPath', `${path}: ${problem}`);
   if (segments.length === 0) return refused(state, 'NodeExists', '/ always exists');
   const names = segments.slice(0, -1);
-  const { node, depth } = walk(state, names);
+  const { node, depth } = walkPath(state, names);
   const existingNames = names.slice(0, depth);
   if (node.ephemeralOwner !== undefined) return refused(state, 'EphemeralChild', `${joinPath(existingNames)} is ephemeral`);
   if (!parents) return refused(state, 'NoNode', `${joinPath(names.slice(0, depth + 1))}, the parent, does not exist`);

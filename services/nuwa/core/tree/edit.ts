@@ -1,5 +1,5 @@
 import type { NuwaEvent } from '../../contract.ts';
-import { NO_BYTES, ownText, packBytes } from './bytes.ts';
+import { NO_BYTES, copyString, packBytes } from './bytes.ts';
 import { Directory } from './directory.ts';
 import type { TreeEvent } from './event-ring.ts';
 import { type RareProps, TreeNode } from './node.ts';
@@ -13,7 +13,7 @@ import type { Session, TreeState } from './state.ts';
  * automatic deletion. If `undo` is set, each change adds a function that reverts it. A transaction that fails halfway runs them in reverse order
  * (transaction.ts). A single operation is refused before its first change, so it needs no undo.
  */
-export interface Edit {
+export interface TreeEdit {
   readonly state: TreeState;
   readonly nowMs: number;
   readonly events: TreeEvent[];
@@ -28,7 +28,7 @@ export interface NewNode {
 }
 
 /** Creates a node that does not exist yet, below an existing parent. */
-export function insertNode(edit: Edit, parent: TreeNode, path: string, name: string, props: NewNode): TreeNode {
+export function insertNode(edit: TreeEdit, parent: TreeNode, path: string, name: string, props: NewNode): TreeNode {
   const { state, nowMs } = edit;
   const { creator, value = NO_BYTES, noValue = false, rare } = props;
   const directory = directoryOf(parent);
@@ -46,7 +46,7 @@ export function insertNode(edit: Edit, parent: TreeNode, path: string, name: str
 }
 
 /** Deletes a node and everything below it, children before parents. Each deletion gets its own revision. */
-export function removeNode(edit: Edit, parent: TreeNode, path: string, name: string): void {
+export function removeNode(edit: TreeEdit, parent: TreeNode, path: string, name: string): void {
   const { state } = edit;
   const directory = directoryOf(parent);
   const { childVersion, childRevision } = directory;
@@ -63,11 +63,11 @@ export function removeNode(edit: Edit, parent: TreeNode, path: string, name: str
 }
 
 /** The deleted nodes stay linked to each other, but are unreachable when the top one is removed. */
-function removeBelow(edit: Edit, above: string, { children }: TreeNode): void {
+function removeBelow(edit: TreeEdit, ancestorPath: string, { children }: TreeNode): void {
   if (!children) return;
   const { state } = edit;
   for (const name of children.names()) {
-    const path = childPath(above, name);
+    const path = childPath(ancestorPath, name);
     const node = children.get(name)!;
     removeBelow(edit, path, node);
     removeFromIndexes(state, path, node);
@@ -76,7 +76,7 @@ function removeBelow(edit: Edit, above: string, { children }: TreeNode): void {
   }
 }
 
-export function setValue(edit: Edit, node: TreeNode, path: string, value: Uint8Array, noValue = false): void {
+export function setValue(edit: TreeEdit, node: TreeNode, path: string, value: Uint8Array, noValue = false): void {
   const { state } = edit;
   if (edit.undo) {
     const { packed, version, modifyRevision, modifiedAtMs } = node;
@@ -97,7 +97,7 @@ function eventOf({ rare }: TreeNode, event: NuwaEvent): TreeEvent {
 }
 
 /** Replaces a node's rarely used properties, such as its ACL. Changes no revision and creates no event. */
-export function setRare(edit: Edit, node: TreeNode, rare: RareProps | undefined): void {
+export function setRareProps(edit: TreeEdit, node: TreeNode, rare: RareProps | undefined): void {
   const before = node.rare;
   node.rare = rare;
   edit.undo?.push(() => {
@@ -105,7 +105,7 @@ export function setRare(edit: Edit, node: TreeNode, rare: RareProps | undefined)
   });
 }
 
-export function setNextSequence(edit: Edit, parent: TreeNode, nextSequence: number): void {
+export function setNextSequence(edit: TreeEdit, parent: TreeNode, nextSequence: number): void {
   const directory = directoryOf(parent);
   const before = directory.nextSequence;
   directory.nextSequence = nextSequence;
@@ -117,7 +117,7 @@ export function setNextSequence(edit: Edit, parent: TreeNode, nextSequence: numb
 /** Links a node to its parent and updates everything that depends on it. Also used to build a tree from the rows of a snapshot. */
 export function attach(state: TreeState, parent: TreeNode, path: string, name: string, node: TreeNode): void {
   if (parent.childCount === 0 && isReapable(parent)) state.reapable.drop(parentPath(path));
-  directoryOf(parent).add(ownText(name), node);
+  directoryOf(parent).add(copyString(name), node);
   addToIndexes(state, path, node);
 }
 
@@ -130,9 +130,9 @@ function detach(state: TreeState, parent: TreeNode, path: string, name: string, 
 function addToIndexes(state: TreeState, path: string, node: TreeNode): void {
   state.nodes++;
   if (node.rare === undefined) return;
-  const own = ownText(path);
-  ownerOf(state, node)?.ephemerals.add(own);
-  scheduleIfReapable(state, own, node);
+  const pathCopy = copyString(path);
+  ownerOf(state, node)?.ephemerals.add(pathCopy);
+  scheduleIfReapable(state, pathCopy, node);
 }
 
 function removeFromIndexes(state: TreeState, path: string, node: TreeNode): void {

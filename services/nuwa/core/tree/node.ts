@@ -94,7 +94,7 @@ export interface RareProps {
 }
 
 /** Returns undefined for a plain node. */
-export function rareOf(from: Partial<RareProps>): RareProps | undefined {
+export function rarePropsOf(from: Partial<RareProps>): RareProps | undefined {
   const { ephemeralOwner, container = false, ttlMs, acl, aclVersion = 0 } = from;
   const plain = ephemeralOwner === undefined && !container && ttlMs === undefined && acl === undefined && aclVersion === 0;
   return plain ? undefined : { ephemeralOwner, container, ttlMs, acl, aclVersion };

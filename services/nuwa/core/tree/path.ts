@@ -7,7 +7,7 @@ export type ParsedPath = { segments: string[]; problem?: undefined } | { segment
 export function parsePath(path: string): ParsedPath {
   if (path === '/') return { segments: [] };
   if (!path.startsWith('/')) return { problem: 'a path must begin with /' };
-  if (bytesAbove(path, PATH_BYTES_MAX)) return { problem: PATH_TOO_LONG };
+  if (exceedsUtf8Bytes(path, PATH_BYTES_MAX)) return { problem: PATH_TOO_LONG };
   const segments = path.slice(1).split('/');
   let at = 1;
   for (const segment of segments) {
@@ -30,8 +30,8 @@ export function lastName(path: string): string {
 }
 
 /** Returns why a child cannot have this name, or undefined. The parent is known to be valid. */
-export function childProblem(path: string, name: string): string | undefined {
-  return segmentProblem(name, path.length - name.length) ?? (bytesAbove(path, PATH_BYTES_MAX) ? PATH_TOO_LONG : undefined);
+export function childNameProblem(path: string, name: string): string | undefined {
+  return segmentProblem(name, path.length - name.length) ?? (exceedsUtf8Bytes(path, PATH_BYTES_MAX) ? PATH_TOO_LONG : undefined);
 }
 
 export function joinPath(segments: readonly string[]): string {
@@ -57,8 +57,8 @@ function segmentProblem(segment: string, at: number): string | undefined {
   if (segment === '') return `a path cannot have an empty segment (at position ${at})`;
   if (segment === '.' || segment === '..') return `a path cannot have the segments . and .. (at position ${at})`;
   for (let i = 0; i < segment.length; i++)
-    if (isRefused(segment.charCodeAt(i))) return `a path cannot contain ${unitName(segment.charCodeAt(i))} (at position ${at + i})`;
-  if (bytesAbove(segment, SEGMENT_BYTES_MAX)) return `a segment can have at most ${SEGMENT_BYTES_MAX} bytes`;
+    if (isForbiddenCharacter(segment.charCodeAt(i))) return `a path cannot contain ${unitName(segment.charCodeAt(i))} (at position ${at + i})`;
+  if (exceedsUtf8Bytes(segment, SEGMENT_BYTES_MAX)) return `a segment can have at most ${SEGMENT_BYTES_MAX} bytes`;
   return undefined;
 }
 
@@ -67,7 +67,7 @@ function segmentProblem(segment: string, at: number): string | undefined {
  * which are invisible; surrogates, because a single one has no UTF-8 encoding, so two different names could become equal on disk; private-use
  * characters; and non-characters.
  */
-function isRefused(unit: number): boolean {
+function isForbiddenCharacter(unit: number): boolean {
   if (unit < 0x7f) return unit < 0x20;
   return unit <= 0x9f || (unit >= 0xd800 && unit <= 0xf8ff) || unit >= 0xfff0;
 }
@@ -77,6 +77,6 @@ function unitName(unit: number): string {
 }
 
 /** A UTF-16 unit takes at most three bytes in UTF-8, so the length alone is usually enough to decide. */
-function bytesAbove(text: string, bytesMax: number): boolean {
+function exceedsUtf8Bytes(text: string, bytesMax: number): boolean {
   return text.length * 3 > bytesMax && new TextEncoder().encode(text).length > bytesMax;
 }

@@ -1,5 +1,5 @@
 import type { Done, Reap } from './command.ts';
-import { type Edit, removeNode } from './edit.ts';
+import { type TreeEdit, removeNode } from './edit.ts';
 import { lastName, parentPath } from './path.ts';
 import { isReapable, reapableAtMs } from './reap-index.ts';
 import { nodeAt, type TreeState } from './state.ts';
@@ -22,7 +22,7 @@ export const REAPS_MAX = 1_000;
 const CHECKS_MAX = 20_000;
 
 /** Deletes the node, unless it has changed or got children since the leader found it due. */
-export function applyReap(edit: Edit, { path, createRevision, modifyRevision }: Reap): Done {
+export function applyReap(edit: TreeEdit, { path, createRevision, modifyRevision }: Reap): Done {
   const { state } = edit;
   const node = nodeAt(state, path);
   const same = node !== undefined && node.createRevision === createRevision && (node.container || node.modifyRevision === modifyRevision);

@@ -21,11 +21,11 @@ export function recallReply(state: TreeState, session: Session, request: number)
 export function rememberReply(session: Session, request: number, reply: Reply): void {
   session.replies.set(request, reply);
   if (session.replies.size <= REPLIES_MAX) return;
-  settle(session, Math.min(...session.replies.keys()) + 1);
+  discardRepliesBelow(session, Math.min(...session.replies.keys()) + 1);
 }
 
 /** Discards the stored replies to requests below the number `settled`, which the client has received. */
-export function settle(session: Session, settled: number): void {
+export function discardRepliesBelow(session: Session, settled: number): void {
   if (settled <= session.settled) return;
   session.settled = settled;
   for (const request of session.replies.keys()) if (request < settled) session.replies.delete(request);

@@ -1,5 +1,5 @@
 import { escapePath } from '../../../base/escape-segment.ts';
-import { ResourceMemo } from '../../../base/resource-memo.ts';
+import { ResourceNameCache } from '../../../base/resource-name-cache.ts';
 import { NuwaError } from '../../error-contract.ts';
 import { isUnder, parsePath } from './path.ts';
 
@@ -12,13 +12,13 @@ export const ZHONGKUI_PATH = '/zhongkui';
  * revocations. A client that may read the whole tree sees these nodes when it watches the root, but they contain no secrets.
  */
 export function pathResource({ path }: { path: string }, cluster: string): string {
-  return plain.of(path, cluster) ?? format(escapeValidPath(path), cluster);
+  return resourceCache.of(path, cluster) ?? formatResource(escapeValidPath(path), cluster);
 }
 
-const plain = new ResourceMemo(format);
+const resourceCache = new ResourceNameCache(formatResource);
 
 /** `path` is already escaped; names of Zhongkui's data need no escaping. */
-function format(path: string, cluster: string): string {
+function formatResource(path: string, cluster: string): string {
   if (!isUnder(path, ZHONGKUI_PATH, true)) return `nuwa://${cluster}${path}`;
   return `zhongkui://${cluster}${path.slice(ZHONGKUI_PATH.length) || '/'}`;
 }

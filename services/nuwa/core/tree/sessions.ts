@@ -1,9 +1,9 @@
-import { ownText } from './bytes.ts';
+import { copyString } from './bytes.ts';
 import type { CloseSession, Done, OpenSession, Refused } from './command.ts';
-import { type Edit, removeNode } from './edit.ts';
+import { type TreeEdit, removeNode } from './edit.ts';
 import { lastName, parentPath } from './path.ts';
 import { refused } from './refused.ts';
-import { newSession, nodeAt, sorted, type TreeState } from './state.ts';
+import { newSession, nodeAt, sortNames, type TreeState } from './state.ts';
 
 /**
  * Applies the log command that opens a client's session. If it is already open, this is a repetition: after checking the password (ZooKeeper clients)
@@ -11,19 +11,19 @@ import { newSession, nodeAt, sorted, type TreeState } from './state.ts';
  */
 export function openSession(state: TreeState, command: OpenSession): Done | Refused {
   const { session: id, ttlMs, creator, password, holder, connection, again = false } = command;
-  const open = state.sessions.get(id);
-  if (open && !samePassword(open.password, password)) return refused(state, 'BadPassword', `session ${id} has a different password`);
-  if (open && open.holder !== undefined && open.holder !== holder)
+  const existing = state.sessions.get(id);
+  if (existing && !samePassword(existing.password, password)) return refused(state, 'BadPassword', `session ${id} has a different password`);
+  if (existing && existing.holder !== undefined && existing.holder !== holder)
     return refused(state, 'NoSession', `session ${id} belongs to another key`);
-  if (!open && again) return refused(state, 'NoSession', `session ${id} is unknown or expired`);
-  if (open && connection !== undefined) open.connection = connection;
-  if (!open) {
+  if (!existing && again) return refused(state, 'NoSession', `session ${id} is unknown or expired`);
+  if (existing && connection !== undefined) existing.connection = connection;
+  if (!existing) {
     const session = newSession({
-      id: ownText(id),
+      id: copyString(id),
       ttlMs,
-      creator: ownText(creator),
+      creator: copyString(creator),
       password: password && new Uint8Array(password),
-      holder: holder && ownText(holder),
+      holder: holder && copyString(holder),
     });
     session.connection = connection ?? 0;
     state.sessions.set(session.id, session);
@@ -32,11 +32,11 @@ export function openSession(state: TreeState, command: OpenSession): Done | Refu
 }
 
 /** Closes a session, at its client's request or on expiry, and deletes its ephemeral nodes. Does nothing if it is already closed. */
-export function closeSession(edit: Edit, { session: id }: CloseSession): Done {
+export function closeSession(edit: TreeEdit, { session: id }: CloseSession): Done {
   const { state } = edit;
   const session = state.sessions.get(id);
   if (session) {
-    for (const path of sorted(session.ephemerals)) removeNode(edit, nodeAt(state, parentPath(path))!, path, lastName(path));
+    for (const path of sortNames(session.ephemerals)) removeNode(edit, nodeAt(state, parentPath(path))!, path, lastName(path));
     state.sessions.delete(id);
   }
   return { kind: 'done', revision: state.revision };

@@ -4,9 +4,9 @@ import type { PackedValue } from './bytes.ts';
 import type { Reply } from './command.ts';
 import { Directory } from './directory.ts';
 import { attach } from './edit.ts';
-import { rareOf, TreeNode } from './node.ts';
+import { rarePropsOf, TreeNode } from './node.ts';
 import { parentPath } from './path.ts';
-import { newSession, newState, nodeAt, type Session, sorted, type TreeState } from './state.ts';
+import { newSession, newState, nodeAt, type Session, sortNames, type TreeState } from './state.ts';
 
 /**
  * Converts Nuwa's replicated state to the rows of a snapshot, and back. Equal states produce equal rows, whatever their history: nodes come in tree
@@ -78,7 +78,7 @@ export function* nodeRows({ root }: TreeState): Generator<NodeRow> {
 
 /** The state must not change during the iteration. */
 export function* sessionRows({ sessions }: TreeState): Generator<SessionRow> {
-  for (const id of sorted(sessions.keys())) {
+  for (const id of sortNames(sessions.keys())) {
     const session = sessions.get(id)!;
     const { ttlMs, creator, settled, password = null, connection, holder } = session;
     for (const replies of replyPortions(session)) {
@@ -144,7 +144,7 @@ export class SnapshotRestorer {
     if (childVersion > 0 || nextSequence > 0) {
       node.directory = Object.assign(new Directory(createRevision), { nextSequence, childVersion, childRevision: row[11] });
     }
-    node.rare = rareOf({
+    node.rare = rarePropsOf({
       ephemeralOwner: owner === null ? undefined : this.#shared(owner),
       container: row[12],
       ttlMs: row[13] ?? undefined,
@@ -161,9 +161,9 @@ export class SnapshotRestorer {
 
   #newSession(of: { id: string; ttlMs: number; creator: string; holder: string | undefined }, password: Uint8Array | null): Session {
     const { id, ttlMs, creator, holder } = of;
-    const own = password === null ? undefined : new Uint8Array(password);
-    const holding = holder === undefined ? {} : { holder: this.#shared(holder) };
-    return newSession({ id: this.#shared(id), ttlMs, creator: this.#shared(creator), password: own, ...holding });
+    const passwordCopy = password === null ? undefined : new Uint8Array(password);
+    const holderField = holder === undefined ? {} : { holder: this.#shared(holder) };
+    return newSession({ id: this.#shared(id), ttlMs, creator: this.#shared(creator), password: passwordCopy, ...holderField });
   }
 
   #shared(text: string): string {

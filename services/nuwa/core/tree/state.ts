@@ -80,7 +80,7 @@ export function newSession(from: {
 }
 
 /** Follows a path as far as it exists: returns the last existing node and the number of segments up to it. */
-export function walk(state: TreeState, segments: readonly string[]): { node: TreeNode; depth: number } {
+export function walkPath(state: TreeState, segments: readonly string[]): { node: TreeNode; depth: number } {
   let node = state.root;
   let depth = 0;
   for (; depth < segments.length; depth++) {
@@ -109,6 +109,6 @@ export function nodeAt(state: TreeState, path: string): TreeNode | undefined {
 }
 
 /** Sorts by UTF-16 units, which is the order of `list`, of deletions and of snapshots. */
-export function sorted(names: Iterable<string>): string[] {
+export function sortNames(names: Iterable<string>): string[] {
   return [...names].sort();
 }

@@ -1,9 +1,9 @@
 import { PERMISSIONS, TRANSACTION_BYTES_MAX, TRANSACTION_OPERATIONS_MAX } from '../../contract.ts';
-import { allows } from './acl.ts';
+import { nodeAllows } from './acl.ts';
 import { applyChange } from './change.ts';
 import type { Check, Done, Refused, RequestId, Transaction } from './command.ts';
-import type { Edit } from './edit.ts';
-import { guardProblem } from './guard.ts';
+import type { TreeEdit } from './edit.ts';
+import { versionMismatch } from './version-condition.ts';
 import { refused, refuseMissing } from './refused.ts';
 import { nodeAt, type Session, type TreeState } from './state.ts';
 
@@ -13,16 +13,16 @@ import { nodeAt, type Session, type TreeState } from './state.ts';
  * in reverse order, which restores the whole state, including revisions and counters. That is cheaper than trying them on a copy: a successful
  * transaction only pays for the undo functions.
  */
-export function applyTransaction(edit: Edit, session: Session, by: RequestId, { operations }: Transaction): Done | Refused {
+export function applyTransaction(edit: TreeEdit, session: Session, request: RequestId, { operations }: Transaction): Done | Refused {
   const { state } = edit;
   const tooLarge = sizeProblem(state, operations);
   if (tooLarge) return tooLarge;
   const { revision } = state;
   const undo: (() => void)[] = [];
-  const revocable: Edit = { ...edit, undo };
+  const undoableEdit: TreeEdit = { ...edit, undo };
   const results: NonNullable<Done['results']> = [];
   for (const [i, operation] of operations.entries()) {
-    const reply = operation.kind === 'check' ? applyCheck(state, by, operation) : applyChange(revocable, session, by, operation);
+    const reply = operation.kind === 'check' ? applyCheck(state, request, operation) : applyChange(undoableEdit, session, request, operation);
     if (reply.kind === 'refused') {
       while (undo.length > 0) undo.pop()!();
       state.revision = revision;
@@ -45,7 +45,7 @@ function sizeProblem(state: TreeState, operations: Transaction['operations']): R
 }
 
 /** Checks a condition and changes nothing. A failed check is a Conflict, and `found` says what was there instead. */
-function applyCheck(state: TreeState, by: RequestId, command: Check): Done | Refused {
+function applyCheck(state: TreeState, request: RequestId, command: Check): Done | Refused {
   const { path, absent = false, version, createRevision } = command;
   if (absent && (version !== undefined || createRevision !== undefined))
     return refused(state, 'BadArguments', 'a check for an absent node cannot have a version');
@@ -55,9 +55,9 @@ function applyCheck(state: TreeState, by: RequestId, command: Check): Done | Ref
     if (missing.code === 'BadPath') return missing;
     return absent ? { kind: 'done', revision: state.revision } : { ...missing, code: 'Conflict', found: 'NoNode' };
   }
-  if (!allows(node, PERMISSIONS.read, by.identities)) return refused(state, 'NoAuth', `${path} cannot be read by this caller`);
+  if (!nodeAllows(node, PERMISSIONS.read, request.identities)) return refused(state, 'NoAuth', `${path} cannot be read by this caller`);
   if (absent) return { ...refused(state, 'Conflict', `${path} exists`), found: 'NodeExists' };
-  const mismatch = guardProblem(node, path, command);
+  const mismatch = versionMismatch(node, path, command);
   if (mismatch) return { ...refused(state, 'Conflict', mismatch), found: 'BadVersion' };
   return { kind: 'done', revision: state.revision };
 }

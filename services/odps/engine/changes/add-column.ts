@@ -5,7 +5,7 @@ import { ComposedSql } from '../../core/composed-sql.ts';
 import { findColumn } from '../../core/table-columns.ts';
 import { storableColumns } from '../new-columns.ts';
 import { resultColumns } from '../save-result.ts';
-import { type ChangeContext, findTable, type PreparedChange } from './context.ts';
+import { type ChangeContext, findWritableTable, type PreparedChange } from './context.ts';
 
 /** Prepares `alter table … add column`. Existing rows get null. A query without rows has DuckDB parse the type. */
 export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<'add column'>): Promise<PreparedChange> {
@@ -16,7 +16,7 @@ export async function prepareAddColumn(context: ChangeContext, change: ChangeOf<
     parameters: [],
     close,
     async run(values, signal) {
-      const { id, columns } = await findTable(context, change.table);
+      const { id, columns } = await findWritableTable(context, change.table);
       if (!findColumn(columns, name) || !change.isLenient) {
         const query = await run(values, signal);
         const [column] = await storableColumns(query, await resultColumns(query));

@@ -3,16 +3,16 @@ import { SqlError } from '../../contract.ts';
 import type { ComposedSql } from '../../core/composed-sql.ts';
 import type { SqlUser } from '../../session-contract.ts';
 import type { StoredTable } from '../../store/stored-table.ts';
-import { checkTable } from '../check-rights.ts';
+import { checkTableRight } from '../check-rights.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
-import type { Runs } from '../session.ts';
+import type { PreparedQuery } from '../session.ts';
 
 /** What the code for a DDL or DML statement (a *change*) gets from its session. `prepareQuery` prepares a query that the statement embeds. */
 export interface ChangeContext {
   services: QueryServices;
   user: SqlUser;
   sql: string;
-  prepareQuery(query: ComposedSql, options?: QueryOptions): Promise<Runs>;
+  prepareQuery(query: ComposedSql, options?: QueryOptions): Promise<PreparedQuery>;
   close(query: OpenQuery): Promise<void>;
 }
 
@@ -30,12 +30,12 @@ export interface ChangeAnswer {
 }
 
 /** Reads the definition of a table that the user wants to change, and checks the right to write it. Errors: PermissionDenied, UnknownTable. */
-export async function findTable(
+export async function findWritableTable(
   { services, user }: Pick<ChangeContext, 'services' | 'user'>,
   name: string,
   canBeView = false,
 ): Promise<StoredTable> {
-  checkTable(user, 'write', name, services.cluster);
+  checkTableRight(user, 'write', name, services.cluster);
   const [table] = await services.store.read([name]);
   if (!table) throw new SqlError('UnknownTable', `there is no table ${name}`);
   if (table.query !== null && !canBeView) throw new SqlError('InvalidSql', `${name} is a view, and not a table`);

@@ -19,18 +19,18 @@ interface Destination {
 }
 
 /** Errors: InvalidSql if the path can't be written or already exists. PermissionDenied. */
-export async function openTarget(services: Services, user: SqlUser, { path, overwrites }: CopyTarget): Promise<Destination> {
+export async function openCopyTarget(services: Services, user: SqlUser, { path, overwrites }: CopyTarget): Promise<Destination> {
   const [, bucket, key] = /^oss:\/\/([^/]+)\/(.*[^/])$/s.exec(path) ?? [];
   const hint = `Name a file such as 'pangu://local/out/x.csv', or an object such as 'oss://photos/x.csv'. For a file on your computer: feitian sql --csv -e "…" > x.csv`;
   if (bucket === undefined && !/^pangu:\/\/.*[^/]$/s.test(path))
     throw new SqlError('InvalidSql', `${path} can't be written`, { details: { hint } });
   checkMayWrite(user, path, services.cluster);
   const destination = bucket === undefined ? fileAt(services, path, overwrites) : objectAt(services, { bucket, key: key! }, overwrites);
-  if (!overwrites && !(await destination.isFree())) throw exists(path);
+  if (!overwrites && !(await destination.isFree())) throw existsError(path);
   return destination;
 }
 
-const exists = (path: string, cause?: unknown): SqlError =>
+const existsError = (path: string, cause?: unknown): SqlError =>
   new SqlError('InvalidSql', `${path} exists`, { cause, details: { hint: 'To replace it, add (overwrite true).' } });
 
 function fileAt({ storage: { pangu }, store }: Services, path: string, overwrites: boolean): Destination {
@@ -47,7 +47,7 @@ function fileAt({ storage: { pangu }, store }: Services, path: string, overwrite
       try {
         for await (const bytes of createReadStream(local, { signal })) await file.write(bytes);
         await store.withPathLock(path, async () => {
-          if (!overwrites && !(await isFree())) throw exists(path);
+          if (!overwrites && !(await isFree())) throw existsError(path);
           await file.close();
         });
       } catch (error) {
@@ -65,7 +65,7 @@ function objectAt(
 ): Destination {
   const path = `oss://${bucket}/${key}`;
   const refuse = (error: unknown): never => {
-    if (hasCode(error, 'ObjectExists')) throw exists(path, error);
+    if (hasCode(error, 'ObjectExists')) throw existsError(path, error);
     if (hasCode(error, 'NoSuchBucket')) throw new SqlError('InvalidSql', `there is no bucket ${bucket}`, { cause: error });
     throw hasCode(error, 'QuotaExceeded') ? new SqlError('QuotaExceeded', `${path}: ${error.reason}`, { cause: error }) : error;
   };

@@ -9,16 +9,16 @@ import { findColumn } from '../../core/table-columns.ts';
 import { targetColumns } from '../../core/target-columns.ts';
 import { checkIntervals } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
-import { notesOf, RESULT } from '../run-query.ts';
+import { notesOf, RESULT_TABLE } from '../run-query.ts';
 import { resultColumns } from '../save-result.ts';
-import { type ChangeContext, findTable, type PreparedChange } from './context.ts';
-import { openTarget } from './copy-target.ts';
+import { type ChangeContext, findWritableTable, type PreparedChange } from './context.ts';
+import { openCopyTarget } from './copy-target.ts';
 import { insertRows } from './insert.ts';
 
 type CopyTo = ChangeOf<'copy to'>;
 
 export async function prepareCopyTo(context: ChangeContext, change: CopyTo): Promise<PreparedChange> {
-  const target = await openTarget(context.services, context.user, change);
+  const target = await openCopyTarget(context.services, context.user, change);
   const { first, run, close } = await context.prepareQuery(queryOf(context.sql, change));
   return {
     parameters: first.parameters,
@@ -52,8 +52,8 @@ async function writeLocal(
   const [, ending] = /\.(gz|zst)$/i.exec(path) ?? [];
   const compressed = ending && format !== 'parquet' ? { compression: COMPRESSIONS[ending.toLowerCase() as keyof typeof COMPRESSIONS] } : {};
   const all = Object.entries({ ...compressed, ...Object.fromEntries(options) }).map(([name, value]) => `, ${name} ${quoted(value)}`);
-  if (format === 'parquet') await checkIntervals(connection, RESULT, await resultColumns({ connection }));
-  const rows = format === 'parquet' ? await exactRows(connection, RESULT) : RESULT;
+  if (format === 'parquet') await checkIntervals(connection, RESULT_TABLE, await resultColumns({ connection }));
+  const rows = format === 'parquet' ? await exactRows(connection, RESULT_TABLE) : RESULT_TABLE;
   const copied = await connection.runAndReadAll(`copy (from ${rows}) to ${quoted(local)} (format ${format}${all.join('')})`);
   return { local, rows: Number(copied.getRows()[0]![0]) };
 }
@@ -65,24 +65,24 @@ async function writeLocal(
 export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'copy from'>): Promise<PreparedChange> {
   const { table, columns } = change;
   const { path, ...reading } = change.files;
-  const stored = await findTable(context, table);
+  const stored = await findWritableTable(context, table);
   const read = (options: FileOptions | undefined) =>
     context.prepareQuery(new ComposedSql(context.sql).add(`from ${quotedName(path)}`), {
       files: { ...reading, ...(options && { options }), named: stored.columns.map(({ name }) => name.toLowerCase()) },
     });
-  const guessed = await read(reading.options);
-  guessed.close();
-  const [file] = guessed.first.tables;
-  const names = guessed.first.columns.map(({ name }) => name);
+  const probe = await read(reading.options);
+  probe.close();
+  const [file] = probe.first.tables;
+  const names = probe.first.columns.map(({ name }) => name);
   if (file!.source.reading.columns.length === 0)
-    return { parameters: [], run: async () => ({ command: 'COPY', changed: 0, notes: notesOf(guessed.first) }), close: () => {} };
+    return { parameters: [], run: async () => ({ command: 'COPY', changed: 0, notes: notesOf(probe.first) }), close: () => {} };
   const isNamed = names.some((name) => findColumn(stored.columns, name));
   if (!columns && !isNamed && !names.every((name) => /^column\d+$/.test(name)))
     throw new SqlError('InvalidSql', `${path} has none of the columns of ${table}, but ${names.join(', ')}`, {
       details: { hint: `Say which column gets what: copy ${table} (…) from …` },
     });
   const insert = { table, overwrites: false, isByName: !columns && isNamed, ...(columns && { columns }) };
-  const exact = targetColumns(stored, insert, names).flatMap(({ type }, i) => {
+  const exactTypes = targetColumns(stored, insert, names).flatMap(({ type }, i) => {
     // Text columns get the raw text, even if it looks numeric.
     if (type === 'VARCHAR') return [[names[i]!, 'text']];
     const { written, alsoWritten, also, type: found } = file!.columns[i]!;
@@ -90,8 +90,8 @@ export async function prepareCopyFrom(context: ChangeContext, change: ChangeOf<'
     if (alsoWritten) return [[names[i]!, type === 'FLOAT' || also!.startsWith('DECIMAL(38') ? also! : 'decimal(38,18)']];
     return written && found === 'DOUBLE' && type !== 'DOUBLE' ? [[names[i]!, 'decimal(38,18)']] : [];
   });
-  const types = { ...Object.fromEntries(exact), ...reading.options?.types };
-  const runs = await read(file!.source.format === 'csv' ? { ...reading.options, types } : reading.options);
-  const prepared = await insertRows(context, insert, runs);
+  const types = { ...Object.fromEntries(exactTypes), ...reading.options?.types };
+  const rowsQuery = await read(file!.source.format === 'csv' ? { ...reading.options, types } : reading.options);
+  const prepared = await insertRows(context, insert, rowsQuery);
   return { ...prepared, run: async (values, signal) => ({ ...(await prepared.run(values, signal)), command: 'COPY' }) };
 }

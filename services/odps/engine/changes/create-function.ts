@@ -4,7 +4,7 @@ import { toJavaScript, valueKind } from '../../../fuxi/client.ts';
 import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
-import { checkFunction } from '../check-rights.ts';
+import { checkFunctionRight } from '../check-rights.ts';
 import { readStatement } from '../read-statement.ts';
 import type { ChangeAnswer, ChangeContext, PreparedChange } from './context.ts';
 
@@ -14,7 +14,7 @@ const TYPES = 'text, boolean, smallint, integer, bigint, double, decimal, date a
 export async function prepareFunction(context: ChangeContext, change: ChangeOf<'create function'>): Promise<PreparedChange> {
   const { services, user, sql } = context;
   const { name, parameters, returns, language, code, isStrict, replaces } = change;
-  checkFunction(user, 'write', name, services.cluster);
+  checkFunctionRight(user, 'write', name, services.cluster);
   if (await isTaken(services.database.connection, name, parameters.length))
     throw new SqlError('InvalidSql', `SQL uses the name ${name} itself: choose another one`);
   // Let DuckDB parse the types, through a query that is only prepared.
@@ -23,9 +23,9 @@ export async function prepareFunction(context: ChangeContext, change: ChangeOf<'
   const { first, close } = await context.prepareQuery(query);
   close();
   const [result, ...types] = first.columns.map(({ type }) => String(type));
-  const other = [result!, ...types].find((type) => valueKind(type) === undefined);
-  if (other !== undefined)
-    throw new SqlError('InvalidSql', `functions can't have the type ${other}`, { details: { hint: `They can have ${TYPES}.` } });
+  const unsupported = [result!, ...types].find((type) => valueKind(type) === undefined);
+  if (unsupported !== undefined)
+    throw new SqlError('InvalidSql', `functions can't have the type ${unsupported}`, { details: { hint: `They can have ${TYPES}.` } });
   const created = {
     name,
     owner: user.name,
@@ -71,7 +71,7 @@ export async function dropFunction(
   { services, user }: ChangeContext,
   { name, isLenient }: ChangeOf<'drop function'>,
 ): Promise<ChangeAnswer> {
-  checkFunction(user, 'write', name, services.cluster);
+  checkFunctionRight(user, 'write', name, services.cluster);
   if (!(await services.store.functions.drop(name)) && !isLenient) throw new SqlError('InvalidSql', `there is no function ${name}`);
   return { command: 'DROP FUNCTION' };
 }

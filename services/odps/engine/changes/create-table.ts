@@ -5,7 +5,7 @@ import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { findColumn, isOrdered, type TableColumn } from '../../core/table-columns.ts';
 import { tableExists } from '../../store/create-table.ts';
-import { checkTable } from '../check-rights.ts';
+import { checkTableRight } from '../check-rights.ts';
 import { storableColumns } from '../new-columns.ts';
 import { notesOf } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
@@ -17,20 +17,20 @@ type Create = ChangeOf<'create table' | 'create table as'>;
 export async function prepareCreate(context: ChangeContext, change: Create): Promise<PreparedChange> {
   const { services, user } = context;
   const exists = async (): Promise<boolean> => {
-    checkTable(user, 'write', change.table, services.cluster);
+    checkTableRight(user, 'write', change.table, services.cluster);
     const [existing] = await services.store.read([change.table]);
     if (existing && !change.isLenient) throw tableExists(change.table);
     return existing !== undefined;
   };
   await exists();
-  const runs = await context.prepareQuery(queryOf(context.sql, change));
+  const prepared = await context.prepareQuery(queryOf(context.sql, change));
   return {
-    parameters: runs.first.parameters,
-    close: runs.close,
+    parameters: prepared.first.parameters,
+    close: prepared.close,
     async run(values, signal) {
       const command = 'CREATE TABLE';
       if (await exists()) return { command };
-      const query = await runs.run(values, signal);
+      const query = await prepared.run(values, signal);
       const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
       const columns = await storableColumns(query, withConstraints(found, change));
       const table = { id: randomUUID(), name: change.table, owner: user.name, columns, partitionedBy: partitionIds(columns, change) };

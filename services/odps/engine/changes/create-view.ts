@@ -2,14 +2,14 @@ import { SqlError } from '../../contract.ts';
 import type { ChangeOf } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
 import { lentDirectory } from '../../core/lent-path.ts';
-import { checkTable } from '../check-rights.ts';
+import { checkTableRight } from '../check-rights.ts';
 import type { ChangeContext, PreparedChange } from './context.ts';
 
 /** Prepares `create view`. A view is stored as the text of its query, which must bind now, but is not run. */
 export async function prepareView(context: ChangeContext, change: ChangeOf<'create view'>): Promise<PreparedChange> {
   const { services, user } = context;
   const { table: name, replaces, isLenient } = change;
-  checkTable(user, 'write', name, services.cluster);
+  checkTableRight(user, 'write', name, services.cluster);
   const query = new ComposedSql(context.sql).add(change.query);
   if (query.sql.includes(lentDirectory(services.cluster, '')))
     throw new SqlError('InvalidSql', "a view can't read a file on your computer; make a table of it with: create table … as from 'FILE'");

@@ -7,8 +7,8 @@ import { OTS_SCHEMA } from '../../core/ots-name.ts';
 import { NO_INDEXES } from '../../core/read-definition.ts';
 import { findColumn } from '../../core/table-columns.ts';
 import { noSchema } from '../../store/schema-store.ts';
-import { checkSchema, checkTable } from '../check-rights.ts';
-import { type ChangeAnswer, type ChangeContext, countRows, findTable, type PreparedChange } from './context.ts';
+import { checkSchemaRight, checkTableRight } from '../check-rights.ts';
+import { type ChangeAnswer, type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
 import { dropFunction } from './create-function.ts';
 
 type Definition =
@@ -30,40 +30,40 @@ const DEFINITIONS: { readonly [Kind in Definition]: Work<Kind> } = {
   'drop table': drop,
   'drop view': drop,
   async 'drop column'(context, { table: name, column, isLenient }) {
-    const { id, columns, partitionedBy } = await findTable(context, name);
+    const { id, columns, partitionedBy } = await findWritableTable(context, name);
     const dropped = findColumn(columns, column);
     if (dropped && partitionedBy.includes(dropped.id)) throw new SqlError('InvalidSql', `the table ${name} is partitioned by ${column}`);
     if (dropped || !isLenient) await context.services.store.alter(id, dropColumn(column));
     return ALTERED;
   },
   async 'rename column'(context, { table, column, to }) {
-    await context.services.store.alter((await findTable(context, table)).id, renameColumn(column, to));
+    await context.services.store.alter((await findWritableTable(context, table)).id, renameColumn(column, to));
     return ALTERED;
   },
   async 'rename table'(context, { table, to }) {
-    checkTable(context.user, 'write', to, context.services.cluster);
-    await context.services.store.rename((await findTable(context, table)).id, to);
+    checkTableRight(context.user, 'write', to, context.services.cluster);
+    await context.services.store.rename((await findWritableTable(context, table)).id, to);
     return ALTERED;
   },
   async comment(context, { table, column, text }) {
-    const { id } = await findTable(context, table, true);
+    const { id } = await findWritableTable(context, table, true);
     await context.services.store.comment(id, text, column === undefined ? undefined : (columns) => knownColumn(columns, column));
     return { command: 'COMMENT' };
   },
   'drop function': dropFunction,
   async 'create index'(context, { table }) {
-    await findTable(context, table);
+    await findWritableTable(context, table);
     return { command: 'CREATE INDEX', notes: [`nothing was made, because ${NO_INDEXES}`] };
   },
   async 'create schema'({ services, user }, { name, isLenient }) {
-    checkSchema(user, name, services.cluster);
+    checkSchemaRight(user, name, services.cluster);
     const isNew = await services.store.schemas.create(name, user.name);
     if (!isNew && !isLenient) throw new SqlError('TableExists', `there is a schema ${name} already`);
     const notes = isNew && name === OTS_SCHEMA ? ['a table in this schema hides the table of OTS with the same name'] : [];
     return { command: 'CREATE SCHEMA', notes };
   },
   async 'drop schema'({ services, user }, { name, isLenient }) {
-    checkSchema(user, name, services.cluster);
+    checkSchemaRight(user, name, services.cluster);
     if (!(await services.store.schemas.drop(name)) && !isLenient) throw noSchema(name);
     return { command: 'DROP SCHEMA' };
   },
@@ -81,7 +81,7 @@ async function drop(
   { services, user }: ChangeContext,
   { kind, table: name, isLenient }: ChangeOf<'drop table' | 'drop view'>,
 ): Promise<ChangeAnswer> {
-  checkTable(user, 'write', name, services.cluster);
+  checkTableRight(user, 'write', name, services.cluster);
   const [found] = await services.store.read([name]);
   const [what, other] = kind === 'drop table' ? ['table', 'view'] : ['view', 'table'];
   if (found && (found.query === null) !== (what === 'table')) throw new SqlError('InvalidSql', `${name} is a ${other}: use drop ${other}`);
@@ -92,7 +92,7 @@ async function drop(
 
 /** Removes all existing rows. Rows inserted concurrently stay. */
 export async function truncate(context: ChangeContext, name: string): Promise<ChangeAnswer> {
-  const { id, files } = await findTable(context, name);
+  const { id, files } = await findWritableTable(context, name);
   try {
     await context.services.store.publish(id, { change: 'truncate', add: [], remove: files.map(({ path }) => path) });
   } catch (error) {

@@ -11,10 +11,10 @@ import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import { checkValues } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { withColumnTypes } from '../parameter-types.ts';
-import { notesOf, RESULT } from '../run-query.ts';
+import { notesOf, RESULT_TABLE } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
-import type { Runs } from '../session.ts';
-import { type ChangeContext, countRows, findTable, type PreparedChange } from './context.ts';
+import type { PreparedQuery } from '../session.ts';
+import { type ChangeContext, countRows, findWritableTable, type PreparedChange } from './context.ts';
 
 type Insert = ChangeOf<'insert'>;
 
@@ -24,7 +24,7 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
   const { rows } = change;
   if (!rows || change.isByName) return insertRows(context, change, await context.prepareQuery(new ComposedSql(sql).add(change.query)));
   const columns = targetColumns(
-    await findTable(context, change.table),
+    await findWritableTable(context, change.table),
     change,
     rows[0]!.map(() => ''),
   );
@@ -34,34 +34,34 @@ export async function prepareInsert(context: ChangeContext, change: Insert): Pro
 }
 
 /** @param source the prepared query that produces the rows. It is closed if their columns don't match the table */
-export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, runs: Runs): Promise<PreparedChange> {
+export async function insertRows(context: ChangeContext, change: Omit<Insert, 'query' | 'kind'>, source: PreparedQuery): Promise<PreparedChange> {
   const { store } = context.services;
   // A later run may have different columns than the first.
-  const given = (table: StoredTable, { columns } = runs.first) =>
+  const targetsOf = (table: StoredTable, { columns } = source.first) =>
     targetColumns(
       table,
       change,
       columns.map(({ name }) => name),
     );
   try {
-    given(await findTable(context, change.table));
+    targetsOf(await findWritableTable(context, change.table));
   } catch (error) {
-    runs.close();
+    source.close();
     throw error;
   }
   return {
-    parameters: runs.first.parameters,
-    close: runs.close,
+    parameters: source.first.parameters,
+    close: source.close,
     async run(values, signal) {
-      const found = await findTable(context, change.table);
-      const fixed = await fixedValues(context, found, change, signal);
-      const query = await runs.run(values, signal);
+      const found = await findWritableTable(context, change.table);
+      const fixed = await staticPartitionValues(context, found, change, signal);
+      const query = await source.run(values, signal);
       // If the query reads the target table, the overwrite is based on the version that it read, not a later one.
       const table = query.stored.find(({ id }) => id === found.id) ?? found;
-      const targets = given(table, query);
+      const targets = targetsOf(table, query);
       refuseRegionalText(query, targets);
       const add = await store.store(table.id, await saveResult(query, table, targets, fixed), signal);
-      await store.publish(table.id, change.overwrites ? replacement(table, change, fixed, add) : { change: 'insert', add, remove: [] });
+      await store.publish(table.id, change.overwrites ? overwritePublication(table, change, fixed, add) : { change: 'insert', add, remove: [] });
       await context.close(query);
       return { command: 'INSERT', changed: countRows(add), notes: notesOf(query) };
     },
@@ -81,7 +81,7 @@ function refuseRegionalText({ columns, tables }: OpenQuery, targets: readonly Ta
 }
 
 /** The values in `partition (day = '2026-01-01')`, by column id. */
-async function fixedValues(
+async function staticPartitionValues(
   context: ChangeContext,
   table: StoredTable,
   { partition = [] }: Pick<Insert, 'partition'>,
@@ -93,9 +93,9 @@ async function fixedValues(
     const to = findColumn(table.columns, name)!;
     const query = await (await context.prepareQuery(new ComposedSql(context.sql).add('select (', value, '\n)'))).run([], signal);
     const [column] = await resultColumns(query);
-    await checkValues(query.connection, RESULT, [{ ...column!, to }]);
+    await checkValues(query.connection, RESULT_TABLE, [{ ...column!, to }]);
     const answer = await query.connection.runAndReadAll(
-      `select cast(cast(${quotedName(column!.name)} as ${to.type}) as varchar) from ${RESULT}`,
+      `select cast(cast(${quotedName(column!.name)} as ${to.type}) as varchar) from ${RESULT_TABLE}`,
     );
     const [found] = answer.getRows()[0]!;
     fixed.set(to.id, found === null ? null : String(found));
@@ -105,7 +105,7 @@ async function fixedValues(
 }
 
 /** Without `partition`, all rows of the table are replaced, and otherwise only those of the partitions that the clause selects. */
-function replacement(
+function overwritePublication(
   { version, files, columns, partitionedBy }: StoredTable,
   { partition }: Pick<Insert, 'partition'>,
   fixed: ReadonlyMap<number, string | null>,

@@ -7,11 +7,11 @@ import { SqlError } from '../../contract.ts';
 import type { StoredTable, TableFile } from '../../store/stored-table.ts';
 import type { AssignedColumn } from '../check-values.ts';
 import type { OpenQuery, QueryServices } from '../open-query.ts';
-import { RESULT } from '../run-query.ts';
-import { FILE, ROW, ROW_ID_COLUMNS } from '../target.ts';
+import { RESULT_TABLE } from '../run-query.ts';
+import { FILE_COLUMN, ROW_COLUMN, ROW_ID_COLUMNS } from '../target.ts';
 import { writeFiles } from '../write-files.ts';
 
-const [file, row] = [quotedName(FILE), quotedName(ROW)];
+const [file, row] = [quotedName(FILE_COLUMN), quotedName(ROW_COLUMN)];
 
 const UNPUBLISHED_MS_MAX = 12 * 3_600_000;
 
@@ -34,34 +34,34 @@ export async function rewriteFiles(
   signal: AbortSignal,
 ): Promise<Rewritten> {
   const found = await connection.runAndReadAll(
-    `select ${file}::int, count(*)::int, count(distinct ${row})::int from ${RESULT} group by all order by all`,
+    `select ${file}::int, count(*)::int, count(distinct ${row})::int from ${RESULT_TABLE} group by all order by all`,
   );
-  const chosen = found.getRows() as [file: number, rows: number, different: number][];
-  if (chosen.some(([, rows, different]) => rows > different)) throw new SqlError('InvalidSql', 'a row gets several values');
+  const matches = found.getRows() as [file: number, rows: number, different: number][];
+  if (matches.some(([, rows, distinctRows]) => rows > distinctRows)) throw new SqlError('InvalidSql', 'a row gets several values');
   const local = join(directory, 'whole.parquet');
   const add: TableFile[] = [];
   const beginMs = Date.now();
-  for (const [fileIndex, rows] of chosen) {
+  for (const [fileIndex, rows] of matches) {
     const old = table.files[fileIndex]!;
     if (given.length === 0 && rows === old.rows) continue;
     await pipeline(storage.pangu.createReadStream(old.path), createWriteStream(local), { signal });
-    const all = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
-    const written = await writeFiles(connection, changedRows(all.query, table, given, fileIndex), table, directory);
+    const oldRows = await parquetQuery(connection, [{ path: local, source: old.path }], [...table.columns, ...ROW_ID_COLUMNS]);
+    const written = await writeFiles(connection, changedRows(oldRows.query, table, given, fileIndex), table, directory);
     add.push(...(await store.store(table.id, written, signal)));
     for (const { path } of written) await rm(path);
   }
   // Unpublished files are garbage-collected after a day.
   if (Date.now() - beginMs > UNPUBLISHED_MS_MAX)
     throw new SqlError('TooLarge', 'the change has taken too long', { details: { hint: 'Change the rows of fewer files at a time.' } });
-  return { add, remove: chosen.map(([fileIndex]) => table.files[fileIndex]!.path), rows: chosen.reduce((sum, [, rows]) => sum + rows, 0) };
+  return { add, remove: matches.map(([fileIndex]) => table.files[fileIndex]!.path), rows: matches.reduce((sum, [, rows]) => sum + rows, 0) };
 }
 
-function changedRows(all: string, { columns }: StoredTable, given: readonly AssignedColumn[], fileIndex: number): string {
+function changedRows(oldRows: string, { columns }: StoredTable, given: readonly AssignedColumn[], fileIndex: number): string {
   const values = columns.map((column) => {
     const old = `old.${quotedName(column.name)}`;
     const change = given.find(({ to }) => to === column);
     return change ? `case when chosen.${row} is null then ${old} else cast(chosen.${quotedName(change.name)} as ${column.type}) end` : old;
   });
-  return `select ${values.join(', ')} from (${all}) as old ${given.length === 0 ? 'anti' : 'left'} join (from ${RESULT} where ${file} = ${fileIndex}) as chosen
+  return `select ${values.join(', ')} from (${oldRows}) as old ${given.length === 0 ? 'anti' : 'left'} join (from ${RESULT_TABLE} where ${file} = ${fileIndex}) as chosen
     on chosen.${row} = old.${row}`;
 }

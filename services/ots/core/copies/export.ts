@@ -13,12 +13,12 @@ export interface Snapshot {
 }
 
 /** A finished file in Pangu, at the path `from`, which is later published as the object `name` in the export's directory. */
-export interface Staged {
+export interface StagedFile {
   readonly from: string;
   readonly name: string;
 }
 
-export interface DataFile extends Staged {
+export interface DataFile extends StagedFile {
   readonly items: number;
   readonly textBytes: number;
   readonly md5: string;
@@ -33,7 +33,7 @@ export interface ExportState extends CopyState, ObjectLocation {
   /** Cleared when the export ends. */
   readonly files: readonly DataFile[];
   /** Set once all items are in `files`. */
-  readonly manifests?: readonly Staged[];
+  readonly manifests?: readonly StagedFile[];
   /** Whether the snapshot was taken later than the request. */
   readonly isLate?: boolean;
 }

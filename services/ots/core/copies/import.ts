@@ -45,21 +45,21 @@ export type Import = Copy<ImportState>;
 
 export const EMPTY_TALLY: Tally = { count: 0, first: [] };
 /** The examples go into the workflow history, so they are few and short. */
-const [CASES_MAX, CASE_LENGTH_MAX] = [10, 1_500];
+const [EXAMPLES_MAX, EXAMPLE_LENGTH_MAX] = [10, 1_500];
 
-export const addToTally = ({ count, first }: Tally, cases: readonly string[]): Tally => ({
-  count: count + cases.length,
-  first: [...first, ...cases.slice(0, CASES_MAX - first.length).map(shortened)],
+export const addToTally = ({ count, first }: Tally, examples: readonly string[]): Tally => ({
+  count: count + examples.length,
+  first: [...first, ...examples.slice(0, EXAMPLES_MAX - first.length).map(shortened)],
 });
 
 /** Truncates text from a file, and escapes NUL, which Postgres cannot store. */
 export const shortened = (text: string): string =>
-  (text.length > CASE_LENGTH_MAX ? `${text.slice(0, CASE_LENGTH_MAX)}…` : text).replaceAll('\0', '\\0');
+  (text.length > EXAMPLE_LENGTH_MAX ? `${text.slice(0, EXAMPLE_LENGTH_MAX)}…` : text).replaceAll('\0', '\\0');
 
-export const importedBy = ({ items, errors, duplicates }: ImportState): number => items - errors.count - duplicates.count;
+export const importedItemCount = ({ items, errors, duplicates }: ImportState): number => items - errors.count - duplicates.count;
 
 /** A table that received only errors is removed, so that the import can be retried under the same name. */
-export const keepsTable = (state: ImportState): boolean => importedBy(state) > 0 || state.errors.count === 0;
+export const keepsTable = (state: ImportState): boolean => importedItemCount(state) > 0 || state.errors.count === 0;
 
 function linesOf({ count, first }: Tally, title: string): string[] {
   const more = count > first.length ? [`and ${count - first.length} more`] : [];
@@ -72,7 +72,7 @@ export function importMessage(state: ImportState): string {
   const read = quantity(files, 'file');
   return [
     keepsTable(state)
-      ? `${table.name} has ${quantity(importedBy(state), 'item')} from ${read}`
+      ? `${table.name} has ${quantity(importedItemCount(state), 'item')} from ${read}`
       : `no item of ${read} could be imported, so the table ${table.name} was not made`,
     ...(lacks?.length && keepsTable(state) ? [`Unlike the exported table, it does not have: ${lacks.join(', ')}`] : []),
     ...linesOf(errors, `${quantity(errors.count, 'item')} could not be imported`),
@@ -107,7 +107,7 @@ export function describeImport(task: Import) {
     TableCreationParameters: state.parameters,
     ProcessedSizeBytes: state.bytes,
     ProcessedItemCount: state.items,
-    ImportedItemCount: isRemoved ? 0 : importedBy(state),
+    ImportedItemCount: isRemoved ? 0 : importedItemCount(state),
     ErrorCount: state.errors.count,
     FailureCode: failure === null ? undefined : state.isRead ? 'ItemValidationError' : state.isCancelled ? 'Cancelled' : 'ImportFailed',
     // Feitian extensions, which Amazon's clients drop.

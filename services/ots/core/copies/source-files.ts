@@ -6,7 +6,7 @@ import type { ImportSource } from './requests.ts';
 const EXPORT_KEY = /^((?:.*\/)?AWSDynamoDB\/[^/]+\/)(?:data\/[^/]+|(manifest-(?:summary|files)\.\w+|_started))$/s;
 
 /** The directory of the export to which an object belongs. */
-export const exportOf = (key: string): string | undefined => EXPORT_KEY.exec(key)?.[1];
+export const exportDirectoryOf = (key: string): string | undefined => EXPORT_KEY.exec(key)?.[1];
 
 export const matchesPrefix = ({ prefix, hasWholeNames }: ImportSource, key: string): boolean =>
   !hasWholeNames || key === prefix || key.startsWith(asDirectory(prefix));

@@ -4,8 +4,8 @@ import { bytesOf, compare, isEqual, isSetType, typeOf } from '../value.ts';
 import { type Path, valueAt } from './path.ts';
 
 export const COMPARATORS = ['=', '<>', '<', '<=', '>', '>='] as const;
-export const TESTS = ['attribute_exists', 'attribute_not_exists', 'attribute_type', 'begins_with', 'contains'] as const;
-export type Operator = (typeof COMPARATORS)[number] | (typeof TESTS)[number] | 'BETWEEN' | 'IN';
+export const TEST_FUNCTIONS = ['attribute_exists', 'attribute_not_exists', 'attribute_type', 'begins_with', 'contains'] as const;
+export type Operator = (typeof COMPARATORS)[number] | (typeof TEST_FUNCTIONS)[number] | 'BETWEEN' | 'IN';
 
 export type Operand = { readonly kind: 'path' | 'size'; readonly path: Path } | { readonly kind: 'value'; readonly value: Value };
 
@@ -21,14 +21,14 @@ export const testsOf = (condition: Condition): Test[] => (condition.kind === 'te
 export const pathsOf = (condition: Condition): Path[] =>
   testsOf(condition).flatMap(({ operands }) => operands.flatMap((each) => (each.kind === 'value' ? [] : [each.path])));
 
-export function holds(condition: Condition, item: Item | undefined): boolean {
+export function conditionHolds(condition: Condition, item: Item | undefined): boolean {
   switch (condition.kind) {
     case 'AND':
-      return condition.parts.every((part) => holds(part, item));
+      return condition.parts.every((part) => conditionHolds(part, item));
     case 'OR':
-      return condition.parts.some((part) => holds(part, item));
+      return condition.parts.some((part) => conditionHolds(part, item));
     case 'NOT':
-      return !holds(condition.parts[0]!, item);
+      return !conditionHolds(condition.parts[0]!, item);
     case 'test': {
       const [subject, ...others] = condition.operands.map((operand) => evaluate(operand, item));
       return PASSES[condition.operator](subject, others);
@@ -36,9 +36,9 @@ export function holds(condition: Condition, item: Item | undefined): boolean {
   }
 }
 
-type Found = Value | undefined;
+type MaybeValue = Value | undefined;
 
-const PASSES: Readonly<Record<Operator, (subject: Found, others: readonly Found[]) => boolean>> = {
+const PASSES: Readonly<Record<Operator, (subject: MaybeValue, others: readonly MaybeValue[]) => boolean>> = {
   '=': (a, [b]) => isEqual(a, b),
   '<>': (a, [b]) => !isEqual(a, b),
   '<': (a, [b]) => compare(a, b) < 0,
@@ -55,7 +55,7 @@ const PASSES: Readonly<Record<Operator, (subject: Found, others: readonly Found[
 };
 
 /** Index of a substring in a string, or of bytes in a binary value; otherwise -1. */
-function positionIn(whole: Found, part: Found): number {
+function positionIn(whole: MaybeValue, part: MaybeValue): number {
   if (whole?.S !== undefined && part?.S !== undefined) return whole.S.indexOf(part.S);
   return whole?.B !== undefined && part?.B !== undefined ? bytesOf(whole).indexOf(bytesOf(part)) : -1;
 }
@@ -67,7 +67,7 @@ function contains(whole: Value, part: Value): boolean {
   return positionIn(whole, part) >= 0;
 }
 
-function evaluate(operand: Operand, item: Item | undefined): Found {
+function evaluate(operand: Operand, item: Item | undefined): MaybeValue {
   if (operand.kind === 'value') return operand.value;
   const value = valueAt(item, operand.path);
   if (operand.kind === 'path' || !value) return value;

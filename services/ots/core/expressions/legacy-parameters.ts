@@ -9,24 +9,24 @@ import type { Condition, Operator } from './condition.ts';
 import type { Path } from './path.ts';
 import type { Action } from './update.ts';
 
-const ORDERED: readonly ValueType[] = ['S', 'N', 'B'];
-const MEMBERS: readonly ValueType[] = [...ORDERED, 'BOOL', 'NULL'];
+const ORDERED_TYPES: readonly ValueType[] = ['S', 'N', 'B'];
+const SCALAR_TYPES: readonly ValueType[] = [...ORDERED_TYPES, 'BOOL', 'NULL'];
 
 /** For each legacy operator: its equivalent, how many values it takes, and their allowed types. */
 const OPERATORS = new Map<string, readonly [Operator, number | 'several', (readonly ValueType[])?]>([
   ['EQ', ['=', 1]],
   ['NE', ['<>', 1]],
-  ['LT', ['<', 1, ORDERED]],
-  ['LE', ['<=', 1, ORDERED]],
-  ['GT', ['>', 1, ORDERED]],
-  ['GE', ['>=', 1, ORDERED]],
-  ['BETWEEN', ['BETWEEN', 2, ORDERED]],
-  ['IN', ['IN', 'several', ORDERED]],
+  ['LT', ['<', 1, ORDERED_TYPES]],
+  ['LE', ['<=', 1, ORDERED_TYPES]],
+  ['GT', ['>', 1, ORDERED_TYPES]],
+  ['GE', ['>=', 1, ORDERED_TYPES]],
+  ['BETWEEN', ['BETWEEN', 2, ORDERED_TYPES]],
+  ['IN', ['IN', 'several', ORDERED_TYPES]],
   ['NULL', ['attribute_not_exists', 0]],
   ['NOT_NULL', ['attribute_exists', 0]],
   ['BEGINS_WITH', ['begins_with', 1, ['S', 'B']]],
-  ['CONTAINS', ['contains', 1, MEMBERS]],
-  ['NOT_CONTAINS', ['contains', 1, MEMBERS]],
+  ['CONTAINS', ['contains', 1, SCALAR_TYPES]],
+  ['NOT_CONTAINS', ['contains', 1, SCALAR_TYPES]],
 ]);
 
 /** Translates `Expected`, `QueryFilter` or `ScanFilter`, with `ConditionalOperator`. */
@@ -74,19 +74,19 @@ function expectation(name: string, fields: Fields): Condition {
   return value ? comparison(name, 'EQ', [value]) : refuse(`Value must be provided when Exists is ${exists ?? null}`);
 }
 
-function comparison(name: string, word: string, values: readonly Value[]): Condition {
-  const [operator, count, types] = OPERATORS.get(word) ?? [];
+function comparison(name: string, legacyOperator: string, values: readonly Value[]): Condition {
+  const [operator, count, types] = OPERATORS.get(legacyOperator) ?? [];
   if (!operator) throw invalidParameter('Invalid comparison operator');
   if (count === 'several' ? values.length === 0 : values.length !== count)
-    throw invalidParameter(`Invalid number of argument(s) for the ${word} ComparisonOperator`);
+    throw invalidParameter(`Invalid number of argument(s) for the ${legacyOperator} ComparisonOperator`);
   const wrong = types && values.find((value) => !types.includes(typeOf(value)));
-  if (wrong) throw invalidParameter(`ComparisonOperator ${word} is not valid for ${typeOf(wrong)} AttributeValue type`);
+  if (wrong) throw invalidParameter(`ComparisonOperator ${legacyOperator} is not valid for ${typeOf(wrong)} AttributeValue type`);
   if (new Set(values.map(typeOf)).size > 1) throw invalidParameter('AttributeValues inside AttributeValueList must be of same type');
   if (operator === 'BETWEEN' && compare(values[0], values[1]) > 0)
     throw invalid('The BETWEEN condition was provided a range where the lower bound is greater than the upper bound');
   const operands = [{ kind: 'path', path: pathOf(name) } as const, ...values.map((value) => ({ kind: 'value', value }) as const)];
   const test: Condition = { kind: 'test', operator, operands };
-  return word === 'NOT_CONTAINS' ? { kind: 'NOT', parts: [test] } : test;
+  return legacyOperator === 'NOT_CONTAINS' ? { kind: 'NOT', parts: [test] } : test;
 }
 
 /** Translates `AttributeUpdates`. */

@@ -2,7 +2,7 @@
 import type { Value } from '../../contract.ts';
 import { VALUE_TYPES } from '../parse-value.ts';
 import { compare, typeOf, type ValueType } from '../value.ts';
-import { COMPARATORS, type Condition, type Operand, type Operator, TESTS, type Test } from './condition.ts';
+import { COMPARATORS, type Condition, type Operand, type Operator, TEST_FUNCTIONS, type Test } from './condition.ts';
 import { comparePaths, formatPath } from './path.ts';
 import type { Placeholders } from './placeholders.ts';
 import { ExpressionReader } from './reader.ts';
@@ -36,14 +36,14 @@ export function parseCondition(field: string, text: string, placeholders: Placeh
 }
 
 function readTest(reader: ExpressionReader): Test {
-  const name = reader.peek().toLowerCase() === 'size' ? undefined : reader.call(TESTS);
+  const name = reader.peek().toLowerCase() === 'size' ? undefined : reader.call(TEST_FUNCTIONS);
   const [operator, operands] = name ? [name, reader.bracketed(() => readArguments(reader, name))] : readComparison(reader);
   const test: Test = { kind: 'test', operator, operands };
   checkOperands(reader, test);
   return test;
 }
 
-function readArguments(reader: ExpressionReader, name: (typeof TESTS)[number]): Operand[] {
+function readArguments(reader: ExpressionReader, name: (typeof TEST_FUNCTIONS)[number]): Operand[] {
   const first: Operand = name.startsWith('attribute_') ? { kind: 'path', path: reader.path() } : readOperand(reader);
   if (name.endsWith('exists')) return [first];
   reader.expect(',');

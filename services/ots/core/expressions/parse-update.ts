@@ -41,7 +41,7 @@ function readAction(reader: ExpressionReader, kind: Action['kind']): Action {
 function readSum(reader: ExpressionReader): Term {
   const first = readTerm(reader);
   const kind = reader.accept('+', '-');
-  return kind ? { kind, operands: ofType('N', kind, [first, readTerm(reader)], reader) } : first;
+  return kind ? { kind, operands: checkLiteralTypes('N', kind, [first, readTerm(reader)], reader) } : first;
 }
 
 function readTerm(reader: ExpressionReader): Term {
@@ -58,11 +58,11 @@ function readTerm(reader: ExpressionReader): Term {
       `Incorrect number of operands for operator or function; operator or function: ${kind}, number of operands: ${terms.length}`,
     );
   const operands = terms as [Term, Term];
-  return { kind, operands: kind === 'list_append' ? ofType('L', kind, operands, reader) : operands };
+  return { kind, operands: kind === 'list_append' ? checkLiteralTypes('L', kind, operands, reader) : operands };
 }
 
 /** Reports literal operands of another type. Operands from the item are checked when the update is applied. */
-function ofType(type: ValueType, operator: string, operands: [Term, Term], reader: ExpressionReader): [Term, Term] {
+function checkLiteralTypes(type: ValueType, operator: string, operands: [Term, Term], reader: ExpressionReader): [Term, Term] {
   for (const term of operands)
     if (term.kind === 'value' && typeOf(term.value) !== type) reader.noteOperandType(operator, typeOf(term.value));
   return operands;

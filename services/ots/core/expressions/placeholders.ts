@@ -3,7 +3,7 @@ import type { Value } from '../../contract.ts';
 import { EarlyValidationError, invalid, isInvalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { asObject, asText } from '../json.ts';
-import { parseValue, type Wording } from '../parse-value.ts';
+import { parseValue, type ErrorWording } from '../parse-value.ts';
 
 const [NAMES, VALUES] = ['ExpressionAttributeNames', 'ExpressionAttributeValues'];
 
@@ -12,7 +12,7 @@ export class Placeholders {
   readonly #values: ReadonlyMap<string, Value>;
   readonly #used = new Set<string>();
 
-  constructor(fields: Fields, wording: Wording) {
+  constructor(fields: Fields, wording: ErrorWording) {
     this.#names = readMap(fields, NAMES, /^#\w+$/, parseName);
     this.#values = readMap(fields, VALUES, /^:\w+$/, (json, key) => parsePlaceholder(json, key, wording));
   }
@@ -63,7 +63,7 @@ function parseName(json: unknown, key: string): string {
   return asText(json);
 }
 
-function parsePlaceholder(json: unknown, key: string, wording: Wording): Value {
+function parsePlaceholder(json: unknown, key: string, wording: ErrorWording): Value {
   try {
     return parseValue(json, wording);
   } catch (error) {

@@ -1,7 +1,7 @@
 /** Applies DynamoDB's update expressions to an item. All paths and operands refer to the item as it was before the update. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid } from '../errors.ts';
-import { calculate } from '../number.ts';
+import { addOrSubtract } from '../number.ts';
 import { isSetType, type SetType, setOf, typeOf } from '../value.ts';
 import { childAt, comparePaths, type Path, type Step, valueAt } from './path.ts';
 
@@ -44,7 +44,7 @@ function resultOf(action: Action, item: Item, mismatch: string): Value | undefin
   if (typeOf(old) !== type) throw invalid(mismatch);
   if (action.kind === 'DELETE') return without(old, given, type as SetType);
   if (isSetType(type)) return setOf(type, [...old[type]!, ...given[type]!]);
-  return type === 'N' ? { N: calculate(old.N!, '+', given.N!) } : { L: [...old.L!, ...given.L!] };
+  return type === 'N' ? { N: addOrSubtract(old.N!, '+', given.N!) } : { L: [...old.L!, ...given.L!] };
 }
 
 /** Set difference. Sets cannot be empty, so a set is removed with its last member. */
@@ -65,7 +65,7 @@ function evaluate(term: Term, item: Item): Value {
   if (term.kind === 'if_not_exists') return (first.kind === 'path' && valueAt(item, first.path)) || evaluate(second, item);
   const [a, b] = [evaluate(first, item), evaluate(second, item)];
   if (term.kind === 'list_append' && a.L && b.L) return { L: [...a.L, ...b.L] };
-  if (term.kind !== 'list_append' && a.N !== undefined && b.N !== undefined) return { N: calculate(a.N, term.kind, b.N) };
+  if (term.kind !== 'list_append' && a.N !== undefined && b.N !== undefined) return { N: addOrSubtract(a.N, term.kind, b.N) };
   throw invalid(WRONG_OPERAND);
 }
 

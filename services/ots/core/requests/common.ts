@@ -8,7 +8,7 @@ import { checkNoMixedParameters, Placeholders } from '../expressions/placeholder
 import { type Fields, isName, tableNameIn } from '../fields.ts';
 
 /** Reads `TableName` in calls on items, such as `GetItem`, whose error messages are shorter than those of other calls. */
-export function tableNameOfItems(fields: Fields): string {
+export function itemCallTableName(fields: Fields): string {
   const text = fields.need('TableName').text('TableName');
   if (text === '') {
     fields.note("Value at 'TableName' failed to satisfy constraint: Member must have length greater than or equal to 1");

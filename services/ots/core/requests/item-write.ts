@@ -2,14 +2,14 @@
 import { type Item, OtsError } from '../../contract.ts';
 import { checkIndexKeys, checkItem, checkKey } from '../check-keys.ts';
 import { EarlyValidationError, invalid, invalidParameter } from '../errors.ts';
-import { type Condition, holds } from '../expressions/condition.ts';
+import { type Condition, conditionHolds } from '../expressions/condition.ts';
 import { legacyActions, legacyCondition } from '../expressions/legacy-parameters.ts';
 import { parseCondition } from '../expressions/parse-condition.ts';
 import { parseUpdate } from '../expressions/parse-update.ts';
 import { checkNoMixedParameters, Placeholders } from '../expressions/placeholders.ts';
 import { type Action, applyUpdate, WRONG_OPERAND } from '../expressions/update.ts';
 import type { Fields } from '../fields.ts';
-import { parseItem, TOO_DEEP, type Wording } from '../parse-value.ts';
+import { parseItem, TOO_DEEP, type ErrorWording } from '../parse-value.ts';
 import { type Definition, keyNames } from '../table.ts';
 import { depthOf, ITEM_BYTES_MAX, itemBytes, NESTING_MAX } from '../value.ts';
 
@@ -29,11 +29,11 @@ export interface ItemWrite {
 }
 
 /** Records missing or invalid simple fields in `fields`, without throwing. Call `fields.check` after this, and then `parseWrite`. */
-export function noteWriteFields(kind: WriteKind, fields: Fields): void {
+export function validateWriteFields(kind: WriteKind, fields: Fields): void {
   fields.need(kind === 'Put' ? 'Item' : 'Key').oneOf('ReturnValuesOnConditionCheckFailure', ['ALL_OLD', 'NONE']);
 }
 
-export function parseWrite(kind: WriteKind, fields: Fields, wording: Wording): ItemWrite {
+export function parseWrite(kind: WriteKind, fields: Fields, wording: ErrorWording): ItemWrite {
   const item = kind === 'Put' ? parseWholeItem(fields.raw('Item'), wording) : parseItem(fields.raw('Key'), wording);
   const isUpdate = kind === 'Update';
   checkNoMixedParameters(
@@ -51,7 +51,7 @@ export function parseWrite(kind: WriteKind, fields: Fields, wording: Wording): I
 }
 
 /** Parses an item to store, and checks its size. */
-export function parseWholeItem(json: unknown, wording: Wording): Item {
+export function parseWholeItem(json: unknown, wording: ErrorWording): Item {
   const item = parseItem(json, wording);
   if (itemBytes(item) > ITEM_BYTES_MAX) throw new EarlyValidationError('Item size has exceeded the maximum allowed size');
   return item;
@@ -66,7 +66,7 @@ export function checkWrite(table: Definition, { kind, item, actions }: ItemWrite
 
 /** The item after the write; undefined if there is none. Errors: ConditionalCheckFailedException, ValidationException. */
 export function applyWrite(table: Definition, write: ItemWrite, before: Item | undefined): Item | undefined {
-  if (write.condition && !holds(write.condition, before)) {
+  if (write.condition && !conditionHolds(write.condition, before)) {
     const details = write.showsItemOnFailure && before ? { Item: before } : {};
     throw new OtsError('ConditionalCheckFailedException', 'The conditional request failed', { details });
   }

@@ -1,7 +1,7 @@
 /** The key condition of a DynamoDB `Query`: it selects one partition, and optionally a range of sort keys. A test compares one key attribute. */
 import type { Item, Value } from '../../contract.ts';
 import { invalid, invalidParameter } from '../errors.ts';
-import { type Condition, holds, type Operator } from '../expressions/condition.ts';
+import { type Condition, conditionHolds, type Operator } from '../expressions/condition.ts';
 import { type KeyAttribute, type KeySchema, keyAttributes } from '../table.ts';
 import { typeOf } from '../value.ts';
 
@@ -56,10 +56,10 @@ export function bindKeyTests(tests: readonly KeyTest[], schema: KeySchema): KeyC
     some.flatMap((each) => (testOf(each)?.operator === '=' ? [] : [each.name])).join(', ');
   const missed = ({ name }: KeyAttribute): Error => invalid(`Query condition missed key schema element: ${name}`);
 
-  const open = notEqual(schema.partition);
-  if (open && (schema.partition.length > 1 || schema.sort.length > 1))
-    throw invalid(`HASH key attributes ${open} must have equality conditions specified in the query`);
-  if (open) throw testOf(schema.partition[0]!) ? invalid('Query key condition not supported') : missed(schema.partition[0]!);
+  const withoutEquality = notEqual(schema.partition);
+  if (withoutEquality && (schema.partition.length > 1 || schema.sort.length > 1))
+    throw invalid(`HASH key attributes ${withoutEquality} must have equality conditions specified in the query`);
+  if (withoutEquality) throw testOf(schema.partition[0]!) ? invalid('Query key condition not supported') : missed(schema.partition[0]!);
   if (attributes.filter(testOf).length < tests.length) throw missed(attributes.find((each) => !testOf(each))!);
 
   const sort = schema.sort.slice(0, schema.sort.findLastIndex(testOf) + 1);
@@ -77,7 +77,7 @@ export function bindKeyTests(tests: readonly KeyTest[], schema: KeySchema): KeyC
 export function checkStartsWithin({ partition, sort }: KeyCondition, start: Item): void {
   const passes = ({ name, operator, values }: KeyTest): boolean => {
     const operands = [start[name]!, ...values].map((value) => ({ kind: 'value', value }) as const);
-    return holds({ kind: 'test', operator, operands }, undefined);
+    return conditionHolds({ kind: 'test', operator, operands }, undefined);
   };
   if (!sort.every(passes)) throw invalid('The provided starting key does not match the range key predicate');
   if (partition.every(passes)) return;

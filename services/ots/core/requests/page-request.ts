@@ -2,7 +2,7 @@
 import type { Item } from '../../contract.ts';
 import type { CapacityMode } from '../capacity.ts';
 import { hasTypes } from '../check-keys.ts';
-import { asViolation, invalid, invalidParameter } from '../errors.ts';
+import { withViolationPrefix, invalid, invalidParameter } from '../errors.ts';
 import { type Condition, pathsOf } from '../expressions/condition.ts';
 import { legacyCondition, legacyTests } from '../expressions/legacy-parameters.ts';
 import { parseCondition } from '../expressions/parse-condition.ts';
@@ -11,7 +11,7 @@ import { checkNoMixedParameters, Placeholders } from '../expressions/placeholder
 import type { Bounds, Fields } from '../fields.ts';
 import { parseItem } from '../parse-value.ts';
 import { allKeyNames, type Index, keyAttributes, keyNames, type Table, visibleIndexes } from '../table.ts';
-import { capacityMode, projectionOf, tableNameOfItems } from './common.ts';
+import { capacityMode, projectionOf, itemCallTableName } from './common.ts';
 import { type KeyTest, keyTestsOf } from './key-condition.ts';
 
 const SELECTIONS = ['SPECIFIC_ATTRIBUTES', 'COUNT', 'ALL_ATTRIBUTES', 'ALL_PROJECTED_ATTRIBUTES'] as const;
@@ -42,7 +42,7 @@ export function boundedInteger(fields: Fields, name: string, { min = 0, max = Nu
 
 export function parsePageRequest(call: 'Query' | 'Scan', fields: Fields): PageRequest {
   const limit = boundedInteger(fields, 'Limit', { min: 1 });
-  const [tableName, capacity] = [tableNameOfItems(fields), capacityMode(fields)];
+  const [tableName, capacity] = [itemCallTableName(fields), capacityMode(fields)];
   const [indexName, select] = [fields.name('IndexName'), fields.oneOf('Select', SELECTIONS)];
   fields.check();
   const queryOnly = (name: string): string[] => (call === 'Query' ? [name] : []);
@@ -57,7 +57,7 @@ export function parsePageRequest(call: 'Query' | 'Scan', fields: Fields): PageRe
   const conditionOf = (field: string): Condition | undefined =>
     fields.has(field) ? parseCondition(field, fields.text(field)!, placeholders) : undefined;
   const filter = conditionOf('FilterExpression') ?? legacyCondition(fields, `${call}Filter`);
-  asViolation(() => checkSelect(fields, select));
+  withViolationPrefix(() => checkSelect(fields, select));
   const keyTests = call === 'Query' ? keyTestsOf(conditionOf('KeyConditionExpression') ?? legacyKeyCondition(fields)) : [];
   const projection = projectionOf(fields, placeholders);
   placeholders.checkAllUsed();

@@ -4,7 +4,7 @@ import { EmptyKey } from '../check-keys.ts';
 import { invalid } from '../errors.ts';
 import type { Fields } from '../fields.ts';
 import { itemBytes, valueBytes } from '../value.ts';
-import { type ItemWrite, noteWriteFields, parseWrite, WRITE_KINDS } from './item-write.ts';
+import { type ItemWrite, validateWriteFields, parseWrite, WRITE_KINDS } from './item-write.ts';
 
 const ACTIONS_MAX = 100;
 const BYTES_MAX = 4 * 2 ** 20;
@@ -21,7 +21,7 @@ export function parseTransaction(fields: Fields): (ItemWrite & { tableName: stri
     if (!kind) throw invalid('Invalid Request: TransactWriteRequest should contain Delete or Put or Update request');
     if (other) throw invalid('TransactItems can only contain one of Check, Put, Update or Delete');
     const part = action.object(kind)!.need('TableName');
-    noteWriteFields(kind, part);
+    validateWriteFields(kind, part);
     if (kind === 'Update') part.need('UpdateExpression');
     if (kind === 'ConditionCheck') part.need('ConditionExpression');
     return { kind, part, tableName: part.name('TableName')! };
@@ -41,7 +41,7 @@ export function parseTransaction(fields: Fields): (ItemWrite & { tableName: stri
 }
 
 /** Tries every action. If any fails, the transaction is cancelled with a reason for each. */
-export function allOrCancel<Action, Result>(
+export function runAllOrCancel<Action, Result>(
   actions: readonly Action[],
   run: (action: Action, position: number) => Result,
   { refusesEmptyKeys = false } = {},

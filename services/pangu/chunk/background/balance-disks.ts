@@ -36,7 +36,7 @@ export function startBalancingDisks(
 async function balanceOnce({ store, log }: { store: ChunkStore; log: Logger }, pace: Pace): Promise<void> {
   for (let moving = false; ; moving = true) {
     await store.disks.measure();
-    const move = planDiskMove(store.disks.usable.map(balanceDisk), moving);
+    const move = planDiskMove(store.disks.usable.map(toPlannerDisk), moving);
     if (!move) return;
     const moved = await moveSome(store, move, pace, log);
     if (moved === 0) return;
@@ -44,7 +44,7 @@ async function balanceOnce({ store, log }: { store: ChunkStore; log: Logger }, p
   }
 }
 
-function balanceDisk(disk: ChunkDisk): Parameters<typeof planDiskMove>[0][number] {
+function toPlannerDisk(disk: ChunkDisk): Parameters<typeof planDiskMove>[0][number] {
   const { id, device, freeBytes, totalBytes } = disk.space;
   return { id, state: disk.retiring ? 'retiring' : 'healthy', device, freeBytes, totalBytes };
 }

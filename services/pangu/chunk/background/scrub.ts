@@ -12,7 +12,7 @@ import { createMetrics } from '../../../base/metrics.ts';
 import { recycleAttachment } from '../../../kuafu/client.ts';
 import { ChunkError } from '../../chunk-contract.ts';
 import { BLOCK_BYTES } from '../../contract.ts';
-import { Pace } from '../../core/pace.ts';
+import { RateLimiter } from '../../core/pace.ts';
 import { PANGU_SCRUB_METRICS } from '../../metrics.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 import type { RandomStore } from '../random/random-store.ts';
@@ -46,7 +46,7 @@ export function startScrub(options: {
 }): Scrub {
   const { store, random, report, log } = options;
   const { bytesPerSecond = 4 * MIB, pauseMs = 60_000 } = options.scrub ?? {};
-  const pace = new Pace(bytesPerSecond);
+  const pace = new RateLimiter(bytesPerSecond);
   const stopping = new AbortController();
   const { signal } = stopping;
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import type { Clock } from '../../../base/clock.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { faultOf, ReadFaults } from '../../core/disk-faults.ts';
+import { classifyDiskError, ReadFaults } from '../../core/disk-faults.ts';
 import type { MeasuredDisk } from '../../core/disk-space.ts';
 import type { StorageMark } from '../../core/storage-mark.ts';
 import { DirectorySync } from '../directory-sync.ts';
-import { type DiskCalls, diskError } from '../disk.ts';
+import { type DiskCalls, toDiskError } from '../disk.ts';
 import { readIdentity } from './identity.ts';
 import { Quarantine } from './quarantine.ts';
 import { readStorageMark, writeStorageMark } from './storage-file.ts';
@@ -127,7 +127,7 @@ export class ChunkDisk {
       await writeStorageMark(this.path, mark);
       this.#storage = mark;
     } catch (error) {
-      throw this.recordError(diskError(error, `mark ${this.path}`));
+      throw this.recordError(toDiskError(error, `mark ${this.path}`));
     }
   }
 
@@ -143,7 +143,7 @@ export class ChunkDisk {
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return this.restore(chunk);
-      throw this.recordError(diskError(error, `look for chunk ${chunk}`));
+      throw this.recordError(toDiskError(error, `look for chunk ${chunk}`));
     }
   }
 
@@ -154,7 +154,7 @@ export class ChunkDisk {
       if (restored && this.files !== undefined) this.files++;
       return restored;
     } catch (error) {
-      throw this.recordError(diskError(error, `restore chunk ${chunk}`));
+      throw this.recordError(toDiskError(error, `restore chunk ${chunk}`));
     }
   }
 
@@ -165,7 +165,7 @@ export class ChunkDisk {
       if (quarantined && this.files !== undefined) this.files--;
       return quarantined;
     } catch (error) {
-      throw this.recordError(diskError(error, `move chunk ${chunk} to quarantine`));
+      throw this.recordError(toDiskError(error, `move chunk ${chunk} to quarantine`));
     }
   }
 
@@ -174,7 +174,7 @@ export class ChunkDisk {
     try {
       return await readdir(join(this.path, 'chunks'));
     } catch (error) {
-      throw this.recordError(diskError(error, `list ${this.path}`));
+      throw this.recordError(toDiskError(error, `list ${this.path}`));
     }
   }
 
@@ -186,7 +186,7 @@ export class ChunkDisk {
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-      throw this.recordError(diskError(error, `delete chunk ${chunk}`));
+      throw this.recordError(toDiskError(error, `delete chunk ${chunk}`));
     }
   }
 
@@ -199,7 +199,7 @@ export class ChunkDisk {
     ATTRIBUTED_ERRORS.add(error);
     const { cause } = error;
     if (cause === undefined || this.failed) return error;
-    const fault = faultOf(cause as NodeJS.ErrnoException);
+    const fault = classifyDiskError(cause as NodeJS.ErrnoException);
     if (fault !== 'none' && fault !== 'full') this.errors++;
     if (fault === 'fail' || (fault === 'read' && this.#readFaults.add(this.#clock.monotonicMs()))) this.fail(messageOf(error));
     else if (fault === 'read' || fault === 'check') void this.check();
@@ -229,7 +229,7 @@ export class ChunkDisk {
       const [{ bavail, blocks, bsize }, { dev }] = await Promise.all([statfs(this.path), stat(this.path)]);
       this.#measured = { freeBytes: bavail * bsize, totalBytes: blocks * bsize, device: String(dev) };
     } catch (error) {
-      this.recordError(diskError(error, `measure ${this.path}`));
+      this.recordError(toDiskError(error, `measure ${this.path}`));
     }
   }
 

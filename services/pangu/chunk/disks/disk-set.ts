@@ -3,7 +3,7 @@ import { messageOf } from '../../../base/errors.ts';
 import type { Logger } from '../../../base/log.ts';
 import { type Random, systemRandom } from '../../../base/random.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { pickDisk } from '../../core/disk-lottery.ts';
+import { pickDisk } from '../../core/pick-disk.ts';
 import { type MeasuredDisk, type ServerSpace, totalSpaceOf } from '../../core/disk-space.ts';
 import { type DiskCalls, nodeDisk } from '../disk.ts';
 import { ChunkDisk } from './chunk-disk.ts';

@@ -11,7 +11,7 @@ import { mkdir, readdir, realpath, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf } from '../../../base/errors.ts';
 import type { DiskState } from '../../core/disk-space.ts';
-import { type DiskIdentity, type DiskRecord, makeIdentity, readIdentity, readRecord, writeRecord } from './identity.ts';
+import { type DiskIdentity, type KnownDisks, makeIdentity, readIdentity, readKnownDisks, writeKnownDisks } from './identity.ts';
 
 export interface FoundDisk {
   id: string;
@@ -30,19 +30,19 @@ export interface DiskConfig {
 
 export async function findDisks({ node, cluster, dataDir, disks }: DiskConfig): Promise<FoundDisk[]> {
   await mkdir(dataDir, { recursive: true });
-  const remembered = await readRecord(dataDir);
-  const named = await configuredPaths(dataDir, disks, remembered);
+  const knownDisks = await readKnownDisks(dataDir);
+  const configured = await configuredPaths(dataDir, disks, knownDisks);
   const own = await canonical(dataDir);
-  const retiring = remembered.map(({ path }) => path);
-  if (!named.includes(own) && (await readdir(join(own, 'chunks')).catch(() => [])).length > 0) retiring.push(own);
+  const retiring = knownDisks.map(({ path }) => path);
+  if (!configured.includes(own) && (await readdir(join(own, 'chunks')).catch(() => [])).length > 0) retiring.push(own);
   const identities = new Map<string, DiskIdentity | Error | undefined>();
-  for (const path of new Set([...named, ...retiring])) identities.set(path, await identityAt(path));
+  for (const path of new Set([...configured, ...retiring])) identities.set(path, await identityAt(path));
 
   const found: FoundDisk[] = [];
   const isFound = (id: string): boolean => found.some((disk) => disk.id === id && disk.state !== 'missing' && disk.state !== 'refused');
   const classify = async (path: string, state: 'healthy' | 'retiring'): Promise<FoundDisk> => {
     const identity = identities.get(path);
-    const before = remembered.find((disk) => disk.path === path && !isElsewhere(disk.id, path, identities));
+    const before = knownDisks.find((disk) => disk.path === path && !isElsewhere(disk.id, path, identities));
     const id = before?.id ?? path;
     if (identity instanceof Error) return { id, path, state: 'missing', reason: messageOf(identity) };
     if (identity === undefined) {
@@ -62,19 +62,19 @@ export async function findDisks({ node, cluster, dataDir, disks }: DiskConfig): 
       return { id: `${own} (again)`, path, state: 'refused', reason: `disk ${own} exists twice; a copy of a disk cannot be used` };
     return { id: own, path, state };
   };
-  for (const path of named) found.push(await classify(path, 'healthy'));
+  for (const path of configured) found.push(await classify(path, 'healthy'));
   for (const path of new Set(retiring)) {
-    const isKnown = named.includes(path) || remembered.some((disk) => disk.path === path && isFound(disk.id));
+    const isKnown = configured.includes(path) || knownDisks.some((disk) => disk.path === path && isFound(disk.id));
     if (!isKnown) found.push(await classify(path, 'retiring'));
   }
-  await updateRecord(dataDir, remembered, found);
+  await updateKnownDisks(dataDir, knownDisks, found);
   return found;
 }
 
-async function configuredPaths(dataDir: string, disks: readonly string[] | undefined, remembered: DiskRecord): Promise<string[]> {
-  const given = disks && disks.length > 0 ? disks : remembered.length > 0 ? remembered.map(({ path }) => path) : [dataDir];
-  const named = await Promise.all(given.map(canonical));
-  return [...new Set(named)];
+async function configuredPaths(dataDir: string, disks: readonly string[] | undefined, knownDisks: KnownDisks): Promise<string[]> {
+  const given = disks && disks.length > 0 ? disks : knownDisks.length > 0 ? knownDisks.map(({ path }) => path) : [dataDir];
+  const configured = await Promise.all(given.map(canonical));
+  return [...new Set(configured)];
 }
 
 /** Resolves symbolic links, so that one directory under two names counts as one disk. */
@@ -111,9 +111,9 @@ async function initializeDisk(path: string, state: 'healthy' | 'retiring', owner
 }
 
 /** Updates the list of known disks. Missing disks stay in it, so that their path is not used for a new disk. */
-async function updateRecord(dataDir: string, before: DiskRecord, found: readonly FoundDisk[]): Promise<void> {
+async function updateKnownDisks(dataDir: string, before: KnownDisks, found: readonly FoundDisk[]): Promise<void> {
   const known = found.filter(({ id, path, state }) => state !== 'refused' && id !== path).map(({ id, path }) => ({ id, path }));
   const lost = before.filter((disk) => !found.some(({ id }) => id === disk.id));
   const record = [...known, ...lost];
-  if (JSON.stringify(record) !== JSON.stringify(before)) await writeRecord(dataDir, record);
+  if (JSON.stringify(record) !== JSON.stringify(before)) await writeKnownDisks(dataDir, record);
 }

@@ -27,25 +27,25 @@ export async function makeIdentity(path: string, owner: { node: string; cluster:
  * remove a disk permanently, delete its entry. Paths inside the server's own directory are stored relative to it, so the directory can be moved
  * or copied as a whole.
  */
-const recordSchema = z.array(z.object({ id: z.string(), path: z.string() }));
-export type DiskRecord = z.infer<typeof recordSchema>;
-export const RECORD_FILE = 'disks.json';
+const knownDisksSchema = z.array(z.object({ id: z.string(), path: z.string() }));
+export type KnownDisks = z.infer<typeof knownDisksSchema>;
+export const KNOWN_DISKS_FILE = 'disks.json';
 
-export async function readRecord(dataDir: string): Promise<DiskRecord> {
-  const text = await readFile(join(dataDir, RECORD_FILE), 'utf8').catch(nothingIfMissing);
-  const written = text === undefined ? [] : recordSchema.parse(JSON.parse(text));
-  const own = await realpath(dataDir).catch(() => resolve(dataDir));
-  return Promise.all(written.map(async ({ id, path }) => ({ id, path: (await findRelocated(own, id, path)) ?? resolve(own, path) })));
+export async function readKnownDisks(dataDir: string): Promise<KnownDisks> {
+  const text = await readFile(join(dataDir, KNOWN_DISKS_FILE), 'utf8').catch(nothingIfMissing);
+  const written = text === undefined ? [] : knownDisksSchema.parse(JSON.parse(text));
+  const serverDir = await realpath(dataDir).catch(() => resolve(dataDir));
+  return Promise.all(written.map(async ({ id, path }) => ({ id, path: (await findRelocated(serverDir, id, path)) ?? resolve(serverDir, path) })));
 }
 
 /**
  * Finds a disk inside the server's directory after that was moved or copied. Older versions stored absolute paths, which still point to the old
  * location.
  */
-async function findRelocated(own: string, id: string, path: string): Promise<string | undefined> {
-  if (!isAbsolute(path) || isInside(own, path)) return undefined;
-  const names = await readdir(own, { withFileTypes: true }).catch(() => []);
-  for (const candidate of [own, ...names.filter((entry) => entry.isDirectory()).map(({ name }) => join(own, name))]) {
+async function findRelocated(serverDir: string, id: string, path: string): Promise<string | undefined> {
+  if (!isAbsolute(path) || isInside(serverDir, path)) return undefined;
+  const names = await readdir(serverDir, { withFileTypes: true }).catch(() => []);
+  for (const candidate of [serverDir, ...names.filter((entry) => entry.isDirectory()).map(({ name }) => join(serverDir, name))]) {
     const identity = await readIdentity(candidate).catch(() => undefined);
     if (identity?.id === id) return candidate;
   }
@@ -57,10 +57,10 @@ const isInside = (directory: string, path: string): boolean => {
   return relativePath === '' || !(relativePath.startsWith('..') || isAbsolute(relativePath));
 };
 
-export async function writeRecord(dataDir: string, record: DiskRecord): Promise<void> {
-  const own = await realpath(dataDir);
-  const written = record.map(({ id, path }) => ({ id, path: isInside(own, path) ? relative(own, path) || '.' : path }));
-  await replaceFile(join(dataDir, RECORD_FILE), `${JSON.stringify(written, undefined, 2)}\n`, { mode: 0o640 });
+export async function writeKnownDisks(dataDir: string, record: KnownDisks): Promise<void> {
+  const serverDir = await realpath(dataDir);
+  const written = record.map(({ id, path }) => ({ id, path: isInside(serverDir, path) ? relative(serverDir, path) || '.' : path }));
+  await replaceFile(join(dataDir, KNOWN_DISKS_FILE), `${JSON.stringify(written, undefined, 2)}\n`, { mode: 0o640 });
 }
 
 function nothingIfMissing(error: NodeJS.ErrnoException): undefined {

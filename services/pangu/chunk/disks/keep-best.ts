@@ -5,7 +5,7 @@ import { type ChunkDisk, removeQuietly } from './chunk-disk.ts';
  * Chooses among several files of one chunk (a failed disk can come back with an outdated one), and returns its disk. They all start with the same
  * bytes, so a sealed file, and among equals the longest, has everything. That file is verified, then the others are deleted.
  */
-export async function keepBest(chunk: string, disks: readonly ChunkDisk[]): Promise<ChunkDisk> {
+export async function keepBestCopy(chunk: string, disks: readonly ChunkDisk[]): Promise<ChunkDisk> {
   const copies = [];
   for (const disk of disks) {
     try {

@@ -5,7 +5,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { ChunkFile } from '../chunk-file.ts';
 import type { ChunkStore } from '../chunk-store.ts';
 import { DirectorySync } from '../directory-sync.ts';
-import { diskError } from '../disk.ts';
+import { toDiskError } from '../disk.ts';
 import { type ChunkDisk, removeQuietly, removeStaged } from './chunk-disk.ts';
 
 const PIECE_BYTES = 1024 * 1024;
@@ -54,7 +54,7 @@ export async function moveChunk(
       await removeStaged(to, chunk);
       await copyToStaging(chunk, from, to, length, options.pace);
       await link(to.stagingPath(chunk), to.pathOf(chunk)).catch((error) => {
-        throw diskError(error, `place chunk ${chunk}`);
+        throw toDiskError(error, `place chunk ${chunk}`);
       });
       await to.syncDirectory();
     } catch (error) {

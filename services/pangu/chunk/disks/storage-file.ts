@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unlessErrno } from '../../../base/errno.ts';
+import { ignoreErrno } from '../../../base/errno.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 
@@ -9,7 +9,7 @@ export const STORAGE_FILE = 'storage.json';
 
 /** Returns undefined if the file does not exist. Fails if it cannot be read. */
 export async function readStorageMark(path: string): Promise<StorageMark | undefined> {
-  const text = await readFile(join(path, STORAGE_FILE), 'utf8').catch(unlessErrno('ENOENT'));
+  const text = await readFile(join(path, STORAGE_FILE), 'utf8').catch(ignoreErrno('ENOENT'));
   return text === undefined ? undefined : storageMarkSchema.parse(JSON.parse(text));
 }
 

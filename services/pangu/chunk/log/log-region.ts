@@ -1,4 +1,4 @@
-import { sumBlocks } from '../../core/blocks.ts';
+import { updateBlockCrcs } from '../../core/blocks.ts';
 import { decodeFrames, type LogFrame } from '../../core/log-frame.ts';
 import { crc } from '../../crc.ts';
 import type { DiskCalls } from '../disk.ts';
@@ -42,7 +42,7 @@ export class LogRegion {
       const bytes = Buffer.allocUnsafe(frame.length);
       const read = await this.#disk.pread(this.#fd, bytes, dataOffset + frame.offset);
       if (read < frame.length || crc(bytes) !== frame.dataCrc) return { length, tailCrc, wasCut: true };
-      tailCrc = sumBlocks(table, frame.offset, bytes, tailCrc, crc);
+      tailCrc = updateBlockCrcs(table, frame.offset, bytes, tailCrc, crc);
       length += frame.length;
     }
     return { length, tailCrc, wasCut: this.#hasTrailingBytes };

@@ -6,7 +6,7 @@ import type { ChunkStore } from '../chunk-store.ts';
 import { LogChunk } from './log-chunk.ts';
 import { LogPrimary } from './log-primary.ts';
 
-interface Open {
+interface OpenLogChunk {
   readonly chunk: LogChunk;
   primary: LogPrimary | undefined;
   /** Releases the chunk's file. */
@@ -21,11 +21,11 @@ export interface LogRecords {
 }
 
 /** The chunks of log files that are growing on this chunk server, as primary (`lead`) or secondary (`use`). Each is kept open until it is sealed. */
-export class Logs {
+export class OpenLogChunks {
   readonly #store: ChunkStore;
   readonly #chunkServerAt: (address: string) => ServiceClient<ChunkServerContract>;
   readonly #confirm: (chunk: string, length: number) => Promise<boolean>;
-  readonly #open = new Map<string, Promise<Open>>();
+  readonly #open = new Map<string, Promise<OpenLogChunk>>();
 
   /** `confirm`: asks a master whether a log may continue in a chunk, and reports its length. */
   constructor(
@@ -39,18 +39,18 @@ export class Logs {
   }
 
   /** `mayCreate`: create the chunk if it does not exist. Errors: Sealed, Draining, NoSpace, DiskFailed. */
-  async use(chunk: string, capacityBytes: number, make: boolean): Promise<LogChunk> {
-    return (await this.#find(chunk, capacityBytes, make)).chunk;
+  async use(chunk: string, capacityBytes: number, mayCreate: boolean): Promise<LogChunk> {
+    return (await this.#find(chunk, capacityBytes, mayCreate)).chunk;
   }
 
   async lead(
     chunk: string,
     capacityBytes: number,
-    make: boolean,
+    mayCreate: boolean,
     others: readonly { node: string; address: string }[],
     lengthMax?: number,
   ): Promise<LogPrimary> {
-    const open = await this.#find(chunk, capacityBytes, make);
+    const open = await this.#find(chunk, capacityBytes, mayCreate);
     open.primary ??= new LogPrimary(
       open.chunk,
       others.map(({ node, address }) => ({ node, server: this.#chunkServerAt(address) })),
@@ -88,10 +88,10 @@ export class Logs {
     );
   }
 
-  #find(chunk: string, capacityBytes: number, make: boolean): Promise<Open> {
+  #find(chunk: string, capacityBytes: number, mayCreate: boolean): Promise<OpenLogChunk> {
     let open = this.#open.get(chunk);
     if (!open) {
-      open = this.#begin(chunk, capacityBytes, make);
+      open = this.#begin(chunk, capacityBytes, mayCreate);
       this.#open.set(chunk, open);
       open.catch(() => {
         if (this.#open.get(chunk) === open) this.#open.delete(chunk);
@@ -100,7 +100,7 @@ export class Logs {
     return open;
   }
 
-  #begin(chunk: string, capacityBytes: number, make: boolean): Promise<Open> {
+  #begin(chunk: string, capacityBytes: number, mayCreate: boolean): Promise<OpenLogChunk> {
     return new Promise((resolve, reject) => {
       const hold = (file: ChunkFile): Promise<void> =>
         new Promise((release, refuse) => {
@@ -110,9 +110,9 @@ export class Logs {
             refuse(error);
           }
         });
-      const held = make ? this.#store.useOrCreate(chunk, capacityBytes, true, hold) : this.#store.use(chunk, hold);
+      const held = mayCreate ? this.#store.useOrCreate(chunk, capacityBytes, true, hold) : this.#store.use(chunk, hold);
       held.catch((error) => {
-        const draining = !make && error instanceof ChunkError && error.code === 'NoChunk';
+        const draining = !mayCreate && error instanceof ChunkError && error.code === 'NoChunk';
         reject(draining ? new ChunkError('Draining', 'this server is being drained and takes no new chunks', { cause: error }) : error);
       });
     });

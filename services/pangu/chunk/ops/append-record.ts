@@ -13,9 +13,9 @@ export async function appendRecords(
   const bytes = call.attachment;
   if (bytes.length === 0 || crc(bytes) !== request.crc)
     throw new ChunkError('BadChecksum', `records for chunk ${chunk} were damaged in transit`, { details: { offset: 0 } });
-  const make = !context.draining.on;
-  if (request.origin) (await context.logs.use(chunk, capacityBytes, make)).file.origin = request.origin;
-  const primary = await context.logs.lead(chunk, capacityBytes, make, others, lengthMax);
+  const mayCreate = !context.draining.on;
+  if (request.origin) (await context.logs.use(chunk, capacityBytes, mayCreate)).file.origin = request.origin;
+  const primary = await context.logs.lead(chunk, capacityBytes, mayCreate, others, lengthMax);
   const offset = await primary.append(writer, sequence, bytes);
   context.store.traffic.writtenBytes += bytes.length;
   return { offset };

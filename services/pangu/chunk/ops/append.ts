@@ -12,13 +12,13 @@ const REMAINING_SHARE = 0.8;
 export async function append(context: ChunkServerContext, request: Request<'append'>, call: CallContext): Promise<{ length: number }> {
   const { chunk, capacityBytes, offset, crcs, finish, durable } = request;
   // Read this before any wait, so that a chunk cannot be reported missing here and then be created.
-  const make = !context.draining.on;
+  const mayCreate = !context.draining.on;
   const forwarding = forward(context, request, call);
   const work = (file: ChunkFile): Promise<void> => {
     file.origin = request.origin;
     return file.append(offset, call.attachment, crcs, finish, durable, call);
   };
-  const writing = make ? context.store.useOrCreate(chunk, capacityBytes, offset === 0, work) : useExisting(context, chunk, work);
+  const writing = mayCreate ? context.store.useOrCreate(chunk, capacityBytes, offset === 0, work) : useExisting(context, chunk, work);
   const [written, forwarded] = await Promise.allSettled([writing, forwarding]);
   if (written.status === 'rejected') throw written.reason;
   context.store.traffic.writtenBytes += call.attachment.length;

@@ -4,7 +4,7 @@ import { recycleAttachment } from '../../../kuafu/client.ts';
 import type { CallContext } from '../../../kuafu/contract.ts';
 import { ChunkError, TRANSFER_BYTES_MAX } from '../../chunk-contract.ts';
 import { dataOffset } from '../../core/chunk-format.ts';
-import { Pace } from '../../core/pace.ts';
+import { RateLimiter } from '../../core/pace.ts';
 import type { ChunkFile } from '../chunk-file.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 
@@ -56,7 +56,7 @@ async function pull(context: ChunkServerContext, request: Request<'copy'>, call:
 /** Fetches each piece while the previous one is being written. */
 async function append(context: ChunkServerContext, file: ChunkFile, request: Request<'copy'>, call: CallContext): Promise<void> {
   const { length, bytesPerSecond } = request;
-  const pace = bytesPerSecond === undefined ? undefined : new Pace(bytesPerSecond);
+  const pace = bytesPerSecond === undefined ? undefined : new RateLimiter(bytesPerSecond);
   let next = fetchPiece(context, request, file.length);
   for (let at = file.length; at < length; ) {
     const { bytes, crcs } = await next;

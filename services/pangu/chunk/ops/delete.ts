@@ -7,7 +7,7 @@ type Storage = Pick<StorageMark, 'id' | 'generation'>;
 /** Deletes chunks at a master's request, from the stores of ordinary and of random-access files. */
 export async function deleteChunks(context: ChunkServerContext, request: Request<'delete'>) {
   const { store, random } = context;
-  for (const { path, storage } of store.disks.usable) if (storage) assertSame(path, storage, request.storage);
+  for (const { path, storage } of store.disks.usable) if (storage) assertCurrentDatabase(path, storage, request.storage);
   for (const chunk of request.chunks) {
     await store.delete(chunk);
     await random.delete(chunk);
@@ -16,7 +16,7 @@ export async function deleteChunks(context: ChunkServerContext, request: Request
 }
 
 /** Refuses a deletion from an outdated or foreign database: a chunk that it lists as garbage may be the last replica by now. Errors: WrongStorage. */
-function assertSame(path: string, disk: Storage, database: Storage | undefined): void {
+function assertCurrentDatabase(path: string, disk: Storage, database: Storage | undefined): void {
   // The database's generation grows every minute, and the disk may have received the next one while this call was running.
   if (database?.id === disk.id && database.generation >= disk.generation - 1) return;
   const from = database ? `generation ${database.generation} of ${database.id}` : 'an older version of Feitian';

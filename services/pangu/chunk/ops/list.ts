@@ -1,4 +1,4 @@
-import { smallest } from '../../core/smallest.ts';
+import { firstSortedNames } from '../../core/smallest.ts';
 import type { ChunkServerContext, Request } from '../context.ts';
 import { quarantinesOf } from '../disks/quarantines.ts';
 
@@ -6,15 +6,15 @@ import { quarantinesOf } from '../disks/quarantines.ts';
 export async function list(context: ChunkServerContext, request: Request<'list'>) {
   const { after = '', limit, quarantined = false } = request;
   const plain = await context.store.list(after, limit);
-  const random = (await context.random.list()).filter((chunk) => chunk > after);
+  const randomAccess = (await context.random.list()).filter((chunk) => chunk > after);
   const inQuarantine = quarantined ? await quarantinedAfter(context, after, limit + 1) : [];
-  const chunks = [...new Set([...plain.chunks, ...random, ...inQuarantine])].sort();
+  const chunks = [...new Set([...plain.chunks, ...randomAccess, ...inQuarantine])].sort();
   return { chunks: chunks.slice(0, limit), more: plain.more || chunks.length > limit };
 }
 
-async function quarantinedAfter({ store, random }: ChunkServerContext, after: string, limit: number): Promise<string[]> {
+async function quarantinedAfter({ store, random: randomAccess }: ChunkServerContext, after: string, limit: number): Promise<string[]> {
   const names: string[] = [];
-  for (const { quarantine } of quarantinesOf(store, random))
+  for (const { quarantine } of quarantinesOf(store, randomAccess))
     for await (const { chunk } of quarantine.list()) if (chunk > after) names.push(chunk);
-  return smallest(names, limit);
+  return firstSortedNames(names, limit);
 }

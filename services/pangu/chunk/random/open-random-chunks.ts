@@ -3,7 +3,7 @@ import { readdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hasCode } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { diskError } from '../disk.ts';
+import { toDiskError } from '../disk.ts';
 import { Quarantine } from '../disks/quarantine.ts';
 import { quickCheckFile } from './quick-check-file.ts';
 import { type Expected, RandomChunk } from './random-chunk.ts';
@@ -141,7 +141,7 @@ export class OpenRandomChunks {
 
   async unlink(chunk: string): Promise<void> {
     await unlink(this.#file(chunk)).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'ENOENT') throw diskError(error, `delete chunk ${chunk}`);
+      if (error.code !== 'ENOENT') throw toDiskError(error, `delete chunk ${chunk}`);
     });
     await this.#files.removeLink(chunk);
   }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { newId } from '../../../base/ids.ts';
 import type { CallContext, ServiceHandlers } from '../../../kuafu/contract.ts';
 import { ChunkError, type ChunkServerContract } from '../../chunk-contract.ts';
-import { tableBytes } from '../../core/random-format.ts';
+import { encodeChecksums } from '../../core/random-format.ts';
 import type { TicketOperation } from '../../core/ticket.ts';
 import { crc } from '../../crc.ts';
 import type { randomChunkMethods } from '../../random-chunk-contract.ts';
@@ -66,7 +66,7 @@ export function randomHandlers(context: ChunkServerContext): Handlers {
       await permit(call, 'read', request);
       await store.assertCurrent(request.chunk, request);
       const { stamp, end, digest, sums } = await store.sums(request.chunk);
-      return { body: { stamp, end, digest }, attachment: tableBytes(sums) };
+      return { body: { stamp, end, digest }, attachment: encodeChecksums(sums) };
     },
     randomClone: (request) => {
       check(request);

@@ -1,6 +1,6 @@
 import { FeitianError, hasCode, messageOf } from '../../../base/errors.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { blocksIn, FIRST_STAMP, RANDOM_BLOCK_BYTES, readTable } from '../../core/random-format.ts';
+import { blocksIn, FIRST_STAMP, RANDOM_BLOCK_BYTES, decodeChecksums } from '../../core/random-format.ts';
 import { differingRanges } from '../../core/random-ranges.ts';
 import { crc } from '../../crc.ts';
 import { RANDOM_TRANSFER_BYTES_MAX } from '../../random-chunk-contract.ts';
@@ -26,12 +26,12 @@ export async function pull({ node, random: store, draining, chunkServerAt }: Chu
     if (draining.on) throw new ChunkError('Draining', `${node} is being drained and takes no new chunks`);
     await store.make(chunk, capacityBytes, INCOMPLETE_VERSION);
   }
-  const own = await store.sums(chunk);
-  const version = ownVersion ?? own.version;
+  const localSums = await store.sums(chunk);
+  const version = ownVersion ?? localSums.version;
   const sourceSums = await callSource(from.node, () => source.randomSums(sourceRequest, { timeoutMs: READ_TIMEOUT_MS }));
-  const theirs = readTable(sourceSums.attachment, blocksIn(capacityBytes));
+  const sourceTable = decodeChecksums(sourceSums.attachment, blocksIn(capacityBytes));
   let copiedBytes = 0;
-  for (const { block, count } of differingRanges(own.sums, theirs, BLOCKS_MAX)) {
+  for (const { block, count } of differingRanges(localSums.sums, sourceTable, BLOCKS_MAX)) {
     const offset = block * RANDOM_BLOCK_BYTES;
     const length = count * RANDOM_BLOCK_BYTES;
     const { attachment: bytes, body } = await callSource(from.node, () =>

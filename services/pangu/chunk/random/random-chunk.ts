@@ -9,8 +9,8 @@ import {
   type RandomState,
   randomDataOffset,
   regionOffset,
-  sumOf,
-  tableBytes,
+  blockChecksum,
+  encodeChecksums,
 } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import { closeFile, fdatasync, fileBytesAt, openFile, pread, pwrite } from '../disk.ts';
@@ -218,7 +218,7 @@ export class RandomChunk {
 
   /** Replicas with the same digest have the same bytes. */
   digest(): number {
-    return (crc(tableBytes(this.sums())) ^ this.end) >>> 0;
+    return (crc(encodeChecksums(this.sums())) ^ this.end) >>> 0;
   }
 
   /** Returns the current content of a block, including uncommitted changes, for a read-modify-write. */
@@ -269,7 +269,7 @@ export class RandomChunk {
     this.#reads.add(reading);
     await reading.finally(() => this.#reads.delete(reading));
     for (let i = 0; i < count; i++) {
-      if (found[i] || sumOf(bytes.subarray(i * RANDOM_BLOCK_BYTES, (i + 1) * RANDOM_BLOCK_BYTES), crc) === sums[i]) continue;
+      if (found[i] || blockChecksum(bytes.subarray(i * RANDOM_BLOCK_BYTES, (i + 1) * RANDOM_BLOCK_BYTES), crc) === sums[i]) continue;
       const offset = (first + i) * RANDOM_BLOCK_BYTES;
       throw new ChunkError('BadChecksum', `chunk ${this.id} is damaged on disk at ${offset}`, { details: { offset } });
     }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { type Logger, silentLogger } from '../../../base/log.ts';
 import { ChunkError } from '../../chunk-contract.ts';
-import { FIRST_STAMP, RANDOM_BLOCK_BYTES, sumOf } from '../../core/random-format.ts';
+import { FIRST_STAMP, RANDOM_BLOCK_BYTES, blockChecksum } from '../../core/random-format.ts';
 import { canHoldStamp, type JournalRecord, recordBytes, SEGMENT_BYTES_DEFAULT, SPARE_SEGMENTS } from '../../core/random-journal.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
@@ -134,8 +134,8 @@ export class RandomStore {
       const first = Math.floor(offset / RANDOM_BLOCK_BYTES);
       const count = Math.ceil(end / RANDOM_BLOCK_BYTES) - first;
       const at = offset - first * RANDOM_BLOCK_BYTES;
-      const parts = { head: at > 0 ? first : undefined, tail: end % RANDOM_BLOCK_BYTES > 0 ? first + count - 1 : undefined };
-      return this.#change(file, write, { count, ...parts }, (head, tail) => {
+      const partialBlocks = { head: at > 0 ? first : undefined, tail: end % RANDOM_BLOCK_BYTES > 0 ? first + count - 1 : undefined };
+      return this.#change(file, write, { count, ...partialBlocks }, (head, tail) => {
         const image = Buffer.allocUnsafeSlow(count * RANDOM_BLOCK_BYTES);
         if (head) image.set(head, 0);
         if (tail) image.set(tail, (count - 1) * RANDOM_BLOCK_BYTES);
@@ -350,7 +350,7 @@ export class RandomStore {
 
   /** Changes the state in memory and adds the journal record in the same tick. */
   #record(journal: Journal, file: RandomChunk, { kind, firstBlock = 0, blocks = [] }: NewRecord, durable: boolean): Commit {
-    const sums = blocks.map((block) => sumOf(block, crc));
+    const sums = blocks.map((block) => blockChecksum(block, crc));
     const { id: chunk, capacityBytes, version, stamp, end, base } = file;
     const record: JournalRecord = { kind, chunk, capacityBytes, version, stamp, end, base, firstBlock, blocks, sums };
     const commit = journal.add(record, durable);
@@ -392,23 +392,23 @@ export class RandomStore {
     await mkdir(join(this.#path, 'chunks'), { recursive: true });
     await this.#chunks.openQuarantine();
     await this.#files.removeGarbage(async (chunk) => (await this.quarantine?.find(chunk)) !== undefined);
-    const above = new DirectorySync(this.#path);
+    const parentSync = new DirectorySync(this.#path);
     const journal = await Journal.open(
       join(this.#path, 'journal'),
       { segmentBytes: this.#segmentBytes, checkpointed: () => this.#checkpointer.done, onRotate: () => this.#beginCheckpoint() },
       (record) => this.#replay(record),
     );
-    await above.sync();
-    above.close();
+    await parentSync.sync();
+    parentSync.close();
     if (journal.wasReplayed) {
       this.#beginCheckpoint();
       await this.#checkpointer.done;
     }
     this.#chunks.replayed();
     await journal.begin();
-    const own = new DirectorySync(join(this.#path, 'journal'));
-    await own.sync();
-    own.close();
+    const journalSync = new DirectorySync(join(this.#path, 'journal'));
+    await journalSync.sync();
+    journalSync.close();
     return journal;
   }
 

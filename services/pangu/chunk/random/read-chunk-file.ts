@@ -10,7 +10,7 @@ import {
   regionOffset,
   STATE_BYTES,
   type Stub,
-  tableBytes,
+  encodeChecksums,
 } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import { closeFile, openFile, pread } from '../disk.ts';
@@ -55,7 +55,7 @@ export async function readChunkFile(paths: { path: string; linkPath: string }, c
 export async function findTable(fd: number, { chunk, capacityBytes, tableCrc }: Stub): Promise<{ turn: number; table: Uint32Array }> {
   const regions = await readRegions(fd, capacityBytes);
   const [found] = regions
-    .flatMap(({ whole }, slot) => (whole && crc(tableBytes(whole.table)) === tableCrc ? [{ ...whole, turn: slot }] : []))
+    .flatMap(({ whole }, slot) => (whole && crc(encodeChecksums(whole.table)) === tableCrc ? [{ ...whole, turn: slot }] : []))
     .sort(newestFirst);
   if (!found) throw damaged(chunk);
   return found;

@@ -1,7 +1,7 @@
 import { constants, renameSync } from 'node:fs';
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { unless } from '../../../base/errors.ts';
+import { ignoreCodes } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { newId } from '../../../base/ids.ts';
 import { ChunkError } from '../../chunk-contract.ts';
@@ -13,12 +13,12 @@ import {
   randomDataOffset,
   regionOffset,
   STATE_BYTES,
-  tableBytes,
+  encodeChecksums,
 } from '../../core/random-format.ts';
 import { differingRanges } from '../../core/random-ranges.ts';
 import { crc } from '../../crc.ts';
 import { DirectorySync } from '../directory-sync.ts';
-import { diskError, fdatasync, fileBytesAt, fsync, pread, pwrite, withFile } from '../disk.ts';
+import { toDiskError, fdatasync, fileBytesAt, fsync, pread, pwrite, withFile } from '../disk.ts';
 import { findTable } from './read-chunk-file.ts';
 import type { SpareSpace } from './spare-space.ts';
 
@@ -124,7 +124,7 @@ export class SharedFiles {
   }
 
   #fileBytes(chunk: string): Promise<number | undefined> {
-    return fileBytesAt(this.chunkPath(chunk)).catch(unless('NoChunk'));
+    return fileBytesAt(this.chunkPath(chunk)).catch(ignoreCodes('NoChunk'));
   }
 
   async #link(file: string, chunk: string): Promise<void> {
@@ -160,7 +160,7 @@ export class SharedFiles {
       renameSync(temporary, this.chunkPath(state.chunk));
     } catch (error) {
       await rm(temporary, { force: true }).catch(() => {}); // report the first error
-      throw error instanceof ChunkError ? error : diskError(error, `replace the file of chunk ${state.chunk}`);
+      throw error instanceof ChunkError ? error : toDiskError(error, `replace the file of chunk ${state.chunk}`);
     }
     await this.#chunksSync.sync();
   }
@@ -191,7 +191,7 @@ export class SharedFiles {
     const shared = this.linkPath(stored.state.chunk);
     await this.#sharedSync.sync(); // the links of other chunks must not come back after a power failure
     await withFile(shared, constants.O_RDWR, async (fd) => {
-      const { turn: inUse } = await findTable(fd, { ...stored.state, tableCrc: crc(tableBytes(stored.table)) });
+      const { turn: inUse } = await findTable(fd, { ...stored.state, tableCrc: crc(encodeChecksums(stored.table)) });
       for (const slot of [1 - inUse, inUse]) {
         await writeRegion(fd, stored, slot);
         await fdatasync(fd);
@@ -210,6 +210,6 @@ function writeRegion(fd: number, { state, table }: StoredChunk, slot: number): P
 
 function withDiskError<T>(call: Promise<T>): Promise<T> {
   return call.catch((error) => {
-    throw diskError(error, 'share a chunk file');
+    throw toDiskError(error, 'share a chunk file');
   });
 }

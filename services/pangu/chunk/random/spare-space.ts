@@ -1,7 +1,7 @@
 import type { StatsFs } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { ChunkError } from '../../chunk-contract.ts';
-import { diskError } from '../disk.ts';
+import { toDiskError } from '../disk.ts';
 
 /** How long a measurement of free space is cached. Two journal segments cannot fill up in less time. */
 const MEASURE_MS = 1_000;
@@ -58,7 +58,7 @@ export class SpareSpace {
       await mkdir(this.#path, { recursive: true });
       return await statfs(this.#path);
     } catch (error) {
-      throw diskError(error, `determine the free space of ${this.#path}`);
+      throw toDiskError(error, `determine the free space of ${this.#path}`);
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { StoredChunk } from '../../client/chunk-object.ts';
-import { blocksIn, FIRST_VERSION, RANDOM_BLOCK_BYTES, sumOf, tableBytes } from '../../core/random-format.ts';
+import { blocksIn, FIRST_VERSION, RANDOM_BLOCK_BYTES, blockChecksum, encodeChecksums } from '../../core/random-format.ts';
 import { crc } from '../../crc.ts';
 import type { NodeStores } from './node-stores.ts';
 
@@ -42,8 +42,8 @@ async function nodesLackingChunk(
   let wanted: Buffer | undefined;
   for (const node of nodes) {
     const existing = (await node.random.has(chunk)) ? await node.random.sums(chunk).catch(() => undefined) : undefined;
-    if (existing) wanted ??= tableBytes(await sumsOf(content(), capacityBytes));
-    const isSame = existing?.version === FIRST_VERSION && existing.end === length && wanted!.equals(tableBytes(existing.sums));
+    if (existing) wanted ??= encodeChecksums(await sumsOf(content(), capacityBytes));
+    const isSame = existing?.version === FIRST_VERSION && existing.end === length && wanted!.equals(encodeChecksums(existing.sums));
     if (!isSame) lacking.push(node);
   }
   return lacking;
@@ -56,7 +56,7 @@ async function sumsOf(content: AsyncIterable<Uint8Array>, capacityBytes: number)
     for (let at = 0; at < piece.length; at += RANDOM_BLOCK_BYTES) {
       const whole = new Uint8Array(RANDOM_BLOCK_BYTES);
       whole.set(piece.subarray(at, at + RANDOM_BLOCK_BYTES));
-      sums[block++] = sumOf(whole, crc);
+      sums[block++] = blockChecksum(whole, crc);
     }
   }
   return sums;

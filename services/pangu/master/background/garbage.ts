@@ -16,12 +16,12 @@ import { type Database, inTransaction, isDatabaseUnavailable, type Queryable, ro
 import { messageOf } from '../../../base/errors.ts';
 import { type Loop, startLoop } from '../../../base/loop.ts';
 import { DELETE_MAX } from '../../chunk-contract.ts';
-import { discardLateCopies } from '../chunks/chunks.ts';
+import { discardExpiredCopies } from '../chunks/chunks.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
-import { unlessHeld } from '../chunks/hold-deletions.ts';
+import { unlessDeletionsHeld } from '../chunks/hold-deletions.ts';
 import type { MasterContext } from '../context.ts';
-import { endRemovedLogs } from '../logs/removed-logs.ts';
-import { checkSpares, type Undecided } from './spares.ts';
+import { sealRemovedLogs } from '../logs/removed-logs.ts';
+import { checkSpares, type SpareRecheckTimes } from './spares.ts';
 
 export interface GarbageOptions {
   /** How long clients that have a removed file open can still read it. @default 30_000 */
@@ -37,7 +37,7 @@ const DELETE_TIMEOUT_MS = 30_000;
 const IDLE = { afterRounds: 25, factor: 4 };
 
 export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pauseMs = 2_000 }: GarbageOptions = {}): Loop {
-  const undecided: Undecided = new Map();
+  const undecided: SpareRecheckTimes = new Map();
   let emptyRounds = 0;
   const round = async (): Promise<number> => {
     emptyRounds = (await collectOnce(context, graceMs, undecided)) ? 0 : emptyRounds + 1;
@@ -48,14 +48,14 @@ export function startGarbageLoop(context: MasterContext, { graceMs = 30_000, pau
 }
 
 /** Runs one round; returns true if there may be more to do at once. */
-export async function collectOnce(context: MasterContext, graceMs: number, undecided: Undecided = new Map()): Promise<boolean> {
-  await endRemovedLogs(context);
+export async function collectOnce(context: MasterContext, graceMs: number, undecided: SpareRecheckTimes = new Map()): Promise<boolean> {
+  await sealRemovedLogs(context);
   const collected = await collectInodes(context.db, graceMs);
-  const judged = await checkSpares(context, undecided);
-  const deleted = (await unlessHeld(context.db, () => deleteChunks(context))) ?? false;
-  await discardLateCopies(context.db);
+  const moreSpares = await checkSpares(context, undecided);
+  const deleted = (await unlessDeletionsHeld(context.db, () => deleteChunks(context))) ?? false;
+  await discardExpiredCopies(context.db);
   await context.db.execute(sql`delete from pangu.requests where keep_until < now()`);
-  return collected || judged || deleted;
+  return collected || moreSpares || deleted;
 }
 
 async function collectInodes(db: Database, graceMs: number): Promise<boolean> {

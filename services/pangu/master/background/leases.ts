@@ -15,8 +15,8 @@ import type { MasterContext } from '../context.ts';
 import { NO_WRITER } from '../files/lease.ts';
 import { recoverFile } from '../files/recover-file.ts';
 import type { WatchedWriters } from '../files/writers.ts';
-import { endOpenLogs } from '../logs/end-open-logs.ts';
-import { limitLogs } from '../logs/limit-logs.ts';
+import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
+import { sealLogsUnderNewQuota } from '../logs/limit-logs.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
 export interface LeaseOptions {
@@ -37,7 +37,7 @@ export function startLeaseLoop(context: MasterContext, writers: WatchedWriters, 
     await recoverOnce(context, writers, signal);
     await sealLogsOnLeavingServers(context);
     await sealUnderReplicatedLogs(context);
-    await limitLogs(context);
+    await sealLogsUnderNewQuota(context);
     await context.db.execute(sql`delete from pangu.log_marks where at < now() - make_interval(hours => ${MARK_KEEP_HOURS})`);
   };
   const loop = startLoop({ name: 'leases', intervalMs, clock: systemClock, log: context.log, isPassing: isDatabaseUnavailable, round });
@@ -46,8 +46,8 @@ export function startLeaseLoop(context: MasterContext, writers: WatchedWriters, 
 }
 
 async function recoverOnce(context: MasterContext, writers: WatchedWriters, signal: AbortSignal): Promise<void> {
-  const named = await rows<{ writer: string }>(context.db, sql`select distinct writer from pangu.inodes where writer is not null`);
-  for (const { writer } of named) {
+  const leaseHolders = await rows<{ writer: string }>(context.db, sql`select distinct writer from pangu.inodes where writer is not null`);
+  for (const { writer } of leaseHolders) {
     if (writer !== NO_WRITER && (writers.seen(writer) || !(await writers.isGone(writer)))) continue;
     const left = await rows<{ id: string; kind: string }>(
       context.db,
@@ -77,13 +77,13 @@ async function sealLogsOnLeavingServers(context: MasterContext): Promise<void> {
   const hasReplicaThere = sql`exists (
     select from pangu.replicas r where r.chunk = c.id and r.node in (select jsonb_array_elements_text(${JSON.stringify(left)}::jsonb))
   )`;
-  await endOpenLogs(context, hasReplicaThere, `${left.join(', ')}: down or draining`);
+  await sealOpenLogChunks(context, hasReplicaThere, `${left.join(', ')}: down or draining`);
 }
 
 /** Seals under-replicated chunks of logs if the next chunk would get more replicas. */
 async function sealUnderReplicatedLogs(context: MasterContext): Promise<void> {
   const { db, chunkServers, random } = context;
-  const short = await rows<PlacementRequest & { chunk: string; held: number }>(
+  const underReplicated = await rows<PlacementRequest & { chunk: string; held: number }>(
     db,
     sql`
       select chunk, held, replicas, "chunkBytes" from (
@@ -93,11 +93,11 @@ async function sealUnderReplicatedLogs(context: MasterContext): Promise<void> {
       ) open where held < replicas limit ${BATCH}`,
   );
   const servers = chunkServers.list();
-  const longer = short.flatMap(({ chunk, held, ...request }) => {
+  const improvable = underReplicated.flatMap(({ chunk, held, ...request }) => {
     const now = placeReplicas(servers, request, random);
     return now.kind === 'placed' && now.nodes.length > held ? [chunk] : [];
   });
-  if (longer.length === 0) return;
-  const these = sql`c.id in (select jsonb_array_elements_text(${JSON.stringify(longer)}::jsonb))`;
-  await endOpenLogs(context, these, 'more replicas are possible now');
+  if (improvable.length === 0) return;
+  const these = sql`c.id in (select jsonb_array_elements_text(${JSON.stringify(improvable)}::jsonb))`;
+  await sealOpenLogChunks(context, these, 'more replicas are possible now');
 }

@@ -3,7 +3,7 @@ import { systemClock } from '../../../base/clock.ts';
 import { type Database, isDatabaseUnavailable, rows } from '../../../base/database.ts';
 import { startLoop } from '../../../base/loop.ts';
 import { CHUNK_STATES } from '../../core/states.ts';
-import { SETTLED } from '../chunks/chunks.ts';
+import { MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /** Cluster-wide statistics from Pangu's tables, for a master's metrics. */
@@ -26,19 +26,19 @@ export function startMeasuring(
   { pauseMs = MEASURE_MS }: { pauseMs?: number } = {},
 ): { figures(): ClusterStats | undefined; stop(): Promise<void> } {
   const { db, chunkServers, log } = context;
-  let figures: ClusterStats | undefined;
+  let stats: ClusterStats | undefined;
   const round = async (): Promise<number> => {
     const startedMs = performance.now();
     const nodes = chunkServers.list().map(({ id }) => id);
-    figures = await measure(db, nodes).catch((error: unknown) => {
-      figures = undefined;
+    stats = await measure(db, nodes).catch((error: unknown) => {
+      stats = undefined;
       throw error;
     });
     return Math.max(pauseMs, (performance.now() - startedMs) * PAUSE_FACTOR);
   };
   const timing = { intervalMs: pauseMs, firstMs: 0, clock: systemClock };
   const { stop } = startLoop({ name: 'measure', ...timing, log, isPassing: isDatabaseUnavailable, round });
-  return { figures: () => figures, stop };
+  return { figures: () => stats, stop };
 }
 
 /**
@@ -64,7 +64,7 @@ export async function measure(db: Database, nodes: readonly string[]): Promise<C
           join pangu.inodes i on i.id = c.file and i.replicas > 1 and i.deleted_at is null
           left join pangu.replicas r on r.chunk = c.id
           left join (select jsonb_array_elements_text(${JSON.stringify(nodes)}::jsonb) as node) n on n.node = r.node
-          where ${SETTLED}
+          where ${MANAGED_BY_MASTERS}
           group by c.id, i.replicas
         ) chunk`,
     ),

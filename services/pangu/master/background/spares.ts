@@ -1,10 +1,10 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { noteReplicas } from '../chunks/ledger.ts';
+import { noteReplicasInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
-import { DEAD } from '../replicas/dead-nodes.ts';
+import { DEAD_NODES } from '../replicas/dead-nodes.ts';
 import { isUnusable, type Verdict, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
@@ -28,10 +28,10 @@ const SEAL_TIMEOUT_MS = 10_000;
 const RECHECK_MS = 60_000;
 
 /** The time until which an undecided spare is skipped, by `<chunk>/<node>`, in monotonic ms. */
-export type Undecided = Map<string, number>;
+export type SpareRecheckTimes = Map<string, number>;
 
 /** Checks a batch of spares, and releases or reinstates each. @returns whether there may be more to do at once */
-export async function checkSpares(context: MasterContext, undecided: Undecided): Promise<boolean> {
+export async function checkSpares(context: MasterContext, undecided: SpareRecheckTimes): Promise<boolean> {
   const { db, chunkServers, log } = context;
   // Spares of removed files are not needed. A replica of a random-access file is only dropped when it misses a write, so it is stale.
   await db.execute(sql`
@@ -43,14 +43,14 @@ export async function checkSpares(context: MasterContext, undecided: Undecided):
     db,
     sql`
       select g.chunk, g.node, c.length, (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = g.chunk) as nodes,
-        (select count(*) from pangu.replicas r where r.chunk = g.chunk and r.node not in ${DEAD}) < i.replicas as "isShort"
+        (select count(*) from pangu.replicas r where r.chunk = g.chunk and r.node not in ${DEAD_NODES}) < i.replicas as "isShort"
       from pangu.garbage g join pangu.chunks c on c.id = g.chunk join pangu.inodes i on i.id = c.file
       where g.spare and g.node in (select jsonb_array_elements_text(${JSON.stringify(up)}::jsonb)) and c.state = 'sealed'
       order by random() limit ${BATCH}`,
   );
   const nowMs = performance.now();
   for (const [key, untilMs] of undecided) if (untilMs < nowMs) undecided.delete(key);
-  let settled = 0;
+  let released = 0;
   for (const spare of spares) {
     const { chunk, node } = spare;
     const key = `${chunk}/${node}`;
@@ -59,14 +59,14 @@ export async function checkSpares(context: MasterContext, undecided: Undecided):
       undecided.set(key, nowMs + RECHECK_MS);
       if (!(await canDelete(context, spare))) continue;
       await db.execute(sql`update pangu.garbage set spare = false where chunk = ${chunk} and node = ${node}`);
-      settled++;
+      released++;
     } catch (error) {
       // The server is starting or stopping.
       undecided.delete(key);
       log.warn({ chunk, node, error: messageOf(error) }, 'spare.not-judged');
     }
   }
-  return settled === BATCH;
+  return released === BATCH;
 }
 
 /** Returns whether the spare can be deleted. If the other replicas are unusable, it becomes a replica again and is kept. */
@@ -105,7 +105,7 @@ async function reinstate(
     const kept = await rows(tx, sql`delete from pangu.garbage where chunk = ${chunk} and node = ${node} and spare returning chunk`);
     if (kept.length === 0) return; // another master has handled it
     await tx.execute(sql`insert into pangu.replicas (chunk, node) values (${chunk}, ${node}) on conflict do nothing`);
-    await noteReplicas(tx, 'replicaKept', [{ chunk, node }], cause);
+    await noteReplicasInLedger(tx, 'replicaKept', [{ chunk, node }], cause);
   });
   log.warn({ chunk, node, length: found.length }, 'spare.counts-again');
   return true;

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { type Database, type Queryable, rows, TransactionConflict } from '../../../base/database.ts';
 import { parsePath } from '../../core/path.ts';
-import { INODE_COLUMNS, type Inode, singleRowHint, walk } from '../tree/inodes.ts';
+import { INODE_COLUMNS, type Inode, singleRowHint, walkPaths } from '../tree/inodes.ts';
 import type { CloseRequest } from './batch-close.ts';
 
 interface HiddenFile {
@@ -56,7 +56,7 @@ function lockHidden(tx: Queryable, requests: readonly CloseRequest[]): Promise<H
 /** Resolves the target path of each file. If several files have the same target, only the first is kept; the others are committed later. */
 async function resolveTargets(tx: Queryable, hidden: readonly HiddenFile[]): Promise<ResolvedFile[]> {
   if (hidden.length === 0) return [];
-  const walked = await walk(
+  const walked = await walkPaths(
     tx,
     hidden.map(({ target }) => parsePath(target).names),
   );

@@ -7,22 +7,22 @@
 import { sql } from 'drizzle-orm';
 import type { z } from 'zod';
 import { acceptedSettings, type Database, isDatabaseUnavailable, type OpenDatabase, openDatabase } from '../../../base/database.ts';
-import { Gather } from '../../../base/gather.ts';
+import { Batcher } from '../../../base/batcher.ts';
 import type { ParsedPath } from '../../core/path.ts';
 import type { masterService } from '../../master-contract.ts';
 import { type PlacedChunk, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { type Created, createdOf, insertFiles, newFile } from '../files/new-file.ts';
-import { CHUNKS, type WithChunks } from '../ops/open.ts';
-import { chunkBytesBelow, type Found, type Inode, walk, walkToEnds } from '../tree/inodes.ts';
+import { type CreateReply, toCreateReply, insertFiles, newFile } from '../files/new-file.ts';
+import { CHUNKS_COLUMN, type WithChunks } from '../ops/open.ts';
+import { inheritedChunkBytes, type LastInode, type Inode, walkPaths, resolveLastInodes } from '../tree/inodes.ts';
 import { type CloseRequest, closeInBatch } from './batch-close.ts';
 
 export interface BatchedOperations {
-  readonly stat: Gather<Names, Found<Inode>>;
-  readonly open: Gather<Names, Found<Inode & WithChunks>>;
+  readonly stat: Batcher<Names, LastInode<Inode>>;
+  readonly open: Batcher<Names, LastInode<Inode & WithChunks>>;
   /** An undefined result means that the caller must run the unbatched operation. */
-  readonly create: Gather<CreateRequest, Created | undefined>;
-  readonly close: Gather<CloseRequest, Inode | undefined>;
+  readonly create: Batcher<CreateRequest, CreateReply | undefined>;
+  readonly close: Batcher<CloseRequest, Inode | undefined>;
 }
 
 type Names = readonly string[];
@@ -37,13 +37,13 @@ export function batchOperations(context: MasterContext, db: Database): BatchedOp
   const gather = <Item, Result>(
     work: (items: Item[]) => Promise<Result[]>,
     alone: (item: Item) => Promise<Result>,
-  ): Gather<Item, Result> => {
+  ): Batcher<Item, Result> => {
     const retryAlone = (item: Item, error: unknown): Promise<Result> =>
       isDatabaseUnavailable(error) ? Promise.reject(error) : alone(item);
-    return new Gather({ work, onItemFailed: retryAlone, concurrency: AT_ONCE, batchSizeMax: BATCH_MAX });
+    return new Batcher({ work, onItemFailed: retryAlone, concurrency: AT_ONCE, batchSizeMax: BATCH_MAX });
   };
-  const stat = (paths: Names[]) => walkToEnds<object>(db, paths, NOTHING);
-  const open = (paths: Names[]) => walkToEnds<WithChunks>(db, paths, CHUNKS);
+  const stat = (paths: Names[]) => resolveLastInodes<object>(db, paths, NOTHING);
+  const open = (paths: Names[]) => resolveLastInodes<WithChunks>(db, paths, CHUNKS_COLUMN);
   const notDone = async () => undefined;
   return {
     stat: gather(stat, async (names) => (await stat([names]))[0]!),
@@ -57,12 +57,12 @@ export function batchOperations(context: MasterContext, db: Database): BatchedOp
  * Connections for the batched statements, which only look up rows by key. They are planned once per connection, whatever the current size of the
  * tables. They wait only briefly for locks of other transactions.
  */
-export async function openQuickDatabase(url: string): Promise<OpenDatabase> {
-  return openDatabase(url, { connectionsMax: 4 * AT_ONCE, settings: await acceptedSettings(url, QUICK_SETTINGS) });
+export async function openBatchDatabase(url: string): Promise<OpenDatabase> {
+  return openDatabase(url, { connectionsMax: 4 * AT_ONCE, settings: await acceptedSettings(url, BATCH_SETTINGS) });
 }
 
 /** These settings only save time; everything works without them. */
-const QUICK_SETTINGS = {
+const BATCH_SETTINGS = {
   plan_cache_mode: 'force_generic_plan',
   enable_seqscan: 'off',
   enable_hashjoin: 'off',
@@ -81,8 +81,8 @@ interface CreateRequest {
  * Creates files whose directory exists and whose name is free (or, in mode `w`, belongs to a file). One statement checks all of them, and one
  * creates them with their first chunks. Returns undefined for files that were not created.
  */
-async function createInBatch(context: MasterContext, db: Database, requests: CreateRequest[]): Promise<(Created | undefined)[]> {
-  const walked = await walk(
+async function createInBatch(context: MasterContext, db: Database, requests: CreateRequest[]): Promise<(CreateReply | undefined)[]> {
+  const walked = await walkPaths(
     db,
     requests.map(({ parsed }) => parsed.names),
   );
@@ -93,7 +93,7 @@ async function createInBatch(context: MasterContext, db: Database, requests: Cre
     const existing = inodes[names.length];
     if (parent?.type !== 'directory' || existing?.id === request.file) return undefined;
     if (existing && (request.mode === 'wx' || existing.type !== 'file')) return undefined;
-    const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes);
+    const chunkBytes = request.chunkBytes ?? inheritedChunkBytes(inodes);
     const placed = tryPlaceChunk(context, { ...request, chunkBytes });
     if (!placed) return undefined;
     return newFile(request, { parent: parent.id, name: names.at(-1)!, chunkBytes, owner }, placed);
@@ -101,7 +101,7 @@ async function createInBatch(context: MasterContext, db: Database, requests: Cre
   const wanted = planned.filter((each) => each !== undefined);
   if (wanted.length === 0) return planned.map(() => undefined);
   const made = await insertFiles(db, wanted, sql`on conflict do nothing`);
-  return planned.map((each) => (each && made.has(each.id) ? createdOf(context, each) : undefined));
+  return planned.map((each) => (each && made.has(each.id) ? toCreateReply(context, each) : undefined));
 }
 
 /** Places a chunk, or returns undefined; the unbatched operation then reports why placement failed. */

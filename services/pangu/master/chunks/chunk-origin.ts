@@ -8,7 +8,7 @@ import type { MasterContext } from '../context.ts';
  * The origin (owning file, path, offset) that a new replica stores in its header, for recovery without the database. The tables lack a chunk's
  * creation time, so the first chunk gets the file's, and later ones its modification time. Undefined for a file that is not in the tree.
  */
-export async function originOf(context: MasterContext, chunk: string): Promise<ChunkOrigin | undefined> {
+export async function loadChunkOrigin(context: MasterContext, chunk: string): Promise<ChunkOrigin | undefined> {
   const path = await pathOf(context, { chunk });
   const [found] = await rows<Omit<ChunkOrigin, 'path'>>(
     context.db,

@@ -9,10 +9,10 @@ import { type PlacementRequest, placeReplicas } from '../../core/placement.ts';
 import { type Distance, distanceOf } from '../../core/replica-order.ts';
 import type { Allocation, LocatedChunk, Replica } from '../../master-contract.ts';
 import type { MasterContext } from '../context.ts';
-import { noteReplicas } from './ledger.ts';
+import { noteReplicasInLedger } from './ledger.ts';
 
 /** The nodes of a chunk `c`. It is a subquery, so that the planner looks up each chunk by key, whatever its statistics say. */
-export const NODES = sql`(select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = c.id)`;
+export const REPLICA_NODES = sql`(select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = c.id)`;
 
 export interface PlacedChunk {
   chunk: string;
@@ -53,7 +53,7 @@ export async function findAllocation(context: MasterContext, file: string, index
   const [found] = await rows<{ chunk: string; nodes: string[] }>(
     context.db,
     sql`
-      select c.id as chunk, ${NODES} as nodes from pangu.chunks c where c.file = ${file} and c.index = ${index}`,
+      select c.id as chunk, ${REPLICA_NODES} as nodes from pangu.chunks c where c.file = ${file} and c.index = ${index}`,
   );
   return found && { chunk: found.chunk, index, replicas: found.nodes.map((node) => toReplica(context, node)) };
 }
@@ -83,7 +83,7 @@ export interface FoundChunk {
 export function chunksOf(file: SQL): SQL {
   return sql`(
     select coalesce(json_agg(json_build_object(
-      'chunk', c.id, 'offset', c."offset", 'length', c.length, 'open', c.state = 'open', 'primary', c.primary_node, 'nodes', ${NODES}
+      'chunk', c.id, 'offset', c."offset", 'length', c.length, 'open', c.state = 'open', 'primary', c.primary_node, 'nodes', ${REPLICA_NODES}
     ) order by c."offset", c.index), '[]')
     from pangu.chunks c where c.file = ${file} and (c.length > 0 or c.primary_node is not null))`;
 }
@@ -121,17 +121,17 @@ export async function discardReplicas(
       )
       select chunk, node from gone`,
   );
-  if (why) await noteReplicas(tx, why.kind, discarded, why.cause);
+  if (why) await noteReplicasInLedger(tx, why.kind, discarded, why.cause);
 }
 
 /** SQL condition: no writer is writing chunk `c` of file `i`, so masters manage its replicas. An open random-access file's writer manages its own. */
-export const SETTLED = sql`(c.state = 'sealed' or (i.kind = 'random' and i.state = 'closed' and c.length > 0))`;
+export const MANAGED_BY_MASTERS = sql`(c.state = 'sealed' or (i.kind = 'random' and i.state = 'closed' and c.length > 0))`;
 
 /**
  * The number of bytes of chunk `c` of file `i` on one replica, as far as masters know. The `length` of a random-access file's chunk is its maximum
  * size. A log's open chunk counts when it is sealed, as it does for the size of the file.
  */
-export const HELD_BYTES = sql`(case
+export const REPLICA_BYTES = sql`(case
   when i.kind = 'random' then least(c.length, greatest(i.size - c."offset", 0))
   when i.kind = 'log' and c.state = 'open' then 0 else c.length end)`;
 
@@ -151,7 +151,7 @@ export async function cancelCopy(tx: Queryable, chunk: string, node: string): Pr
 }
 
 /** Turns copies that did not complete in time into garbage. */
-export async function discardLateCopies(tx: Queryable): Promise<void> {
+export async function discardExpiredCopies(tx: Queryable): Promise<void> {
   await discardCopies(tx, sql`until < now()`);
 }
 

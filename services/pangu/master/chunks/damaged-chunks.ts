@@ -13,8 +13,8 @@ export function isDamaged(chunk: SQL): SQL {
 }
 
 /** Records in the ledger that all replicas are damaged: only once, however often the damage is found. */
-export async function noteDamaged(db: Database, chunk: string, length: number): Promise<void> {
-  await note(
+export async function recordChunkDamaged(db: Database, chunk: string, length: number): Promise<void> {
+  await insertUnderLock(
     db,
     chunk,
     sql`
@@ -23,8 +23,8 @@ export async function noteDamaged(db: Database, chunk: string, length: number): 
   );
 }
 
-export async function noteAvailable(db: Database, chunk: string): Promise<void> {
-  await note(
+export async function recordChunkAvailable(db: Database, chunk: string): Promise<void> {
+  await insertUnderLock(
     db,
     chunk,
     sql`
@@ -34,7 +34,7 @@ export async function noteAvailable(db: Database, chunk: string): Promise<void> 
 }
 
 /** Adds a ledger entry under the chunk's lock: if several readers find the same damage at once, the second must see the entry of the first. */
-async function note(db: Database, chunk: string, entry: SQL): Promise<void> {
+async function insertUnderLock(db: Database, chunk: string, entry: SQL): Promise<void> {
   await inTransaction(db, async (tx) => {
     await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
     await tx.execute(entry);

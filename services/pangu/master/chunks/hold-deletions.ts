@@ -37,7 +37,7 @@ export function deletionHolds(db: Queryable): Promise<DeletionHold[]> {
 }
 
 /** Runs `work`, which deletes chunk files. Returns undefined instead if there is a hold. */
-export function unlessHeld<T>(db: Database, work: () => Promise<T>): Promise<T | undefined> {
+export function unlessDeletionsHeld<T>(db: Database, work: () => Promise<T>): Promise<T | undefined> {
   return db.transaction(async (tx) => {
     await tx.execute(sql`select pg_advisory_xact_lock_shared(${DELETION_LOCK})`);
     return (await deletionHolds(tx)).length > 0 ? undefined : work();

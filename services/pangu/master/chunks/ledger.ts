@@ -1,11 +1,11 @@
 import { sql } from 'drizzle-orm';
 import type { Queryable } from '../../../base/database.ts';
-import type { LedgerKind, LedgerNote } from '../../core/ledger.ts';
+import type { LedgerKind, NewLedgerEntry } from '../../core/ledger.ts';
 
 const CAUSE_LENGTH_MAX = 500;
 
 /** Adds entries to the ledger, the log of replica losses and repairs. Call it in the transaction of the change that they describe. */
-export async function noteInLedger(tx: Queryable, notes: readonly LedgerNote[]): Promise<void> {
+export async function noteInLedger(tx: Queryable, notes: readonly NewLedgerEntry[]): Promise<void> {
   if (notes.length === 0) return;
   const written = notes.map(({ cause, ...note }) => ({ ...note, cause: cause?.slice(0, CAUSE_LENGTH_MAX) }));
   await tx.execute(sql`
@@ -15,7 +15,7 @@ export async function noteInLedger(tx: Queryable, notes: readonly LedgerNote[]):
 }
 
 /** Works like `noteInLedger`, with one entry per replica and the length of its chunk as `bytes`. */
-export async function noteReplicas(
+export async function noteReplicasInLedger(
   tx: Queryable,
   kind: LedgerKind,
   replicas: readonly { chunk: string; node: string }[],

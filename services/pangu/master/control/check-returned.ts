@@ -4,14 +4,14 @@
  */
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import { messageOf, unless } from '../../../base/errors.ts';
+import { messageOf, ignoreCodes } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { pause } from '../../../base/pause.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
-import { dropLost } from '../ops/report-replicas.ts';
+import { dropLostReplica } from '../ops/report-replicas.ts';
 import { type InspectedChunk, inspectReplicas } from '../replicas/inspect-replicas.ts';
 import type { ControlContext } from './context.ts';
-import type { Mismatches } from './mark-storage.ts';
+import type { StorageMismatches } from './mark-storage.ts';
 
 const PAGE = 2_000;
 /** A page costs its server up to 0.6 s of processor time. */
@@ -30,7 +30,7 @@ interface Check {
 /** There can be millions of sealed chunks, so they are checked apart from those of random-access files. */
 type Chunks = 'random' | 'sealed';
 
-export class ReturnedServers {
+export class ReturnedServerChecker {
   readonly #chunks: Chunks;
   readonly #checks = new Map<string, Check>();
 
@@ -38,7 +38,7 @@ export class ReturnedServers {
     this.#chunks = chunks;
   }
 
-  async check(control: ControlContext, mismatches: Mismatches): Promise<void> {
+  async check(control: ControlContext, mismatches: StorageMismatches): Promise<void> {
     const up = control.chunkServers.list();
     const servers = up.map(({ registration }) => registration).join();
     for (const { id: node, registration } of up) {
@@ -82,8 +82,8 @@ async function checkServer(control: ControlContext, node: string, chunks: Chunks
       AT_ONCE,
       () => !control.ending.aborted,
       async ({ chunk, kind, detail }) => {
-        const handling = kind === 'missing' ? dropLost(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
-        await handling.catch(unless('ENOENT'));
+        const handling = kind === 'missing' ? dropLostReplica(control, chunk, node) : reportBadReplica(control, { chunk, node, reason: detail });
+        await handling.catch(ignoreCodes('ENOENT'));
       },
     );
     if (page.length < PAGE) return hasProblems;

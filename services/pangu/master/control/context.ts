@@ -1,4 +1,4 @@
-import type { Healing } from '../../core/healing.ts';
+import type { HealingSettings } from '../../core/healing.ts';
 import type { MasterContext } from '../context.ts';
 
 /** Shared by the tasks of the control loop (repair, cleanup), which one elected master runs. `healing` reads their settings. */
@@ -7,5 +7,5 @@ export interface ControlContext extends MasterContext {
   readonly holder: string;
   /** Aborts when this master loses control or stops. */
   readonly ending: AbortSignal;
-  healing(): Promise<Healing>;
+  healing(): Promise<HealingSettings>;
 }

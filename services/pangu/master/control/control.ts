@@ -11,22 +11,22 @@ import { inParallel } from '../../../base/in-parallel.ts';
 import { startLoop } from '../../../base/loop.ts';
 import { pause } from '../../../base/pause.ts';
 import type { NuwaClient } from '../../../nuwa/contract.ts';
-import { Pace } from '../../core/pace.ts';
+import { RateLimiter } from '../../core/pace.ts';
 import type { MasterContext } from '../context.ts';
-import { healingOf } from '../settings.ts';
-import { ReturnedServers } from './check-returned.ts';
+import { readHealingSettings } from '../settings.ts';
+import { ReturnedServerChecker } from './check-returned.ts';
 import { repairClaim } from './claim.ts';
 import type { ControlContext } from './context.ts';
-import { findDeviations } from './deviations.ts';
+import { findReplicationProblems } from './replication-problems.ts';
 import { ControlLost, takeControl } from './fence.ts';
-import { healingMetrics } from './healing-metrics.ts';
-import { recordLacking } from './lacking.ts';
-import { type Mismatches, markStorage } from './mark-storage.ts';
-import { watchNodes } from './missed-nodes.ts';
-import { moveApart } from './move-apart.ts';
+import { repairMetrics } from './repair-metrics.ts';
+import { recordUnderReplication } from './under-replication.ts';
+import { type StorageMismatches, markStorage } from './mark-storage.ts';
+import { watchNodes } from './missing-nodes.ts';
+import { spreadOverRacks } from './spread-over-racks.ts';
 import { repairChunks } from './repair-chunks.ts';
-import { type Suspects, sweep } from './sweep.ts';
-import { trimChunk } from './trim.ts';
+import { type UnknownFileTimes, sweepDisks } from './sweep.ts';
+import { removeSurplusReplicas } from './trim.ts';
 
 export interface ControlOptions {
   /** Interval between checks for missing servers. @default 1_000 */
@@ -69,11 +69,11 @@ export function startControl(
         const holder = `${name}/${leadership.token}`;
         try {
           await takeControl(context.db, holder);
-          healingMetrics.controls.set(1);
+          repairMetrics.controls.set(1);
           log.info({ holder }, 'control.taken');
-          const control: ControlContext = { ...context, holder, ending, healing: () => healingOf(context.db) };
-          const duties = dutiesOf(control, { watchMs, repairMs, markMs });
-          await Promise.all(duties.map((duty) => repeat(control, duty, () => lost.abort())));
+          const control: ControlContext = { ...context, holder, ending, healing: () => readHealingSettings(context.db) };
+          const tasks = controlTasks(control, { watchMs, repairMs, markMs });
+          await Promise.all(tasks.map((duty) => repeat(control, duty, () => lost.abort())));
         } finally {
           resetControlMetrics();
           log.info({ holder }, 'control.left');
@@ -99,27 +99,27 @@ export function startControl(
 
 /** Resets the metrics that only the master in control reports. */
 function resetControlMetrics(): void {
-  healingMetrics.controls.set(0);
-  healingMetrics.nodesMissed.reset();
-  healingMetrics.lackingBytes.reset();
-  healingMetrics.unknownChunks.reset();
-  healingMetrics.storageMisfits.reset();
+  repairMetrics.controls.set(0);
+  repairMetrics.nodesMissed.reset();
+  repairMetrics.lackingBytes.reset();
+  repairMetrics.unknownChunks.reset();
+  repairMetrics.storageMisfits.reset();
 }
 
 /** While the set of chunk servers is stable and complete, the tables are read only once in this many rounds. */
 const STABLE_ROUNDS = 10;
 
-interface Duty {
+interface ControlTask {
   name: string;
   /** @returns the pause until the next run */
   run(): Promise<number>;
 }
 
-function dutiesOf(control: ControlContext, { watchMs, repairMs, markMs }: Required<ControlOptions>): Duty[] {
-  const pace = new Pace(Number.POSITIVE_INFINITY);
-  const suspects: Suspects = new Map();
+function controlTasks(control: ControlContext, { watchMs, repairMs, markMs }: Required<ControlOptions>): ControlTask[] {
+  const pace = new RateLimiter(Number.POSITIVE_INFINITY);
+  const suspects: UnknownFileTimes = new Map();
   let sweptAtMs = Number.NEGATIVE_INFINITY;
-  let mismatches: Mismatches | undefined;
+  let mismatches: StorageMismatches | undefined;
   let stable = { up: '', untilMs: 0 };
   return [
     {
@@ -148,7 +148,7 @@ function dutiesOf(control: ControlContext, { watchMs, repairMs, markMs }: Requir
         return worked ? 0 : Math.max(repairMs, queryMs * PAUSE_FACTOR);
       },
     },
-    ...[new ReturnedServers('random'), new ReturnedServers('sealed')].map((returned) => ({
+    ...[new ReturnedServerChecker('random'), new ReturnedServerChecker('sealed')].map((returned) => ({
       name: 'check',
       run: async () => {
         if (mismatches) await returned.check(control, mismatches);
@@ -171,7 +171,7 @@ function dutiesOf(control: ControlContext, { watchMs, repairMs, markMs }: Requir
 }
 
 /** Repeats a task until control ends. If another master has taken control, all tasks end. After any other failure, only this task is repeated. */
-function repeat({ ending, log }: ControlContext, { name, run }: Duty, lose: () => void): Promise<void> {
+function repeat({ ending, log }: ControlContext, { name, run }: ControlTask, lose: () => void): Promise<void> {
   const round = async (): Promise<number> => {
     try {
       return await run();
@@ -192,27 +192,27 @@ async function watch(control: ControlContext): Promise<number> {
   const [missed] = (await control.db.execute(
     sql`select count(*) filter (where dead_at is null)::int as away, count(dead_at)::int as dead from pangu.nodes`,
   )) as unknown as { away: number; dead: number }[];
-  healingMetrics.nodesMissed.set({ state: 'away' }, missed!.away);
-  healingMetrics.nodesMissed.set({ state: 'dead' }, missed!.dead);
+  repairMetrics.nodesMissed.set({ state: 'away' }, missed!.away);
+  repairMetrics.nodesMissed.set({ state: 'dead' }, missed!.dead);
   return missed!.away + missed!.dead;
 }
 
-async function repairOnce(control: ControlContext, pace: Pace): Promise<{ worked: boolean; lookMs: number }> {
+async function repairOnce(control: ControlContext, pace: RateLimiter): Promise<{ worked: boolean; lookMs: number }> {
   const startedMs = performance.now();
-  const { lacking, lackingChunks, lackingBytes, over, crowded } = await findDeviations(control, BATCH);
+  const { lacking, lackingChunks, lackingBytes, over, crowded } = await findReplicationProblems(control, BATCH);
   const queryMs = performance.now() - startedMs;
-  healingMetrics.lackingBytes.set(lackingBytes);
-  await recordLacking(control.db, { chunks: lackingChunks, bytes: lackingBytes, atMs: Date.now() });
+  repairMetrics.lackingBytes.set(lackingBytes);
+  await recordUnderReplication(control.db, { chunks: lackingChunks, bytes: lackingBytes, atMs: Date.now() });
   const claimed = lacking.length > 0 && (await repairClaim(control.db)) !== undefined;
   const { made } = claimed ? { made: 0 } : await repairChunks(control, lacking, pace);
-  const trimmed = await trim(control, over);
+  const trimmed = await removeSurplus(control, over);
   // Spread replicas over racks only when no repair is pending.
-  const movedApart = lacking.length === 0 ? await moveApart(control, crowded, pace) : 0;
+  const movedApart = lacking.length === 0 ? await spreadOverRacks(control, crowded, pace) : 0;
   return { worked: trimmed > 0 || made > 0 || movedApart > 0, lookMs: queryMs };
 }
 
 /** Removes surplus replicas for a limited time, because each chunk costs a read and repairs must not wait. @returns the number removed */
-async function trim(control: ControlContext, over: readonly string[]): Promise<number> {
+async function removeSurplus(control: ControlContext, over: readonly string[]): Promise<number> {
   const untilMs = performance.now() + TRIM_MS;
   let trimmed = 0;
   await inParallel(
@@ -220,17 +220,17 @@ async function trim(control: ControlContext, over: readonly string[]): Promise<n
     TRIMS_AT_ONCE,
     () => !control.ending.aborted && performance.now() < untilMs,
     async (chunk) => {
-      trimmed += await trimChunk(control, chunk);
+      trimmed += await removeSurplusReplicas(control, chunk);
     },
   );
-  healingMetrics.replicasTrimmed.inc(trimmed);
+  repairMetrics.replicasTrimmed.inc(trimmed);
   return trimmed;
 }
 
-async function sweepOnce(control: ControlContext, suspects: Suspects, mismatches: Mismatches): Promise<void> {
+async function sweepOnce(control: ControlContext, suspects: UnknownFileTimes, mismatches: StorageMismatches): Promise<void> {
   const { ledgerKeepMs } = await control.healing();
-  const { orphans, lost } = await sweep(control, suspects, mismatches);
-  healingMetrics.orphansRemoved.inc(orphans);
+  const { orphans, lost } = await sweepDisks(control, suspects, mismatches);
+  repairMetrics.orphansRemoved.inc(orphans);
   if (orphans + lost > 0) control.log.info({ orphans, lost }, 'disks.swept');
   await control.db.execute(sql`delete from pangu.ledger where at < now() - make_interval(secs => ${ledgerKeepMs / 1000})`);
 }

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Pace, ratePerCopy } from '../../core/pace.ts';
+import { type RateLimiter, ratePerCopy } from '../../core/pace.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { type CopyRequest, copyReplica } from '../replicas/copy-replica.ts';
 import type { ControlContext } from './context.ts';
@@ -7,7 +7,7 @@ import type { ControlContext } from './context.ts';
 /** Starts copying a replica when the rate limit permits it, at its share of the rate. `atOnce`: number of parallel copies. */
 export async function copyAtPace(
   control: ControlContext,
-  { pace, atOnce, length }: { pace: Pace; atOnce: number; length: number },
+  { pace, atOnce, length }: { pace: RateLimiter; atOnce: number; length: number },
   request: Omit<CopyRequest, 'seal' | 'bytesPerSecond'>,
 ): Promise<CopyOutcome> {
   await delay(pace.take(length, performance.now()), undefined, { signal: control.ending });

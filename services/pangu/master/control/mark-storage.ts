@@ -4,13 +4,13 @@
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
-import { messageOf, unless } from '../../../base/errors.ts';
+import { messageOf, ignoreCodes } from '../../../base/errors.ts';
 import type { DiskMark } from '../../chunk-contract.ts';
 import { type MarkStatus, markStatusOf, type StorageMark, storageMarkSchema } from '../../core/storage-mark.ts';
 import { type ConfirmedPart, confirmedParts, confirmPart, diskPart, raiseGeneration } from '../chunks/storage-parts.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
-import { healingMetrics } from './healing-metrics.ts';
+import { repairMetrics } from './repair-metrics.ts';
 
 export const NUWA_MARK_PATH = '/pangu/storage';
 const MARK_TIMEOUT_MS = 10_000;
@@ -18,12 +18,12 @@ const MARK_TIMEOUT_MS = 10_000;
 const KNOWN_SHARE_MIN = 0.5;
 
 /** Parts whose mark does not match the database. `nodes`: nodes with such a disk; `all`: Nuwa's mark does not match, which affects all nodes. */
-export interface Mismatches {
+export interface StorageMismatches {
   all: boolean;
   nodes: ReadonlySet<string>;
 }
 
-export async function markStorage(control: ControlContext): Promise<Mismatches> {
+export async function markStorage(control: ControlContext): Promise<StorageMismatches> {
   const { db, chunkServers, holder, log } = control;
   const mark = await inTransaction(db, async (tx) => {
     await assertControl(tx, holder);
@@ -36,7 +36,7 @@ export async function markStorage(control: ControlContext): Promise<Mismatches> 
     chunkServers.list().map(async ({ id: node }) => {
       try {
         const mismatches = await markServer(control, node, mark, confirmed);
-        for (const { disk, standing } of mismatches) log.error({ node, disk, standing, database: mark }, 'storage.disk-does-not-fit');
+        for (const { disk, standing: status } of mismatches) log.error({ node, disk, standing: status, database: mark }, 'storage.disk-does-not-fit');
         if (mismatches.length > 0) nodes.add(node);
       } catch (error) {
         log.warn({ node, error: messageOf(error) }, 'storage.not-marked');
@@ -44,17 +44,17 @@ export async function markStorage(control: ControlContext): Promise<Mismatches> 
     }),
   );
   if (nuwa !== 'fits') log.error({ standing: nuwa, database: mark }, 'storage.nuwa-does-not-fit');
-  healingMetrics.storageMisfits.set({ part: 'nuwa' }, nuwa === 'fits' ? 0 : 1);
-  healingMetrics.storageMisfits.set({ part: 'disks' }, nodes.size);
+  repairMetrics.storageMisfits.set({ part: 'nuwa' }, nuwa === 'fits' ? 0 : 1);
+  repairMetrics.storageMisfits.set({ part: 'disks' }, nodes.size);
   return { all: nuwa !== 'fits', nodes };
 }
 
 async function markNuwa({ db, nuwa }: ControlContext, mark: StorageMark, confirmed: ConfirmedPart | undefined): Promise<MarkStatus> {
   if (!nuwa) return 'fits';
-  const found = await nuwa.get(NUWA_MARK_PATH).catch(unless('NoNode'));
+  const found = await nuwa.get(NUWA_MARK_PATH).catch(ignoreCodes('NoNode'));
   const before = found && storageMarkSchema.safeParse(JSON.parse(Buffer.from(found.value).toString())).data;
-  const standing = confirmed?.claimed ? 'new' : markStatusOf(before, mark, confirmed?.generation);
-  if (standing !== 'fits' && standing !== 'new') return standing;
+  const status = confirmed?.claimed ? 'new' : markStatusOf(before, mark, confirmed?.generation);
+  if (status !== 'fits' && status !== 'new') return status;
   const value = Buffer.from(JSON.stringify(mark));
   if (found) await nuwa.set(NUWA_MARK_PATH, value);
   else await nuwa.create(NUWA_MARK_PATH, value, { parents: true });

@@ -1,12 +1,12 @@
 import { sql } from 'drizzle-orm';
 import type { Database } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
-import type { Pace } from '../../core/pace.ts';
+import type { RateLimiter } from '../../core/pace.ts';
 import { pickCopy, splitByFreeSpace } from '../../core/pick-copy.ts';
 import type { ControlContext } from './context.ts';
 import { copyAtPace } from './copy-at-pace.ts';
-import type { Deviations } from './deviations.ts';
-import { healingMetrics } from './healing-metrics.ts';
+import type { ReplicationProblems } from './replication-problems.ts';
+import { repairMetrics } from './repair-metrics.ts';
 
 /**
  * Re-replicates under-replicated chunks, most urgent first. Several are copied in parallel, with a limit per node and a total rate limit. Chunks that
@@ -14,15 +14,15 @@ import { healingMetrics } from './healing-metrics.ts';
  */
 export async function repairChunks(
   control: ControlContext,
-  lacking: Deviations['lacking'],
-  pace: Pace,
+  underReplicated: ReplicationProblems['lacking'],
+  pace: RateLimiter,
 ): Promise<{ made: number; bytes: number }> {
   const { chunkServers, random, ending, log } = control;
   const { copiesPerNode, repairBytesPerSecond } = await control.healing();
   pace.bytesPerSecond = repairBytesPerSecond;
   const atOnce = Math.floor((chunkServers.list().length * copiesPerNode) / 2);
-  const { fitting: left, short } = splitByFreeSpace(lacking, chunkServers.list());
-  await noteShort(control.db, short);
+  const { fitting: left, short } = splitByFreeSpace(underReplicated, chunkServers.list());
+  await noteNoSpace(control.db, short);
   const busy = new Map<string, number>();
   const countBusy = (node: string, change: 1 | -1): void => void busy.set(node, (busy.get(node) ?? 0) + change);
   const running = new Set<Promise<void>>();
@@ -34,8 +34,8 @@ export async function repairChunks(
       if (outcome.outcome === 'done') {
         total.made++;
         total.bytes += length;
-        healingMetrics.replicasMade.inc();
-        healingMetrics.repairedBytes.inc(length);
+        repairMetrics.replicasMade.inc();
+        repairMetrics.repairedBytes.inc(length);
         log.debug({ chunk, node: outcome.node }, 'chunk.mended');
       } else if (outcome.outcome !== 'gone') log.info({ chunk, outcome: outcome.outcome, reason: outcome.reason }, 'chunk.not-mended');
     } catch (error) {
@@ -68,7 +68,7 @@ export async function repairChunks(
  * Logs in the ledger (the history of replica losses and repairs) the under-replicated chunks for which no server has space. Their writers were told
  * that the data is safe, but not how few replicas there are. One entry per chunk until a replica is created.
  */
-async function noteShort(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
+async function noteNoSpace(db: Database, chunks: readonly { chunk: string; length: number; nodes: string[] }[]): Promise<void> {
   if (chunks.length === 0) return;
   const short = chunks.map(({ chunk, length, nodes }) => ({ chunk, length, nodes: nodes.join(', ') }));
   await db.execute(sql`

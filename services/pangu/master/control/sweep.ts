@@ -13,14 +13,14 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { DELETE_MAX } from '../../chunk-contract.ts';
-import { areTooMany } from '../../core/unknown-chunks.ts';
-import { SETTLED } from '../chunks/chunks.ts';
+import { hasTooManyUnknownChunks } from '../../core/unknown-chunks.ts';
+import { MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
-import { dropLost } from '../ops/report-replicas.ts';
+import { dropLostReplica } from '../ops/report-replicas.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
-import { healingMetrics } from './healing-metrics.ts';
-import type { Mismatches } from './mark-storage.ts';
+import { repairMetrics } from './repair-metrics.ts';
+import type { StorageMismatches } from './mark-storage.ts';
 
 const PAGE = 2_000;
 const LIST_TIMEOUT_MS = 60_000;
@@ -29,13 +29,13 @@ const QUARANTINE_TIMEOUT_MS = 60_000;
 const CHUNK_ID = /^[0-9a-z-]{1,64}$/;
 
 /** When a file was first seen as unknown, by `<node>/<chunk>`, in monotonic ms. */
-export type Suspects = Map<string, number>;
+export type UnknownFileTimes = Map<string, number>;
 
 /** `mismatches`: parts of the storage that do not belong to this database, which are skipped. */
-export async function sweep(
+export async function sweepDisks(
   control: ControlContext,
-  suspects: Suspects,
-  mismatches: Mismatches,
+  suspects: UnknownFileTimes,
+  mismatches: StorageMismatches,
 ): Promise<{ orphans: number; lost: number }> {
   const total = { orphans: 0, lost: 0 };
   const seen = new Set<string>();
@@ -58,7 +58,7 @@ export async function sweep(
 async function compare(
   control: ControlContext,
   node: string,
-  suspects: Suspects,
+  suspects: UnknownFileTimes,
   seen: Set<string>,
 ): Promise<{ unknown: string[]; files: number; lost: number }> {
   const { chunkServers, chunkServerAt, ending } = control;
@@ -84,7 +84,7 @@ async function compare(
       else suspects.set(suspect, performance.now());
     }
     const here = new Set(page.chunks);
-    for (const chunk of sealed) if (!here.has(chunk) && (await dropLost(control, chunk, node))) lost++;
+    for (const chunk of sealed) if (!here.has(chunk) && (await dropLostReplica(control, chunk, node))) lost++;
     after = until ?? '';
   }
   return { unknown, files: count, lost };
@@ -94,10 +94,10 @@ async function compare(
 async function handleUnknown(
   control: ControlContext,
   node: string,
-  { unknown, files, suspects }: { unknown: readonly string[]; files: number; suspects: Suspects },
+  { unknown, files, suspects }: { unknown: readonly string[]; files: number; suspects: UnknownFileTimes },
 ): Promise<number> {
-  const tooMany = areTooMany(unknown.length, files);
-  healingMetrics.unknownChunks.set({ node }, tooMany ? unknown.length : 0);
+  const tooMany = hasTooManyUnknownChunks(unknown.length, files);
+  repairMetrics.unknownChunks.set({ node }, tooMany ? unknown.length : 0);
   if (tooMany) {
     control.log.error({ node, unknown: unknown.length, files }, 'sweep.unknown-chunks-left-alone');
     return 0;
@@ -136,7 +136,7 @@ async function readRows(
     sql`
       select r.chunk from pangu.replicas r join pangu.chunks c on c.id = r.chunk join pangu.inodes i on i.id = c.file
       where r.node = ${node} and r.chunk > ${after} and (${until ?? null}::text is null or r.chunk <= ${until ?? null}::text)
-        and (${SETTLED} or c.primary_node is not null) and c.length > 0`,
+        and (${MANAGED_BY_MASTERS} or c.primary_node is not null) and c.length > 0`,
   );
   return { named: new Set(named.map(({ chunk }) => chunk)), sealed: sealed.map(({ chunk }) => chunk) };
 }

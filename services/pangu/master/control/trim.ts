@@ -3,9 +3,9 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { chooseSurplus } from '../../core/surplus.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
-import { keepReplicas, repairReplicas } from '../random/random-replicas.ts';
-import { findRandomChunk } from '../random/random-rows.ts';
-import { confirmedHolders, isUnusable, verifyReplica } from '../replicas/verify-replica.ts';
+import { keepOnlyReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { findRandomAccessChunk } from '../random/random-rows.ts';
+import { nodesConfirmingChunk, isUnusable, verifyReplica } from '../replicas/verify-replica.ts';
 import type { ControlContext } from './context.ts';
 import { assertControl } from './fence.ts';
 
@@ -20,13 +20,13 @@ interface Replicas {
  * Removes surplus replicas of a chunk, based on its current state. First verifies one of the remaining ones, which may have undetected damage.
  * @returns the number of removed replicas
  */
-export async function trimChunk(control: ControlContext, chunk: string): Promise<number> {
-  const random = await findRandomChunk(control.db, chunk);
+export async function removeSurplusReplicas(control: ControlContext, chunk: string): Promise<number> {
+  const randomAccessChunk = await findRandomAccessChunk(control.db, chunk);
   // If a writer has opened the file meanwhile, it manages the replicas.
-  if (random) return random.open ? 0 : trimRandomChunk(control, chunk);
+  if (randomAccessChunk) return randomAccessChunk.open ? 0 : trimRandomChunk(control, chunk);
   const [found] = await rows<Replicas>(control.db, replicasOf(chunk));
   if (!found) return 0;
-  const present = await confirmedHolders(control, chunk, found.nodes);
+  const present = await nodesConfirmingChunk(control, chunk, found.nodes);
   const missing = found.nodes.filter((node) => !present.includes(node) && control.chunkServers.get(node));
   for (const node of missing) await reportBadReplica(control, { chunk, node, reason: 'its server does not have it' });
   const surplus = surplusOf(control, { ...found, nodes: present });
@@ -50,7 +50,7 @@ export async function trimChunk(control: ControlContext, chunk: string): Promise
 
 /** Trims a chunk of a random-access file. Only replicas with the chunk's current version count when the surplus is determined. */
 async function trimRandomChunk(control: ControlContext, chunk: string): Promise<number> {
-  const { row, current } = await repairReplicas(control, chunk);
+  const { row, current } = await alignReplicas(control, chunk);
   const { version, nodes, epoch, open, wanted } = row;
   const present = current.map(({ node }) => node);
   const surplus = surplusOf(control, { wanted, nodes: present });
@@ -58,7 +58,7 @@ async function trimRandomChunk(control: ControlContext, chunk: string): Promise<
   if (open || surplus.length === 0 || !(await hasValidReplica(control, { ...row, nodes: staying }))) return 0;
   const survivors = nodes.filter((node) => !surplus.includes(node));
   const why = { kind: 'replicaOver', cause: `only ${wanted} are wanted` } as const;
-  await keepReplicas(control, { chunk, version, survivors, epoch, leastReplicas: wanted, why });
+  await keepOnlyReplicas(control, { chunk, version, survivors, epoch, leastReplicas: wanted, why });
   return surplus.length;
 }
 

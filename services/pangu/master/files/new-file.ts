@@ -7,7 +7,7 @@ import { type PlacedChunk, toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 type Request = z.output<(typeof masterService.methods.create)['request']>;
-export type Created = z.output<(typeof masterService.methods.create)['response']>;
+export type CreateReply = z.output<(typeof masterService.methods.create)['response']>;
 
 /** The row of a new file, and its first chunk. */
 export type NewFile = ReturnType<typeof newFile>;
@@ -47,6 +47,6 @@ export async function insertFiles(db: Database, files: readonly NewFile[], onCon
 }
 
 /** The reply to `create`. */
-export function createdOf(context: MasterContext, { chunk, nodes, chunkBytes }: NewFile): Created {
+export function toCreateReply(context: MasterContext, { chunk, nodes, chunkBytes }: NewFile): CreateReply {
   return { chunk, index: 0, replicas: nodes.map((node) => toReplica(context, node)), epoch: 1, chunkBytes };
 }

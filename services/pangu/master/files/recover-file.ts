@@ -14,9 +14,9 @@ import { type Queryable, rows } from '../../../base/database.ts';
 import { faultPoint } from '../../../base/fault-points.ts';
 import { type FoundChunk, mustAwaitServers, planRecovery, planWithLosses, type RecoveredChunk } from '../../core/recovery.ts';
 import type { ChunkState } from '../../core/states.ts';
-import { discardChunks, NODES } from '../chunks/chunks.ts';
-import { noteDamaged } from '../chunks/damaged-chunks.ts';
-import { freezeChunk, sealAt } from '../chunks/freeze-chunk.ts';
+import { discardChunks, REPLICA_NODES } from '../chunks/chunks.ts';
+import { recordChunkDamaged } from '../chunks/damaged-chunks.ts';
+import { sealOnAllReplicas, truncateReplicas } from '../chunks/seal-replicas.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 import { quotaRefusal } from '../tree/quotas.ts';
@@ -27,8 +27,8 @@ import {
   type ExpectedLease,
   type RecoveryOptions,
   type RecoveryOutcome,
-  recordClaimed,
-  unclaim,
+  recordIfStillClaimed,
+  releaseClaim,
 } from './recovery-claim.ts';
 
 /** Duration of a claim: enough for all steps, including timeouts of servers that do not answer. */
@@ -45,20 +45,20 @@ interface Found {
 export async function recoverFile(
   context: MasterContext,
   file: string,
-  was: ExpectedLease,
+  expected: ExpectedLease,
   { force = false }: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
-  const claimed = await claimFile(context, { file, kind: 'append', was, force, claimMs: CLAIM_MS });
+  const claimed = await claimFile(context, { file, kind: 'append', was: expected, force, claimMs: CLAIM_MS });
   if (typeof claimed === 'string') return claimed;
   faultPoint('recovery.claimed');
   const found = await freezeAll(context, claimed);
   faultPoint('recovery.frozen');
   try {
-    return await end(context, claimed, found);
+    return await finishRecovery(context, claimed, found);
   } catch (error) {
     if (!quotaRefusal(error)) throw error;
     // What was reported to a master is already counted. Anything more exceeds the quota, and was never acknowledged.
-    return await end(context, claimed, { ...found, chunks: found.chunks.map(asRecorded) });
+    return await finishRecovery(context, claimed, { ...found, chunks: found.chunks.map(asRecorded) });
   }
 }
 
@@ -67,24 +67,24 @@ function asRecorded(chunk: FoundChunk): FoundChunk {
   return { ...chunk, replicas: replicas.map(({ node }) => ({ node, length: chunk.length })) };
 }
 
-async function end(context: MasterContext, claimed: ClaimedFile, found: Found): Promise<RecoveryOutcome> {
+async function finishRecovery(context: MasterContext, claimed: ClaimedFile, found: Found): Promise<RecoveryOutcome> {
   const file = claimed.id;
   const { plan, lost } = found.complete ? planWithLosses(found.chunks) : { plan: planRecovery(found.chunks), lost: [] };
   if (plan.kind === 'missing' || found.short.length > 0) {
-    await unclaim(context, claimed);
+    await releaseClaim(context, claimed);
     return 'missing';
   }
   const kept = await Promise.all(plan.keep.map((chunk) => sealKept(context, chunk)));
   faultPoint('recovery.sealed');
   if (kept.some((chunk) => chunk?.nodes?.length === 0)) {
-    await unclaim(context, claimed);
+    await releaseClaim(context, claimed);
     return 'missing';
   }
   const outcome = await record(context, claimed, { kept, lost, drop: plan.drop });
   if (outcome === 'closed') {
     for (const { chunk, length } of kept.filter(({ chunk }) => lost.includes(chunk))) {
       context.log.error({ file, chunk, length }, 'recovery.bytes.lost');
-      await noteDamaged(context.db, chunk, length);
+      await recordChunkDamaged(context.db, chunk, length);
     }
   }
   context.log.info({ file, chunks: kept.length, dropped: plan.drop.length, outcome }, 'file.recovered');
@@ -95,7 +95,7 @@ async function freezeAll(context: MasterContext, file: ClaimedFile): Promise<Fou
   const chunks = await rows<{ chunk: string; offset: number; state: ChunkState; length: number; nodes: string[] }>(
     context.db,
     sql`
-      select c.id as chunk, c."offset", c.state, c.length, ${NODES} as nodes from pangu.chunks c where c.file = ${file.id} order by c."offset", c.index`,
+      select c.id as chunk, c."offset", c.state, c.length, ${REPLICA_NODES} as nodes from pangu.chunks c where c.file = ${file.id} order by c."offset", c.index`,
   );
   const dead = await stillDeadNodes(context);
   const short: string[] = [];
@@ -103,7 +103,7 @@ async function freezeAll(context: MasterContext, file: ClaimedFile): Promise<Fou
   const found = await Promise.all(
     chunks.map(async ({ nodes, ...chunk }): Promise<FoundChunk> => {
       if (chunk.state === 'sealed') return { ...chunk, replicas: [] };
-      const frozen = await freezeChunk(context, chunk.chunk, nodes);
+      const frozen = await sealOnAllReplicas(context, chunk.chunk, nodes);
       if (frozen.silent.length > 0) complete = false;
       const count = frozen.replicas.filter(({ length }) => length >= chunk.length).length;
       if (chunk.length > 0 && mustAwaitServers({ count, minReplicas: file.minReplicas, silent: frozen.silent, dead }))
@@ -117,7 +117,7 @@ async function freezeAll(context: MasterContext, file: ClaimedFile): Promise<Fou
 /** Truncates the replicas of a kept chunk to the planned length, and drops those where that fails. */
 async function sealKept(context: MasterContext, kept: RecoveredChunk): Promise<RecoveredChunk> {
   if (!kept.nodes) return kept;
-  const failed = await sealAt(context, kept.chunk, kept.length, kept.nodes);
+  const failed = await truncateReplicas(context, kept.chunk, kept.length, kept.nodes);
   return { ...kept, nodes: kept.nodes.filter((node) => !failed.includes(node)) };
 }
 
@@ -126,7 +126,7 @@ function record(
   file: ClaimedFile,
   { kept, lost, drop }: { kept: readonly RecoveredChunk[]; lost: readonly string[]; drop: readonly string[] },
 ): Promise<RecoveryOutcome> {
-  return recordClaimed(context, file, async (tx, inode) => {
+  return recordIfStillClaimed(context, file, async (tx, inode) => {
     await discardChunks(tx, drop);
     const ended = kept.filter(({ chunk, nodes }) => nodes !== undefined || lost.includes(chunk));
     const without = await Promise.all(ended.map(({ chunk, nodes }) => (nodes ? otherNodes(tx, chunk, nodes) : [])));

@@ -62,12 +62,12 @@ export function claimFile(
 }
 
 /** Releases the claim if the recovery is not possible yet, so that the next attempt need not wait until it expires. */
-export async function unclaim({ db }: MasterContext, { id, epoch }: ClaimedFile): Promise<void> {
+export async function releaseClaim({ db }: MasterContext, { id, epoch }: ClaimedFile): Promise<void> {
   await db.execute(sql`update pangu.inodes set recovery_until = null where id = ${id} and epoch = ${epoch}`);
 }
 
 /** Records the result of the recovery in one transaction, if the claim is still valid. */
-export function recordClaimed(
+export function recordIfStillClaimed(
   { db }: MasterContext,
   { id, epoch }: ClaimedFile,
   record: (tx: Queryable, inode: Inode) => Promise<void>,

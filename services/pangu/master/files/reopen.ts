@@ -4,7 +4,7 @@ import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
 import { REQUEST_KEEP_MS } from '../once.ts';
-import { find, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
+import { findInode, INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { busyError, NO_WRITER, takeLease } from './lease.ts';
 import { type ExpectedLease, isAbandoned, type RecoveryOptions, type RecoveryOutcome } from './recovery-claim.ts';
 
@@ -14,10 +14,10 @@ const PAUSE_MS = 100;
 const TAKE_OVER_AT_ATTEMPT = 15;
 
 /** The steps of `reopenForWrite` that depend on the kind of file. */
-interface Reopening<T> {
+interface ReopenSteps<T> {
   /** Throws if the file is of another kind. */
   check(inode: Inode): void;
-  recover(context: MasterContext, file: string, was: ExpectedLease, options: RecoveryOptions): Promise<RecoveryOutcome>;
+  recover(context: MasterContext, file: string, expected: ExpectedLease, options: RecoveryOptions): Promise<RecoveryOutcome>;
   /** The error message for a file that cannot be recovered now. */
   missing: string;
   /** Returns the reply to the new writer, in the transaction that gives it the file. */
@@ -28,20 +28,20 @@ interface Reopening<T> {
  * Opens an existing file for a new writer: takes its lease, after closing the file if the last writer has failed. Errors: EISDIR, EBUSY, EIO, those
  * of `findInode` and `check`.
  */
-export async function reopen<T>(
+export async function reopenForWrite<T>(
   context: MasterContext,
   { requestId, path, writer }: { requestId: string; path: string; writer?: string },
-  kind: Reopening<T>,
+  kind: ReopenSteps<T>,
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
-    const inode = await find(context.db, path);
+    const inode = await findInode(context.db, path);
     if (inode.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
     kind.check(inode);
     const opened = await tryTakeLease(context, inode, requestId, writer, kind);
     if (opened) return opened;
     if (attempt === ATTEMPTS_MAX || !(await isAbandoned(context, inode))) throw busyError(inode, path);
-    const was = { writer: inode.writer, epoch: inode.epoch };
-    const outcome = await kind.recover(context, inode.id, was, { force: attempt >= TAKE_OVER_AT_ATTEMPT });
+    const expected = { writer: inode.writer, epoch: inode.epoch };
+    const outcome = await kind.recover(context, inode.id, expected, { force: attempt >= TAKE_OVER_AT_ATTEMPT });
     if (outcome === 'missing') throw new PanguError('EIO', `${path}: ${kind.missing}`, { details: { file: inode.id } });
     if (outcome === 'underway') await delay(PAUSE_MS);
   }
@@ -53,7 +53,7 @@ function tryTakeLease<T>(
   { id }: Inode,
   requestId: string,
   writer: string | undefined,
-  kind: Reopening<T>,
+  kind: ReopenSteps<T>,
 ): Promise<T | undefined> {
   const call = `open:${id}:${requestId}`;
   return inTransaction(db, async (tx) => {

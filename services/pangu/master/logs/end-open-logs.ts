@@ -13,7 +13,7 @@ const PARALLEL_MAX = 8;
  * damaged or missing, a server is being drained, the number of replicas or a quota has changed), it is sealed. Then it is treated like all sealed
  * chunks, and writers continue in the next one. `which`: an SQL condition on chunk `c` of file `i`.
  */
-export async function endOpenLogs(context: MasterContext, which: SQL, reason: string): Promise<void> {
+export async function sealOpenLogChunks(context: MasterContext, which: SQL, reason: string): Promise<void> {
   const open = await rows<{ file: string; chunk: string }>(
     context.db,
     sql`

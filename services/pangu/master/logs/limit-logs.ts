@@ -1,15 +1,15 @@
 import { sql } from 'drizzle-orm';
 import type { MasterContext } from '../context.ts';
-import { endOpenLogs } from './end-open-logs.ts';
+import { sealOpenLogChunks } from './end-open-logs.ts';
 
 /**
  * Seals open chunks of logs that got a quota while they were being written. Masters do not know the length of an open chunk, and its writers
  * could fill it completely. Sealing determines its length, and the next chunk is limited by the quota.
  */
-export function limitLogs(context: MasterContext): Promise<void> {
+export function sealLogsUnderNewQuota(context: MasterContext): Promise<void> {
   const limited = sql`
     i.reserved is null and exists (select from pangu.quotas where bytes_max is not null) and exists (
       select from pangu.quotas_above(i.parent) as above (directory) join pangu.quotas q on q.directory = above.directory where q.bytes_max is not null
     )`;
-  return endOpenLogs(context, limited, 'a quota applies to it now');
+  return sealOpenLogChunks(context, limited, 'a quota applies to it now');
 }

@@ -12,20 +12,20 @@
  */
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction, type Queryable, rows } from '../../../base/database.ts';
-import { hasCode, messageOf, unless } from '../../../base/errors.ts';
+import { hasCode, messageOf, ignoreCodes } from '../../../base/errors.ts';
 import type { LogMark } from '../../chunk-contract.ts';
 import { PanguError } from '../../contract.ts';
 import { endOfLog } from '../../core/log-end.ts';
 import type { LogChunkLocation } from '../../log-contract.ts';
-import { discardChunks, discardReplicas, NODES, type PlacedChunk, placeChunk, toReplica } from '../chunks/chunks.ts';
-import { noteDamaged } from '../chunks/damaged-chunks.ts';
-import { type FrozenChunk, freezeChunk, sealAt } from '../chunks/freeze-chunk.ts';
+import { discardChunks, discardReplicas, REPLICA_NODES, type PlacedChunk, placeChunk, toReplica } from '../chunks/chunks.ts';
+import { recordChunkDamaged } from '../chunks/damaged-chunks.ts';
+import { type SealedReplicas, sealOnAllReplicas, truncateReplicas } from '../chunks/seal-replicas.ts';
 import type { MasterContext } from '../context.ts';
-import { copyWhole } from '../replicas/copy-whole.ts';
+import { recopyShortReplicas } from '../replicas/recopy-short-replicas.ts';
 import { deadNodes } from '../replicas/dead-nodes.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
-import { ACKNOWLEDGED } from '../tree/quotas.ts';
-import { reserve } from '../tree/reserve.ts';
+import { SKIP_QUOTA_LIMITS } from '../tree/quotas.ts';
+import { reserveQuotaBytes } from '../tree/reserve.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
 
 export interface OpenLogChunk {
@@ -34,7 +34,7 @@ export interface OpenLogChunk {
   readonly chunk: { id: string; index: number; offset: number; length: number; primary: string; nodes: string[]; lengthMax: number | null };
 }
 
-export type LogEnd = 'ended' | 'moved' | 'underway' | 'missing';
+export type EndChunkOutcome = 'ended' | 'moved' | 'underway' | 'missing';
 
 const CLAIM_MS = 20_000;
 
@@ -43,7 +43,7 @@ export async function openChunkOf(db: Queryable, file: string): Promise<OpenLogC
   const [chunk] = await rows<OpenLogChunk['chunk']>(
     db,
     sql`
-      select c.id, c.index, c."offset", c.length, c.primary_node as primary, ${NODES} as nodes, i.reserved - c."offset" as "lengthMax"
+      select c.id, c.index, c."offset", c.length, c.primary_node as primary, ${REPLICA_NODES} as nodes, i.reserved - c."offset" as "lengthMax"
       from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} and c.state = 'open' and c.primary_node is not null`,
   );
   return chunk;
@@ -63,7 +63,7 @@ export function toLogChunkLocation(
  */
 export async function addLogChunk(tx: Queryable, file: Inode, placed: PlacedChunk, bytes: number): Promise<OpenLogChunk['chunk']> {
   const primary = placed.nodes[0]!;
-  const reserved = await reserve(tx, file, { wanted: file.size + bytes, lengthMax: file.size + file.chunkBytes });
+  const reserved = await reserveQuotaBytes(tx, file, { wanted: file.size + bytes, lengthMax: file.size + file.chunkBytes });
   const [chunk] = await rows<{ index: number; offset: number }>(
     tx,
     sql`
@@ -108,26 +108,26 @@ interface EndRequest {
 }
 
 /** Ends the chunk. Other outcomes: `moved` (it is no longer the open one), `underway` (another master is ending it), `missing` (servers are down). */
-export async function endLogChunk(context: MasterContext, request: EndRequest): Promise<LogEnd> {
+export async function endLogChunk(context: MasterContext, request: EndRequest): Promise<EndChunkOutcome> {
   const { db, log } = context;
   const claimed = await claim(db, request.file, request.chunk, request.force ?? false);
   if (typeof claimed === 'string') return claimed;
   const { chunk, file } = claimed;
-  const frozen = await freezeChunk(context, chunk.id, chunk.nodes);
+  const frozen = await sealOnAllReplicas(context, chunk.id, chunk.nodes);
   const unclaim = () => db.execute(sql`update pangu.inodes set recovery_until = null where id = ${file.id} and epoch = ${file.epoch}`);
   const { length, whole, short, unsure } = endOfLog(chunk.length, frozen.replicas);
-  if (frozen.replicas.length === 0 || (unsure && (await mayAnswer(db, frozen.silent, unsure)))) {
+  if (frozen.replicas.length === 0 || (unsure && (await mustAwaitSilent(db, frozen.silent, unsure)))) {
     await unclaim();
     return 'missing';
   }
   // All servers that could have the bytes have answered. Waiting would not help, and readers get an error for the lost range.
   const lost = unsure === 'lost';
   const longer = frozen.replicas.filter((replica) => replica.length > length).map(({ node }) => node);
-  const uncut = await sealAt(context, chunk.id, length, longer);
-  const cut = whole.filter((node) => !uncut.includes(node));
+  const notTruncated = await truncateReplicas(context, chunk.id, length, longer);
+  const complete = whole.filter((node) => !notTruncated.includes(node));
   const recopied =
-    cut.length === 1 ? await copyWhole(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: cut[0]!, to: short }) : [];
-  const kept = frozen.replicas.filter(({ node }) => lost || cut.includes(node) || recopied.includes(node));
+    complete.length === 1 ? await recopyShortReplicas(context, { chunk: chunk.id, chunkBytes: file.chunkBytes, length, from: complete[0]!, to: short }) : [];
+  const kept = frozen.replicas.filter(({ node }) => lost || complete.includes(node) || recopied.includes(node));
   // Without space or a server for the next chunk, nothing is recorded. A repeated call finds the same state.
   const outcome = await record(context, claimed, { kept, length, frozen, wish: request }).catch(async (error) => {
     await unclaim();
@@ -136,19 +136,19 @@ export async function endLogChunk(context: MasterContext, request: EndRequest): 
   log.info({ file: file.id, chunk: chunk.id, length: kept.length > 0 ? length : 0, kept: kept.length, outcome }, 'log.chunk.ended');
   if (lost && outcome === 'ended') {
     log.error({ file: file.id, chunk: chunk.id, toldLength: chunk.length, length }, 'log.bytes.lost');
-    await noteDamaged(db, chunk.id, length);
+    await recordChunkDamaged(db, chunk.id, length);
   }
   if (outcome === 'ended') void dropServerMarks(context, chunk.id, length, kept);
   return outcome;
 }
 
 /** Whether to wait for unresponsive servers. Dead servers are not awaited for a last batch that may never have been acknowledged. */
-async function mayAnswer(db: Database, silent: readonly string[], unsure: 'lost' | 'lastBatch'): Promise<boolean> {
+async function mustAwaitSilent(db: Database, silent: readonly string[], unsure: 'lost' | 'lastBatch'): Promise<boolean> {
   const dead = unsure === 'lost' || silent.length === 0 ? [] : await deadNodes(db);
   return silent.some((node) => !dead.includes(node));
 }
 
-function claim(db: Database, id: string, chunkId: string, force: boolean): Promise<OpenLogChunk | LogEnd> {
+function claim(db: Database, id: string, chunkId: string, force: boolean): Promise<OpenLogChunk | EndChunkOutcome> {
   return inTransaction(db, async (tx) => {
     const file = await lockLog(tx, id);
     const chunk = await openChunkOf(tx, id);
@@ -168,12 +168,12 @@ function record(
   context: MasterContext,
   { file, chunk }: OpenLogChunk,
   found: {
-    kept: FrozenChunk['replicas'];
+    kept: SealedReplicas['replicas'];
     length: number;
-    frozen: FrozenChunk;
+    frozen: SealedReplicas;
     wish: EndRequest;
   },
-): Promise<LogEnd> {
+): Promise<EndChunkOutcome> {
   const { kept, length, frozen, wish: request } = found;
   return inTransaction(context.db, async (tx) => {
     const now = await lockLog(tx, file.id);
@@ -198,18 +198,18 @@ function record(
     const grown = kept.length > 0 ? length : 0;
     await tx.execute(sql`
       update pangu.inodes set recovery_until = null, size = size + ${grown}, reserved = null, modified_at = now(), state = 'closed'
-      from ${ACKNOWLEDGED} where id = ${file.id}`);
+      from ${SKIP_QUOTA_LIMITS} where id = ${file.id}`);
     if (request.next) {
       const ended = { ...now, size: now.size + grown, reserved: null };
       const placed = placeLogChunk(context, now, [...request.next.exclude, ...frozen.silent]);
-      await addLogChunk(tx, ended, placed, request.next.bytes).catch(unless('EDQUOT'));
+      await addLogChunk(tx, ended, placed, request.next.bytes).catch(ignoreCodes('EDQUOT'));
     }
     return 'ended';
   });
 }
 
 /** Merges the marks. Replicas that grew with the chunk have all marks; one that was copied from a draining server has none. */
-function marksUpTo(kept: FrozenChunk['replicas'], length: number): LogMark[] {
+function marksUpTo(kept: SealedReplicas['replicas'], length: number): LogMark[] {
   const last = new Map<string, LogMark>();
   for (const mark of kept.flatMap(({ marks }) => marks)) {
     if (mark.offset < length && mark.sequence >= (last.get(mark.writer)?.sequence ?? 0)) last.set(mark.writer, mark);
@@ -222,7 +222,7 @@ async function dropServerMarks(
   { chunkServers, chunkServerAt, log }: MasterContext,
   chunk: string,
   length: number,
-  kept: FrozenChunk['replicas'],
+  kept: SealedReplicas['replicas'],
 ): Promise<void> {
   for (const { node } of kept) {
     const address = chunkServers.get(node)?.address;

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import { NODES } from '../chunks/chunks.ts';
-import { freezeChunk } from '../chunks/freeze-chunk.ts';
+import { REPLICA_NODES } from '../chunks/chunks.ts';
+import { sealOnAllReplicas } from '../chunks/seal-replicas.ts';
 import type { MasterContext } from '../context.ts';
 import type { Inode } from '../tree/inodes.ts';
 import { IS_REACHABLE } from '../tree/tree.ts';
@@ -12,7 +12,7 @@ import { IS_REACHABLE } from '../tree/tree.ts';
  * below it. Without it: all logs that were removed themselves; garbage collection uses this for logs that were replaced by another file, and after a
  * failure of a master.
  */
-export async function endRemovedLogs(context: MasterContext, removed?: Inode): Promise<void> {
+export async function sealRemovedLogs(context: MasterContext, removed?: Inode): Promise<void> {
   if (removed?.type === 'file' && removed.kind !== 'log') return;
   // There are only few open logs, but a directory can be large. So start from the logs and go up.
   const which = !removed
@@ -23,8 +23,8 @@ export async function endRemovedLogs(context: MasterContext, removed?: Inode): P
   const open = await rows<{ chunk: string; nodes: string[] }>(
     context.db,
     sql`
-      select c.id as chunk, ${NODES} as nodes from pangu.chunks c join pangu.inodes i on i.id = c.file
+      select c.id as chunk, ${REPLICA_NODES} as nodes from pangu.chunks c join pangu.inodes i on i.id = c.file
       where c.state = 'open' and c.primary_node is not null and ${which}`,
   );
-  await Promise.all(open.map(({ chunk, nodes }) => freezeChunk(context, chunk, nodes)));
+  await Promise.all(open.map(({ chunk, nodes }) => sealOnAllReplicas(context, chunk, nodes)));
 }

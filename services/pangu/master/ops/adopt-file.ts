@@ -7,7 +7,7 @@ import { formatPath, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { adoptedIds } from '../restore/adopted-ids.ts';
-import { walk } from '../tree/inodes.ts';
+import { walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 interface ChunkRow {
@@ -22,7 +22,7 @@ interface ChunkRow {
 export async function adoptFile({ db }: MasterContext, request: Request<'adoptFile'>, owner = ''): Promise<{ path: string }> {
   const { chunks, partial, chunkBytes } = request;
   checkChunks(request);
-  const missing = gapsOf(chunks, request.size).flatMap((gap) => cut(gap, chunkBytes));
+  const missing = gapsOf(chunks, request.size).flatMap((gap) => splitGap(gap, chunkBytes));
   if (missing.length > 0 && !partial) throw new PanguError('EINVAL', `${request.path ?? chunks[0]!.chunk} has gaps`);
   const found: ChunkRow[] = chunks.map(({ chunk: id, ...rest }) => ({ id, ...rest }));
   const all = [...found, ...missing.map((gap) => ({ id: newId('c'), ...gap, nodes: [] }))].sort((a, b) => a.offset - b.offset);
@@ -51,7 +51,7 @@ function checkChunks({ chunks, chunkBytes }: Request<'adoptFile'>): void {
 }
 
 /** Splits a gap so that no chunk is longer than the file allows. */
-function cut({ offset, length }: { offset: number; length: number }, chunkBytes: number): { offset: number; length: number }[] {
+function splitGap({ offset, length }: { offset: number; length: number }, chunkBytes: number): { offset: number; length: number }[] {
   return Array.from({ length: Math.ceil(length / chunkBytes) }, (_, i) => {
     const at = i * chunkBytes;
     return { offset: offset + at, length: Math.min(chunkBytes, length - at) };
@@ -90,7 +90,7 @@ async function choosePath(tx: Queryable, request: Request<'adoptFile'>, file: st
   await makeDirectories(tx, into, owner);
   const id = request.path === undefined ? request.chunks[0]!.chunk : file;
   const candidates = restorePaths(into, { id, path: request.path, isPathCut: request.isPathCut, madeAtMs: request.createdAtMs });
-  const walked = await walk(tx, candidates);
+  const walked = await walkPaths(tx, candidates);
   const free = candidates.find((names, i) => {
     const found = walked[i]!;
     return found.length <= names.length && found.at(-1)!.type === 'directory';

@@ -3,11 +3,11 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { checkAttribute, checkAttributesTotal } from '../../core/attributes.ts';
 import type { MasterContext } from '../context.ts';
-import { once, REQUEST_KEEP_MS } from '../once.ts';
-import { find } from '../tree/inodes.ts';
+import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
+import { findInode } from '../tree/inodes.ts';
 
 export async function attributes({ db }: MasterContext, { path }: { path: string }) {
-  const { id } = await find(db, path);
+  const { id } = await findInode(db, path);
   const found = await rows<{ name: string; value: Uint8Array }>(
     db,
     sql`select name, value from pangu.attributes where inode = ${id} order by name`,
@@ -20,7 +20,7 @@ export async function setAttribute({ db }: MasterContext, request: { path: strin
   checkAttribute(name, request.value);
   const value = Buffer.from(request.value);
   await inTransaction(db, async (tx) => {
-    const { id } = await find(tx, path);
+    const { id } = await findInode(tx, path);
     // Lock the row, so that two concurrent calls cannot exceed the limit together.
     const locked = await rows(tx, sql`select id from pangu.inodes where id = ${id} for no key update`);
     if (locked.length === 0) throw new PanguError('ENOENT', `${path} does not exist`);
@@ -40,8 +40,8 @@ export async function setAttribute({ db }: MasterContext, request: { path: strin
 
 export async function removeAttribute({ db }: MasterContext, { requestId, path, name }: { requestId: string; path: string; name: string }) {
   checkAttribute(name, new Uint8Array());
-  await once(db, requestId, REQUEST_KEEP_MS, async (tx) => {
-    const { id } = await find(tx, path);
+  await transactOnce(db, requestId, REQUEST_KEEP_MS, async (tx) => {
+    const { id } = await findInode(tx, path);
     const removed = await rows(tx, sql`delete from pangu.attributes where inode = ${id} and name = ${name} returning name`);
     if (removed.length === 0) throw new PanguError('ENODATA', `${path} has no attribute "${name}"`);
   });

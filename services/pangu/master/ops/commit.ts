@@ -7,14 +7,14 @@ import { closeInBatch, toCloseRequest } from '../batch/batch-close.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { closeFile, recordChunks } from '../files/close-file.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
-import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
-import { detach } from '../tree/tree.ts';
+import { inodeAtPath, INODE_COLUMNS, type Inode, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
+import { detachInode } from '../tree/tree.ts';
 
 /** Records a writer's chunks, and optionally closes the file. Idempotent, because it sets absolute values. A closed file is not changed. */
-export async function commit({ db, batched: together }: MasterContext, request: Request<'commit'>) {
+export async function commit({ db, batched }: MasterContext, request: Request<'commit'>) {
   const { file, chunks, close, epoch } = request;
-  const small = toCloseRequest(request);
-  const closed = small && (together ? await together.close.add(small) : (await closeInBatch(db, [small]))[0]);
+  const batchable = toCloseRequest(request);
+  const closed = batchable && (batched ? await batched.close.add(batchable) : (await closeInBatch(db, [batchable]))[0]);
   if (closed) {
     faultPoint('commit.recorded');
     return statOf(closed);
@@ -39,11 +39,11 @@ export async function commit({ db, batched: together }: MasterContext, request: 
 /** Resolves the path at which a file written in mode `w` is to appear, and removes the old file there. Directories may have moved meanwhile. */
 export async function clearTarget(tx: Queryable, path: string): Promise<{ parent: string; name: string }> {
   const parsed = parsePath(path);
-  const [inodes] = await walk(tx, [parsed.names]);
+  const [inodes] = await walkPaths(tx, [parsed.names]);
   const parent = parentOf(inodes!, parsed, path);
-  const old = endOf(inodes!, parsed, path);
+  const old = inodeAtPath(inodes!, parsed, path);
   if (old?.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
-  if (old) await detach(tx, old);
+  if (old) await detachInode(tx, old);
   return { parent: parent.id, name: parsed.names.at(-1)! };
 }
 

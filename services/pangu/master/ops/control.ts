@@ -1,16 +1,16 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
-import type { Healing } from '../../core/healing.ts';
+import type { HealingSettings } from '../../core/healing.ts';
 import type { MasterContext } from '../context.ts';
 import * as claims from '../control/claim.ts';
-import { findDeviations } from '../control/deviations.ts';
+import { findReplicationProblems } from '../control/replication-problems.ts';
 import { controlHolder } from '../control/fence.ts';
-import { readLacking } from '../control/lacking.ts';
-import { healingOf, setHealing } from '../settings.ts';
+import { readUnderReplication } from '../control/under-replication.ts';
+import { readHealingSettings, setHealing } from '../settings.ts';
 
 /** Lists under-replicated chunks. This file reports on the elected master's repair loop; any master can answer, because its state is in tables. */
 export async function lacking(context: MasterContext, { limit }: { limit: number }) {
-  const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findDeviations(context, limit);
+  const { lacking, lackingChunks: chunks, lackingBytes: bytes } = await findReplicationProblems(context, limit);
   return { lacking, chunks, bytes };
 }
 
@@ -27,9 +27,9 @@ export async function controlState({ db }: MasterContext) {
         from pangu.nodes order by id`,
     ),
     controlHolder(db),
-    readLacking(db),
+    readUnderReplication(db),
     claims.repairClaim(db),
-    healingOf(db),
+    readHealingSettings(db),
   ]);
   return {
     holder,
@@ -40,10 +40,10 @@ export async function controlState({ db }: MasterContext) {
   };
 }
 
-export function healingSettings({ db }: MasterContext): Promise<Healing> {
-  return healingOf(db);
+export function healingSettings({ db }: MasterContext): Promise<HealingSettings> {
+  return readHealingSettings(db);
 }
 
-export function setHealingSettings({ db }: MasterContext, { settings }: { settings: Partial<Healing> }): Promise<Healing> {
+export function setHealingSettings({ db }: MasterContext, { settings }: { settings: Partial<HealingSettings> }): Promise<HealingSettings> {
   return setHealing(db, settings);
 }

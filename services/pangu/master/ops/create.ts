@@ -5,8 +5,8 @@ import { type ParsedPath, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import { findAllocation, placeChunk } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { type Created, createdOf, insertFiles, newFile } from '../files/new-file.ts';
-import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
+import { type CreateReply, toCreateReply, insertFiles, newFile } from '../files/new-file.ts';
+import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 /**
@@ -14,7 +14,7 @@ import { makeDirectories } from '../tree/tree.ts';
  * which `commit` moves to its path. The caller chose the id, so that a repeated call finds the existing file. One statement checks the path, and one
  * inserts file, chunk and replicas. Concurrent requests are combined (batch-operations.ts).
  */
-export async function create(context: MasterContext, request: Request<'create'>, owner = ''): Promise<Created> {
+export async function create(context: MasterContext, request: Request<'create'>, owner = ''): Promise<CreateReply> {
   const { path } = request;
   const parsed = parsePath(path);
   if (parsed.directory) throw new PanguError('EISDIR', `${path} names a directory`);
@@ -23,40 +23,40 @@ export async function create(context: MasterContext, request: Request<'create'>,
   return created ?? createAlone(context, request, parsed, owner);
 }
 
-async function createAlone(context: MasterContext, request: Request<'create'>, parsed: ParsedPath, owner: string): Promise<Created> {
+async function createAlone(context: MasterContext, request: Request<'create'>, parsed: ParsedPath, owner: string): Promise<CreateReply> {
   const { db } = context;
   const { file, path, mode } = request;
   return retryConflicts(async () => {
-    let [inodes] = await walk(db, [parsed.names]);
-    const existing = endOf(inodes!, parsed, path);
+    let [inodes] = await walkPaths(db, [parsed.names]);
+    const existing = inodeAtPath(inodes!, parsed, path);
     if (existing?.id === file) return findCreated(context, file);
     if (existing?.type === 'directory' && mode === 'w') throw new PanguError('EISDIR', `${path} is a directory`);
     if (existing && mode === 'wx') throw new PanguError('EEXIST', `${path} exists`);
     if (request.parents && inodes!.length < parsed.names.length) {
       await makeDirectories(db, parsed.names.slice(0, -1), owner);
-      [inodes] = await walk(db, [parsed.names]);
+      [inodes] = await walkPaths(db, [parsed.names]);
     }
     const parent = parentOf(inodes!, parsed, path);
 
-    const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes!);
+    const chunkBytes = request.chunkBytes ?? inheritedChunkBytes(inodes!);
     const at = { parent: parent.id, name: parsed.names.at(-1)!, chunkBytes, owner };
     const wanted = newFile(request, at, placeChunk(context, { ...request, chunkBytes }));
     // If another caller has just created a file with this name, this is a conflict, and the transaction is repeated.
     const made = await insertFiles(db, [wanted], sql`on conflict (id) do nothing`);
-    return made.has(file) ? createdOf(context, wanted) : findCreated(context, file);
+    return made.has(file) ? toCreateReply(context, wanted) : findCreated(context, file);
   });
 }
 
 /** Returns the file that an earlier attempt created. */
-async function findCreated(context: MasterContext, file: string): Promise<Created> {
+async function findCreated(context: MasterContext, file: string): Promise<CreateReply> {
   const [inode] = await rows<{ epoch: number; chunkBytes: number }>(
     context.db,
     sql`select epoch, chunk_bytes as "chunkBytes" from pangu.inodes where id = ${file}`,
   );
   const allocation = await findAllocation(context, file, 0);
-  return inode && allocation ? { ...allocation, ...inode } : lost(file);
+  return inode && allocation ? { ...allocation, ...inode } : throwRemoved(file);
 }
 
-function lost(file: string): never {
+function throwRemoved(file: string): never {
   throw new PanguError('ENOENT', `file ${file} was created and removed`);
 }

@@ -5,7 +5,7 @@ import type { ChunkState, FileKind } from '../../core/states.ts';
 import type { Replica } from '../../master-contract.ts';
 import { toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { settleLog } from '../logs/settle-log.ts';
+import { resolveLogLength } from '../logs/resolve-log-length.ts';
 
 interface Found {
   file: string | null;
@@ -51,7 +51,7 @@ export async function findChunk(context: MasterContext, { chunk }: { chunk: stri
 /** Gets the acknowledged length of a log's open chunk from its primary, because masters learn it late. Undefined for other or empty chunks. */
 async function endOfOpenLog(context: MasterContext, chunk: string, seen: Found): Promise<number | 'ended' | undefined> {
   if (seen.kind !== 'log' || seen.state !== 'open' || seen.length === 0) return undefined;
-  const { settled, length } = await settleLog(context, seen.file!, chunk);
+  const { settled, length } = await resolveLogLength(context, seen.file!, chunk);
   if (settled) return length ?? 'ended';
   throw new PanguError('EIO', `no server can tell which records of chunk ${chunk} were acknowledged`, { details: { chunk } });
 }

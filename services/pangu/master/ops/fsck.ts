@@ -10,14 +10,14 @@ import { type Finding, type FsckChunk, type FsckFile, findChunkProblems, findFil
 import { ROOT_ID } from '../../core/states.ts';
 import type { FsckPage, FsckProblem } from '../../healing-contract.ts';
 import { WRITERS_PATH } from '../../write-contract.ts';
-import { NODES, SETTLED } from '../chunks/chunks.ts';
+import { REPLICA_NODES, MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
 import { isDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { findDivergent } from '../random/find-divergent.ts';
 import { deadNodes } from '../replicas/dead-nodes.ts';
 import { type InspectedChunk, type Inspection, inspectReplicas } from '../replicas/inspect-replicas.ts';
 import { verifyReplica } from '../replicas/verify-replica.ts';
-import { find } from '../tree/inodes.ts';
+import { findInode } from '../tree/inodes.ts';
 
 const VERIFY_BYTES_MAX = 256 * 1024 * 1024;
 const VERIFY_AT_ONCE = 4;
@@ -29,7 +29,7 @@ export async function fsckFiles(context: MasterContext, request: { path: string;
     sql`
       with page as (
         select i.* from pangu.inodes i
-        where i.type = 'file' and i.deleted_at is null and i.id > ${after} and ${await below(context, request.path)} order by i.id limit ${limit + 1}
+        where i.type = 'file' and i.deleted_at is null and i.id > ${after} and ${await belowPathCondition(context, request.path)} order by i.id limit ${limit + 1}
       )
       select i.id, i.state, i.kind, i.size, i.writer, tiles.bytes, tiles.whole,
         (extract(epoch from now() - i.modified_at) * 1000)::float8 as "idleMs"
@@ -67,16 +67,16 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
     db,
     sql`
       with page as (
-        select c.id, case when ${SETTLED} then 'sealed' else c.state end as state, c.length, i.replicas as wanted, i.id as file, i.kind = 'random' as random, i.chunk_bytes as "capacityBytes", c.stamp
+        select c.id, case when ${MANAGED_BY_MASTERS} then 'sealed' else c.state end as state, c.length, i.replicas as wanted, i.id as file, i.kind = 'random' as random, i.chunk_bytes as "capacityBytes", c.stamp
         from pangu.chunks c join pangu.inodes i on i.id = c.file
-        where i.deleted_at is null and c.id > ${after} and ${await below(context, path)} order by c.id limit ${limit + 1}
+        where i.deleted_at is null and c.id > ${after} and ${await belowPathCondition(context, path)} order by c.id limit ${limit + 1}
       )
       select page.*, ${verify ? sql`false` : isDamaged(sql`page.id`)} as damaged,
         (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = page.id) as nodes
       from page order by page.id`,
   );
   let page = rowsFound.slice(0, limit);
-  if (verify) page = page.slice(0, verifiedAtOnce(page));
+  if (verify) page = page.slice(0, countChunksToVerify(page));
   const inspection = await inspectReplicas(context, page, silent);
   const verifiedBytes = verify ? await readReplicas(context, page, inspection.reports) : 0;
   if (verify) await compareReplicas(context, page, inspection.reports);
@@ -138,8 +138,8 @@ async function withPaths({ db }: MasterContext, found: { file: string; chunk?: s
 }
 
 /** SQL condition: file `i` is at or below the path. The root includes hidden files (not yet at their path), which have no parent. */
-async function below({ db }: MasterContext, path: string): Promise<SQL> {
-  const inode = await find(db, path);
+async function belowPathCondition({ db }: MasterContext, path: string): Promise<SQL> {
+  const inode = await findInode(db, path);
   if (inode.id === ROOT_ID) return sql`true`;
   return sql`i.id in (
     with recursive below (id) as (
@@ -159,7 +159,7 @@ async function livingWriters({ nuwa }: MasterContext): Promise<ReadonlySet<strin
 }
 
 /** How many chunks one call verifies: as many as fit in `VERIFY_BYTES_MAX` with all their replicas, and at least one. */
-function verifiedAtOnce(page: readonly FsckChunk[]): number {
+function countChunksToVerify(page: readonly FsckChunk[]): number {
   let bytes = 0;
   const over = page.findIndex(({ length, nodes }) => {
     bytes += length * nodes.length;
@@ -230,7 +230,7 @@ async function dropStaleProblems(
   const ids = JSON.stringify(suspects.map(({ id }) => id));
   const now = await rows<{ id: string; length: number; nodes: string[] }>(
     db,
-    sql`select c.id, c.length, ${NODES} as nodes from pangu.chunks c where c.id in (select jsonb_array_elements_text(${ids}::jsonb))`,
+    sql`select c.id, c.length, ${REPLICA_NODES} as nodes from pangu.chunks c where c.id in (select jsonb_array_elements_text(${ids}::jsonb))`,
   );
   const rowsNow = new Map(now.map((row) => [row.id, row]));
   for (const { id, length, random } of suspects) {

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import type { HeldReplica } from '../../master-contract.ts';
-import { NODES, SETTLED } from '../chunks/chunks.ts';
+import { REPLICA_NODES, MANAGED_BY_MASTERS } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { lacksReplicas } from '../replicas/lacks-replicas.ts';
 
@@ -13,8 +13,8 @@ export async function heldReplicas(
   const found = await rows<HeldReplica>(
     context.db,
     sql`
-      select c.id as chunk, c.length, case when ${SETTLED} then 'sealed' else c.state end as state, i.deleted_at is not null as removed,
-        ${lacksReplicas(context)} as lacking, ${NODES} as nodes
+      select c.id as chunk, c.length, case when ${MANAGED_BY_MASTERS} then 'sealed' else c.state end as state, i.deleted_at is not null as removed,
+        ${lacksReplicas(context)} as lacking, ${REPLICA_NODES} as nodes
       from pangu.replicas held join pangu.chunks c on c.id = held.chunk join pangu.inodes i on i.id = c.file
       where held.node = ${node} and held.chunk > ${after} order by held.chunk limit ${limit + 1}`,
   );
@@ -40,7 +40,7 @@ export async function underReplicated(
     context.db,
     sql`
       select c.id as chunk from pangu.chunks c join pangu.inodes i on i.id = c.file
-      where ${SETTLED} and i.deleted_at is null and c.id > ${after} and ${lacksReplicas(context)}
+      where ${MANAGED_BY_MASTERS} and i.deleted_at is null and c.id > ${after} and ${lacksReplicas(context)}
       order by c.id limit ${limit + 1}`,
   );
   return { chunks: found.slice(0, limit).map(({ chunk }) => chunk), more: found.length > limit };

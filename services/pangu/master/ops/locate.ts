@@ -3,7 +3,7 @@ import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import { locateChunks } from '../chunks/chunks.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { settleLog } from '../logs/settle-log.ts';
+import { resolveLogLength } from '../logs/resolve-log-length.ts';
 
 /**
  * Returns the current locations of a file's chunks, by file id, for a reader that already has it open. `settle`: a log's open chunk whose length the
@@ -12,7 +12,7 @@ import { settleLog } from '../logs/settle-log.ts';
 export async function locate(context: MasterContext, { file, near, settle }: Request<'locate'>) {
   const inodes = await rows(context.db, sql`select id from pangu.inodes where id = ${file}`);
   if (inodes.length === 0) throw new PanguError('ENOENT', 'the file was removed');
-  const { settled = false, length } = settle === undefined ? {} : await settleLog(context, file, settle);
+  const { settled = false, length } = settle === undefined ? {} : await resolveLogLength(context, file, settle);
   const chunks = await locateChunks(context, file, near);
   return { chunks: chunks.map((chunk) => (chunk.chunk === settle && length !== undefined ? { ...chunk, length } : chunk)), settled };
 }

@@ -4,11 +4,11 @@ import { PanguError } from '../../contract.ts';
 import type { Opened } from '../../write-contract.ts';
 import type { MasterContext } from '../context.ts';
 import { recoverFile } from '../files/recover-file.ts';
-import { reopen } from '../files/reopen.ts';
+import { reopenForWrite } from '../files/reopen.ts';
 
 /** Opens an existing append-only file for a new writer. If the last writer has failed, `recoverFile` closes the file first. */
 export function openForWrite(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<Opened> {
-  return reopen(context, request, {
+  return reopenForWrite(context, request, {
     check: ({ kind }) => {
       if (kind !== 'append') throw new PanguError('EBADF', `${request.path} is a ${kind} file`);
     },

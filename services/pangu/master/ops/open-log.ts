@@ -6,7 +6,7 @@ import { checkFilePath } from '../../core/trash.ts';
 import type { LogLocation } from '../../log-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
 import { addLogChunk, lockLog, openChunkOf, placeLogChunk, toLogChunkLocation } from '../logs/log-locations.ts';
-import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
+import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 /** Opens a log file for appending records, and creates it if needed. The unique key of (parent, name) decides which of several callers creates it. */
@@ -17,17 +17,17 @@ export async function openLog(context: MasterContext, request: Request<'openLog'
   if (parsed.directory) throw new PanguError('EISDIR', `${path} names a directory`);
   checkFilePath(parsed.names);
   return retryConflicts(async () => {
-    let [inodes] = await walk(db, [parsed.names]);
-    const existing = endOf(inodes!, parsed, path);
+    let [inodes] = await walkPaths(db, [parsed.names]);
+    const existing = inodeAtPath(inodes!, parsed, path);
     if (existing?.type === 'directory') throw new PanguError('EISDIR', `${path} is a directory`);
     if (existing && existing.kind !== 'log') throw new PanguError('EBADF', `${path} is a file of kind ${existing.kind}`);
     if (existing) return locateLog(context, existing.id);
     if (parents && inodes!.length < parsed.names.length) {
       await makeDirectories(db, parsed.names.slice(0, -1), owner);
-      [inodes] = await walk(db, [parsed.names]);
+      [inodes] = await walkPaths(db, [parsed.names]);
     }
     const parent = parentOf(inodes!, parsed, path);
-    const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes!);
+    const chunkBytes = request.chunkBytes ?? inheritedChunkBytes(inodes!);
     await db.execute(sql`
       insert into pangu.inodes (id, parent, name, type, kind, state, chunk_bytes, replicas, min_replicas, owner, epoch)
       values (${file}, ${parent.id}, ${parsed.names.at(-1)!}, 'file', 'log', 'closed', ${chunkBytes}, ${replicas}, ${minReplicas}, ${owner}, 1)

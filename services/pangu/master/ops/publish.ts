@@ -7,14 +7,14 @@ import { checkName, formatPath, isWithin, type ParsedPath, parsePath } from '../
 import { checkFilePath } from '../../core/trash.ts';
 import type { ManyFiles } from '../../master-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { endRemovedLogs } from '../logs/removed-logs.ts';
-import { once } from '../once.ts';
+import { sealRemovedLogs } from '../logs/removed-logs.ts';
+import { transactOnce } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
 import { type Child, childrenOf } from '../tree/children.ts';
-import { endOf, find, type Inode, parentOf, walk } from '../tree/inodes.ts';
-import { lockMove, lockTree } from '../tree/quotas.ts';
+import { inodeAtPath, findInode, type Inode, parentOf, walkPaths } from '../tree/inodes.ts';
+import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
-import { detach, insertDirectory, makeDirectories } from '../tree/tree.ts';
+import { detachInode, insertDirectory, makeDirectories } from '../tree/tree.ts';
 
 /** The caller may be a workflow that was paused, so ids are kept for a month. */
 const PUBLISH_KEEP_MS = 30 * 24 * 3600_000;
@@ -32,17 +32,17 @@ export async function publish(context: MasterContext, { publishId, publications 
   );
   checkPublications(publications, directories);
 
-  const replaced = await once(context.db, `publish:${publishId}`, PUBLISH_KEEP_MS, async (tx) => {
+  const replaced = await transactOnce(context.db, `publish:${publishId}`, PUBLISH_KEEP_MS, async (tx) => {
     // The replaced entry is usually a directory, which is removed with everything in it.
     if (publications.some(({ overwrite }) => overwrite)) await lockTree(tx);
     for (const { names } of directories) await makeDirectories(tx, names.slice(0, -1), owner);
-    const found = await walk(
+    const found = await walkPaths(
       tx,
       [...directories, ...files.map(({ parsed }) => parsed)].map(({ names }) => names),
     );
 
     const moves: Move[] = files.map(({ from, parsed, into, name }, i) => {
-      return { source: checkSource(endOf(found[directories.length + i]!, parsed, from), from), into, name };
+      return { source: checkSource(inodeAtPath(found[directories.length + i]!, parsed, from), from), into, name };
     });
     for (const [into, { files }] of publications.entries()) {
       if (!Array.isArray(files)) for (const move of await movesOf(tx, files, into)) moves.push(move);
@@ -53,15 +53,15 @@ export async function publish(context: MasterContext, { publishId, publications 
     const detached: Inode[] = [];
     for (const [i, parsed] of directories.entries()) {
       const { directory, overwrite } = publications[i]!;
-      const existing = endOf(found[i]!, { ...parsed, directory: false }, directory);
+      const existing = inodeAtPath(found[i]!, { ...parsed, directory: false }, directory);
       if (existing && !overwrite) throw new PanguError('EEXIST', `${directory} exists`, { details: { path: formatPath(parsed.names) } });
       if (existing && moves.some(({ source }) => source.id === existing.id))
         throw new PanguError('EINVAL', `${directory} is one of the files to publish`);
       if (existing && publications[i]!.useTrash && (await trashRetentionMs(tx)) > 0) {
         await moveToTrash(tx, existing, parsed.names, owner, systemClock.nowMs());
       } else if (existing) {
-        if (existing.type === 'directory') await lockMove(tx, existing.parent, null);
-        await detach(tx, existing);
+        if (existing.type === 'directory') await lockQuotasForMove(tx, existing.parent, null);
+        await detachInode(tx, existing);
         detached.push(existing);
       }
       made.push(await insertDirectory(tx, parentOf(found[i]!, parsed, directory).id, parsed.names.at(-1)!, owner));
@@ -73,7 +73,7 @@ export async function publish(context: MasterContext, { publishId, publications 
     );
     return detached;
   });
-  for (const inode of replaced ?? []) await endRemovedLogs(context, inode);
+  for (const inode of replaced ?? []) await sealRemovedLogs(context, inode);
   return {};
 }
 
@@ -85,7 +85,7 @@ interface Move {
 }
 
 async function movesOf(tx: Queryable, { directory, names }: ManyFiles, into: number): Promise<Move[]> {
-  const { id } = await find(tx, directory);
+  const { id } = await findInode(tx, directory);
   const found = await childrenOf(
     tx,
     id,

@@ -3,15 +3,15 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { Quota } from '../../namespace-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { limitLogs } from '../logs/limit-logs.ts';
-import { find } from '../tree/inodes.ts';
+import { sealLogsUnderNewQuota } from '../logs/limit-logs.ts';
+import { findInode } from '../tree/inodes.ts';
 import { lockQuotas, lockTree, QUOTA_COLUMNS, type QuotaRow } from '../tree/quotas.ts';
 
 /** Sets a quota, or removes it if both limits are null. Counts the existing files under the quota lock; triggers then keep the usage current. */
 export async function setQuota(context: MasterContext, { path, filesMax, bytesMax }: Request<'setQuota'>) {
   await inTransaction(context.db, async (tx) => {
     await lockTree(tx);
-    const { id, type } = await find(tx, path);
+    const { id, type } = await findInode(tx, path);
     if (type === 'file') throw new PanguError('ENOTDIR', `${path} is a file`);
     await lockQuotas(tx);
     if (filesMax === null && bytesMax === null) {
@@ -23,7 +23,7 @@ export async function setQuota(context: MasterContext, { path, filesMax, bytesMa
       select ${id}, ${filesMax}::bigint, ${bytesMax}::bigint, used.files, used.bytes from pangu.usage_below(${id}, true) used
       on conflict (directory) do update set files_max = excluded.files_max, bytes_max = excluded.bytes_max`);
   });
-  if (bytesMax !== null) await limitLogs(context);
+  if (bytesMax !== null) await sealLogsUnderNewQuota(context);
   return {};
 }
 
@@ -63,7 +63,7 @@ export async function checkQuotas({ db }: MasterContext, { repair }: { repair: b
 
 /** All quotas that apply to a path: its own, if it has one, then those of the directories above, nearest first. */
 export async function quotasOf({ db }: MasterContext, { path }: { path: string }): Promise<{ quotas: Quota[] }> {
-  const { id } = await find(db, path);
+  const { id } = await findInode(db, path);
   const found = await rows<QuotaRow & { path: string }>(
     db,
     sql`

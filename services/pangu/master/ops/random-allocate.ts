@@ -9,10 +9,10 @@ import { discardChunks, discardReplicas, placeChunk } from '../chunks/chunks.ts'
 import type { MasterContext, Request } from '../context.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
 import { assertQuorum } from '../random/quorum.ts';
-import { findRandomChunk, locationOf, RANDOM_COLUMNS, type RandomRow } from '../random/random-rows.ts';
+import { findRandomAccessChunk, toRandomLocation, RANDOM_COLUMNS, type RandomChunkRow } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 import { hasByteQuotas } from '../tree/quotas.ts';
-import { reserve } from '../tree/reserve.ts';
+import { reserveQuotaBytes } from '../tree/reserve.ts';
 
 const MAKE_TIMEOUT_MS = 10_000;
 /** Number of attempts with other servers if some of the chosen ones fail. */
@@ -35,7 +35,7 @@ async function reserveQuota({ db }: MasterContext, request: Request<'randomAlloc
   if (!(await hasByteQuotas(db))) return undefined;
   return inTransaction(db, async (tx) => {
     const inode = await lockFile(tx, request, 'update');
-    return reserve(tx, inode, { wanted: end, lengthMax: (request.index + 1) * inode.chunkBytes });
+    return reserveQuotaBytes(tx, inode, { wanted: end, lengthMax: (request.index + 1) * inode.chunkBytes });
   });
 }
 
@@ -43,13 +43,13 @@ async function findOrMake(context: MasterContext, request: Request<'randomAlloca
   const exclude: string[] = [];
   for (let attempt = 1; ; attempt++) {
     const row = await findOrPlace(context, request, exclude);
-    if (row.length > 0) return locationOf(context, row);
-    const failed = await make(context, row);
+    if (row.length > 0) return toRandomLocation(context, row);
+    const failed = await createOnServers(context, row);
     exclude.push(...failed);
     const left = row.nodes.length - failed.length;
     if (left >= Math.max(1, row.minReplicas) && (left === row.nodes.length || attempt === TRIES)) {
       const activated = await inTransaction(context.db, (tx) => activate(tx, request, row, failed));
-      return locationOf(context, activated);
+      return toRandomLocation(context, activated);
     }
     if (attempt === TRIES)
       throw new PanguError('EIO', `a chunk could only be created on ${left} of ${quantity(row.nodes.length, 'server')}`, {
@@ -67,11 +67,11 @@ async function lockFile(tx: Queryable, { file, epoch }: Request<'randomAllocate'
   return inode;
 }
 
-function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>, exclude: readonly string[]): Promise<RandomRow> {
+function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>, exclude: readonly string[]): Promise<RandomChunkRow> {
   const { file, index, preferNode } = request;
   return inTransaction(context.db, async (tx) => {
     const inode = await lockFile(tx, request);
-    const [existing] = await rows<RandomRow>(
+    const [existing] = await rows<RandomChunkRow>(
       tx,
       sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} and c.index = ${index}`,
     );
@@ -82,14 +82,14 @@ function findOrPlace(context: MasterContext, request: Request<'randomAllocate'>,
       insert into pangu.chunks (id, file, index, "offset", version) values (${chunk}, ${file}, ${index}, ${index * inode.chunkBytes}, ${FIRST_VERSION})`);
     await tx.execute(sql`
       insert into pangu.replicas (chunk, node) select ${chunk}, node from jsonb_array_elements_text(${JSON.stringify(nodes)}::jsonb) node`);
-    return (await findRandomChunk(tx, chunk))!;
+    return (await findRandomAccessChunk(tx, chunk))!;
   });
 }
 
 /** Creates the chunk on its servers. @returns the nodes on which that failed */
-async function make(
+async function createOnServers(
   { chunkServers, chunkServerAt, log }: MasterContext,
-  { chunk, version, nodes, chunkBytes }: RandomRow,
+  { chunk, version, nodes, chunkBytes }: RandomChunkRow,
 ): Promise<string[]> {
   const made = await Promise.all(
     nodes.map(async (node) => {
@@ -112,21 +112,21 @@ async function make(
 async function activate(
   tx: Queryable,
   request: Request<'randomAllocate'>,
-  { chunk, chunkBytes }: RandomRow,
+  { chunk, chunkBytes }: RandomChunkRow,
   failed: readonly string[],
-): Promise<RandomRow> {
+): Promise<RandomChunkRow> {
   await lockFile(tx, request);
   await tx.execute(sql`update pangu.chunks set length = ${chunkBytes} where id = ${chunk} and length = 0`);
   await discardReplicas(
     tx,
     failed.map((node) => ({ chunk, node })),
   );
-  const row = await findRandomChunk(tx, chunk);
+  const row = await findRandomAccessChunk(tx, chunk);
   if (!row) throw new PanguError('ENOENT', 'the chunk was removed');
   return row;
 }
 
-async function discardUnused(tx: Queryable, { chunk }: RandomRow): Promise<void> {
+async function discardUnused(tx: Queryable, { chunk }: RandomChunkRow): Promise<void> {
   const unused = await rows<{ id: string }>(tx, sql`select id from pangu.chunks where id = ${chunk} and length = 0 for update`);
   await discardChunks(
     tx,

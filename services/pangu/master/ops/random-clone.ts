@@ -15,12 +15,12 @@ import { parsePath } from '../../core/path.ts';
 import { FIRST_VERSION } from '../../core/random-format.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import { pathOf } from '../access/file-access.ts';
-import { discardReplicas, NODES } from '../chunks/chunks.ts';
+import { discardReplicas, REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertEpoch, busyError } from '../files/lease.ts';
-import { once, REQUEST_KEEP_MS } from '../once.ts';
+import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
 import { type ClonedChunk, cloneReplicas } from '../random/clone-replicas.ts';
-import { endOf, INODE_COLUMNS, type Inode, parentOf, statOf, walk } from '../tree/inodes.ts';
+import { inodeAtPath, INODE_COLUMNS, type Inode, parentOf, statOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 /** TTL of an unpublished clone: longer than one call to a chunk server, and than a client's attempts to publish. */
@@ -72,7 +72,7 @@ export async function randomClonePublish(
   owner = '',
 ): Promise<Reply<'randomClonePublish'>> {
   try {
-    await once(db, `clone:${clone}`, REQUEST_KEEP_MS, async (tx) => {
+    await transactOnce(db, `clone:${clone}`, REQUEST_KEEP_MS, async (tx) => {
       const { names } = parsePath(to);
       const parent = (await checkTarget(tx, to, parents)) ?? (await makeDirectories(tx, names.slice(0, -1), owner));
       const published = await rows(
@@ -112,8 +112,8 @@ async function checkTarget(tx: Queryable, to: string, parents: boolean): Promise
   const parsed = parsePath(to);
   if (parsed.directory) throw new PanguError('EISDIR', `${to} names a directory`);
   checkFilePath(parsed.names);
-  const [inodes] = await walk(tx, [parsed.names]);
-  if (endOf(inodes!, parsed, to)) throw new PanguError('EEXIST', `${to} exists`);
+  const [inodes] = await walkPaths(tx, [parsed.names]);
+  if (inodeAtPath(inodes!, parsed, to)) throw new PanguError('EEXIST', `${to} exists`);
   return parents && inodes!.length < parsed.names.length ? undefined : parentOf(inodes!, parsed, to).id;
 }
 
@@ -121,7 +121,7 @@ async function checkTarget(tx: Queryable, to: string, parents: boolean): Promise
 async function insertClone(tx: Queryable, source: Inode, clone: string, owner: string): Promise<ClonedChunk[]> {
   const found = await rows<Omit<ClonedChunk, 'chunk'> & { index: number; offset: number }>(
     tx,
-    sql`select c.id as "from", c.index, c."offset", c.version, c.stamp, ${NODES} as nodes
+    sql`select c.id as "from", c.index, c."offset", c.version, c.stamp, ${REPLICA_NODES} as nodes
       from pangu.chunks c where c.file = ${source.id} and c.length > 0`,
   );
   const chunks = found.map((row) => ({ ...row, chunk: newId('c') }));

@@ -4,7 +4,7 @@ import type { MasterContext, Request } from '../context.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
 import { recordStamps } from '../random/random-rows.ts';
 import { INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
-import { ACKNOWLEDGED } from '../tree/quotas.ts';
+import { SKIP_QUOTA_LIMITS } from '../tree/quotas.ts';
 import { clearTarget } from './commit.ts';
 
 const LENGTH_MAX = sql.raw(`
@@ -33,7 +33,7 @@ export async function randomCommit(
     const moved = destination ? sql`, parent = ${destination.parent}, name = ${destination.name}, target = null` : sql``;
     const closed = close ? sql`, state = 'closed', writer = null, reserved = null` : sql``;
     // A file that only now appears at its path is checked against the quota with its whole size.
-    const acknowledged = grow || destination ? sql`` : sql`from ${ACKNOWLEDGED}`;
+    const acknowledged = grow || destination ? sql`` : sql`from ${SKIP_QUOTA_LIMITS}`;
     const [changed] = await rows<Inode & { lengthMax: number | null }>(
       tx,
       sql`

@@ -5,7 +5,7 @@ import { parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import type { RandomOpened } from '../../random-contract.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { chunkBytesBelow, endOf, parentOf, walk } from '../tree/inodes.ts';
+import { inheritedChunkBytes, inodeAtPath, parentOf, walkPaths } from '../tree/inodes.ts';
 import { makeDirectories } from '../tree/tree.ts';
 
 /** Creates a random-access file, like `create` but without a chunk: chunks are created by the first write to them. */
@@ -15,18 +15,18 @@ export async function randomCreate({ db }: MasterContext, request: Request<'rand
   if (parsed.directory) throw new PanguError('EISDIR', `${path} names a directory`);
   checkFilePath(parsed.names);
   return retryConflicts(async () => {
-    let [inodes] = await walk(db, [parsed.names]);
-    const existing = endOf(inodes!, parsed, path);
+    let [inodes] = await walkPaths(db, [parsed.names]);
+    const existing = inodeAtPath(inodes!, parsed, path);
     if (existing && existing.id !== file) {
       if (existing.type === 'directory' && mode === 'w') throw new PanguError('EISDIR', `${path} is a directory`);
       if (mode === 'wx') throw new PanguError('EEXIST', `${path} exists`);
     }
     if (request.parents && inodes!.length < parsed.names.length) {
       await makeDirectories(db, parsed.names.slice(0, -1), owner);
-      [inodes] = await walk(db, [parsed.names]);
+      [inodes] = await walkPaths(db, [parsed.names]);
     }
     const parent = parentOf(inodes!, parsed, path);
-    const chunkBytes = request.chunkBytes ?? chunkBytesBelow(inodes!);
+    const chunkBytes = request.chunkBytes ?? inheritedChunkBytes(inodes!);
     const location = mode === 'wx' ? { parent: parent.id, target: null } : { parent: null, target: path };
     // A repeated call finds the existing file, because the caller chose the id.
     await db.execute(sql`

@@ -3,8 +3,8 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { discardChunks } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertEpoch } from '../files/lease.ts';
-import { retire } from '../random/retire.ts';
-import { lockFile } from './random-truncate.ts';
+import { retireReplicas } from '../random/retire.ts';
+import { lockOpenRandomFile } from './random-truncate.ts';
 
 /** Deletes chunks of a random-access file. They are gone from their servers when this returns, so clients with cached locations cannot read them. */
 export async function randomDiscard(
@@ -13,7 +13,7 @@ export async function randomDiscard(
 ): Promise<Reply<'randomDiscard'>> {
   const ids = sql`(select jsonb_array_elements_text(${JSON.stringify(chunks)}::jsonb))`;
   const discarded = await inTransaction(context.db, async (tx) => {
-    assertEpoch(await lockFile(tx, file), epoch);
+    assertEpoch(await lockOpenRandomFile(tx, file), epoch);
     const own = await rows<{ id: string }>(tx, sql`select id from pangu.chunks where file = ${file} and id in ${ids}`);
     await discardChunks(
       tx,
@@ -27,6 +27,6 @@ export async function randomDiscard(
         where chunk in ${ids} and not exists (select from pangu.chunks c where c.id = g.chunk) group by chunk`,
     );
   });
-  await Promise.all(discarded.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
+  await Promise.all(discarded.map(({ chunk, nodes }) => retireReplicas(context, chunk, nodes)));
   return {};
 }

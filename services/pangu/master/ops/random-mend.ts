@@ -5,8 +5,8 @@ import { RANDOM_INDEXES_MAX, type RandomLocation } from '../../random-contract.t
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertQuorum } from '../random/quorum.ts';
 import { beginRandomCopy, commitRandomCopy } from '../random/random-copy.ts';
-import { keepReplicas } from '../random/random-replicas.ts';
-import { findRandomChunk, locationOf, type RandomRow, withStamp } from '../random/random-rows.ts';
+import { keepOnlyReplicas } from '../random/random-replicas.ts';
+import { findRandomAccessChunk, toRandomLocation, type RandomChunkRow, withWriterStamp } from '../random/random-rows.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
 
 /**
@@ -14,7 +14,7 @@ import { stillDeadNodes } from '../replicas/dead-nodes.ts';
  * commit (random/random-copy.ts). `place`: the chunk's new location.
  */
 export async function randomMend(context: MasterContext, { target, ...request }: Request<'randomMend'>): Promise<Reply<'randomMend'>> {
-  const row = withStamp(await chunkOfFile(context, request), request.stamp);
+  const row = withWriterStamp(await chunkOfFile(context, request), request.stamp);
   // A replica on a draining server is removed when the new one is valid.
   const from = row.nodes.length >= row.wanted ? row.nodes.find((node) => context.chunkServers.get(node)?.draining) : undefined;
   if (target === undefined) {
@@ -22,7 +22,7 @@ export async function randomMend(context: MasterContext, { target, ...request }:
     return begun.outcome === 'begun' ? { target: begun.node } : {};
   }
   const committed = await commitRandomCopy(context, row, target, { epoch: request.epoch, from });
-  return committed ? { place: locationOf(context, committed) } : {};
+  return committed ? { place: toRandomLocation(context, committed) } : {};
 }
 
 /**
@@ -51,15 +51,15 @@ export async function randomShort(context: MasterContext, { file }: { file: stri
 export async function bumpVersion(context: MasterContext, request: Request<'bumpVersion'>): Promise<RandomLocation> {
   await chunkOfFile(context, request);
   if (request.quorum) await assertQuorum(context.db, context.chunkServers);
-  let kept = await keepReplicas(context, request);
+  let kept = await keepOnlyReplicas(context, request);
   // The writer's next write would miss the replicas that did not get the version.
   while (kept.current.length < kept.row.nodes.length)
-    kept = await keepReplicas(context, { ...request, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
-  return locationOf(context, kept.row);
+    kept = await keepOnlyReplicas(context, { ...request, version: kept.row.version, survivors: kept.current.map(({ node }) => node) });
+  return toRandomLocation(context, kept.row);
 }
 
-async function chunkOfFile({ db }: MasterContext, { file, chunk }: { file: string; chunk: string }): Promise<RandomRow> {
-  const row = await findRandomChunk(db, chunk);
+async function chunkOfFile({ db }: MasterContext, { file, chunk }: { file: string; chunk: string }): Promise<RandomChunkRow> {
+  const row = await findRandomAccessChunk(db, chunk);
   if (row?.file !== file) throw new PanguError('ENOENT', 'the chunk does not belong to this file, or was removed');
   return row;
 }

@@ -1,12 +1,12 @@
 import { PanguError } from '../../contract.ts';
 import type { RandomOpened } from '../../random-contract.ts';
 import type { MasterContext } from '../context.ts';
-import { reopen } from '../files/reopen.ts';
+import { reopenForWrite } from '../files/reopen.ts';
 import { recoverRandomFile } from '../random/random-recovery.ts';
 
 /** Opens an existing random-access file for a new writer. If the last writer has failed, `recoverRandomFile` closes the file first. */
 export function randomOpen(context: MasterContext, request: { requestId: string; path: string; writer?: string }): Promise<RandomOpened> {
-  return reopen(context, request, {
+  return reopenForWrite(context, request, {
     check: ({ kind }) => {
       if (kind !== 'random')
         throw new PanguError('EBADF', `${request.path} is of kind ${kind}; only random files can be written at any offset`);

@@ -1,11 +1,11 @@
 import { sql } from 'drizzle-orm';
 import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
-import { discardChunks, NODES } from '../chunks/chunks.ts';
+import { discardChunks, REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { assertEpoch, removedError } from '../files/lease.ts';
 import { REQUEST_KEEP_MS } from '../once.ts';
-import { awaitLocationExpiry, retire } from '../random/retire.ts';
+import { awaitLocationExpiry, retireReplicas } from '../random/retire.ts';
 import { INODE_COLUMNS, type Inode } from '../tree/inodes.ts';
 
 interface Lease {
@@ -25,7 +25,7 @@ export async function randomTruncate(
 ): Promise<Reply<'randomTruncate'>> {
   const call = `truncate:${file}:${requestId}`;
   const done = await inTransaction(context.db, async (tx) => {
-    const inode = await lockFile(tx, file);
+    const inode = await lockOpenRandomFile(tx, file);
     const cutAt = length % inode.chunkBytes;
     const last = Math.floor(length / inode.chunkBytes);
     const earlierCalls = await rows(tx, sql`select 1 from pangu.requests where id = ${call}`);
@@ -45,7 +45,7 @@ export async function randomTruncate(
     const discarded = await rows<{ chunk: string; nodes: string[] }>(
       tx,
       sql`
-        select c.id as chunk, ${NODES} as nodes from pangu.chunks c
+        select c.id as chunk, ${REPLICA_NODES} as nodes from pangu.chunks c
         where c.file = ${file} and c.index >= ${cutAt > 0 ? last + 1 : last}`,
     );
     await discardChunks(
@@ -61,7 +61,7 @@ export async function randomTruncate(
           );
     return { epoch: inode.epoch + 1, cutting: cut.length > 0, gone: discarded, again: false };
   });
-  await Promise.all(done.gone.map(({ chunk, nodes }) => retire(context, chunk, nodes)));
+  await Promise.all(done.gone.map(({ chunk, nodes }) => retireReplicas(context, chunk, nodes)));
   // The first attempt may still be removing the chunks from their servers.
   if (done.again) await awaitLocationExpiry();
   return { epoch: done.epoch, cutting: done.cutting };
@@ -70,7 +70,7 @@ export async function randomTruncate(
 /** Called when the writer has truncated the last chunk on its servers: clears the pending truncation in the chunk's row. */
 export async function randomCutDone({ db }: MasterContext, { file, epoch, length }: Lease & { length: number }) {
   await inTransaction(db, async (tx) => {
-    const inode = await lockFile(tx, file);
+    const inode = await lockOpenRandomFile(tx, file);
     assertEpoch(inode, epoch);
     const index = Math.floor(length / inode.chunkBytes);
     await tx.execute(sql`
@@ -79,7 +79,7 @@ export async function randomCutDone({ db }: MasterContext, { file, epoch, length
   return {};
 }
 
-export async function lockFile(tx: Queryable, file: string): Promise<Inode> {
+export async function lockOpenRandomFile(tx: Queryable, file: string): Promise<Inode> {
   const [inode] = await rows<Inode>(
     tx,
     sql`select ${INODE_COLUMNS} from pangu.inodes i where i.id = ${file} and i.kind = 'random' for update`,

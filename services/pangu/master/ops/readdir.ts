@@ -2,10 +2,10 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { PanguError } from '../../contract.ts';
 import type { MasterContext } from '../context.ts';
-import { find, INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
+import { findInode, INODE_COLUMNS, type Inode, statOf } from '../tree/inodes.ts';
 
 export async function readdir({ db }: MasterContext, { path, after, limit }: { path: string; after?: string; limit: number }) {
-  const directory = await find(db, path);
+  const directory = await findInode(db, path);
   if (directory.type === 'file') throw new PanguError('ENOTDIR', `${path} is a file`);
   const children = await rows<Inode>(
     db,

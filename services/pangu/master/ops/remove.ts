@@ -4,13 +4,13 @@ import { PanguError } from '../../contract.ts';
 import { parsePath } from '../../core/path.ts';
 import { isDirectoryOfTrash, isInTrash } from '../../core/trash.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { endRemovedLogs } from '../logs/removed-logs.ts';
-import { once, REQUEST_KEEP_MS } from '../once.ts';
+import { sealRemovedLogs } from '../logs/removed-logs.ts';
+import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
 import { trashRetentionMs } from '../settings.ts';
-import { endOf, type Inode, parentOf, walk } from '../tree/inodes.ts';
-import { lockMove, lockTree } from '../tree/quotas.ts';
+import { inodeAtPath, type Inode, parentOf, walkPaths } from '../tree/inodes.ts';
+import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
 import { moveToTrash } from '../tree/trash.ts';
-import { detach, removeEmptyDirectory } from '../tree/tree.ts';
+import { detachInode, removeEmptyDirectory } from '../tree/tree.ts';
 
 /**
  * Moves to the trash, unless `skipTrash` is set, or the path is already in the trash or is an empty directory. A file that is open for writing is
@@ -18,16 +18,16 @@ import { detach, removeEmptyDirectory } from '../tree/tree.ts';
  */
 export async function remove(context: MasterContext, { requestId, path, what, force, skipTrash }: Request<'remove'>, owner = '') {
   const parsed = parsePath(path);
-  const removed = await once(context.db, requestId, REQUEST_KEEP_MS, async (tx) => {
-    let [[inodes], retentionMs] = await Promise.all([walk(tx, [parsed.names]), skipTrash ? 0 : trashRetentionMs(tx)]);
+  const removed = await transactOnce(context.db, requestId, REQUEST_KEEP_MS, async (tx) => {
+    let [[inodes], retentionMs] = await Promise.all([walkPaths(tx, [parsed.names]), skipTrash ? 0 : trashRetentionMs(tx)]);
     if (what === 'tree' && inodes!.length > parsed.names.length && inodes!.at(-1)!.type === 'directory') {
       await lockTree(tx);
-      [inodes] = await walk(tx, [parsed.names]);
+      [inodes] = await walkPaths(tx, [parsed.names]);
     }
     let inode: Inode | undefined;
     try {
       parentOf(inodes!, parsed, path);
-      inode = endOf(inodes!, parsed, path);
+      inode = inodeAtPath(inodes!, parsed, path);
       if (!inode) throw new PanguError('ENOENT', `${path} does not exist`);
     } catch (error) {
       if (force && hasCode(error, 'ENOENT', 'ENOTDIR')) return;
@@ -38,10 +38,10 @@ export async function remove(context: MasterContext, { requestId, path, what, fo
     if (!skipTrash && inode.type === 'directory' && isDirectoryOfTrash(parsed.names))
       throw new PanguError('EINVAL', `${path} belongs to the trash: empty the trash, or skip it, to delete its files permanently`);
     if (retentionMs > 0 && !isInTrash(parsed.names)) return moveToTrash(tx, inode, parsed.names, owner, systemClock.nowMs());
-    if (inode.type === 'directory') await lockMove(tx, inode.parent, null);
-    await detach(tx, inode);
+    if (inode.type === 'directory') await lockQuotasForMove(tx, inode.parent, null);
+    await detachInode(tx, inode);
     return inode;
   });
-  if (removed) await endRemovedLogs(context, removed);
+  if (removed) await sealRemovedLogs(context, removed);
   return {};
 }

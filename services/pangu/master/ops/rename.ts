@@ -3,10 +3,10 @@ import { PanguError } from '../../contract.ts';
 import { isWithin, parsePath } from '../../core/path.ts';
 import { checkFilePath } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
-import { once, REQUEST_KEEP_MS } from '../once.ts';
-import { endOf, type Inode, parentOf, walk } from '../tree/inodes.ts';
-import { lockMove, lockTree } from '../tree/quotas.ts';
-import { detach, move, removeEmptyDirectory } from '../tree/tree.ts';
+import { transactOnce, REQUEST_KEEP_MS } from '../once.ts';
+import { inodeAtPath, type Inode, parentOf, walkPaths } from '../tree/inodes.ts';
+import { lockQuotasForMove, lockTree } from '../tree/quotas.ts';
+import { detachInode, moveInode, removeEmptyDirectory } from '../tree/tree.ts';
 
 /**
  * Changes the parent and name of one row. Two moves that are each valid, /a into /b and /b into /a, would together create a cycle. So directories
@@ -16,24 +16,24 @@ export async function rename({ db }: MasterContext, request: { requestId: string
   const { requestId, from, to } = request;
   const source = parsePath(from);
   const target = parsePath(to);
-  await once(db, requestId, REQUEST_KEEP_MS, async (tx) => {
-    let found = await walk(tx, [source.names, target.names]);
-    if (endOf(found[0]!, source, from)?.type === 'directory') {
+  await transactOnce(db, requestId, REQUEST_KEEP_MS, async (tx) => {
+    let found = await walkPaths(tx, [source.names, target.names]);
+    if (inodeAtPath(found[0]!, source, from)?.type === 'directory') {
       await lockTree(tx);
-      found = await walk(tx, [source.names, target.names]);
+      found = await walkPaths(tx, [source.names, target.names]);
     }
     parentOf(found[0]!, source, from);
-    const moving = endOf(found[0]!, source, from);
+    const moving = inodeAtPath(found[0]!, source, from);
     if (!moving) throw new PanguError('ENOENT', `${from} does not exist`);
     const parent = parentOf(found[1]!, target, to);
-    const existing = endOf(found[1]!, { ...target, directory: false }, to);
+    const existing = inodeAtPath(found[1]!, { ...target, directory: false }, to);
     if (moving.id === existing?.id) return;
     if (moving.type === 'directory' && isWithin(target.names, source.names)) throw new PanguError('EINVAL', `${to} is inside ${from}`);
     if (moving.type === 'file' && target.directory) throw new PanguError('ENOTDIR', `${to} names a directory, but ${from} is a file`);
     if (moving.type === 'file') checkFilePath(target.names);
-    if (moving.type === 'directory') await lockMove(tx, moving.parent, parent.id);
+    if (moving.type === 'directory') await lockQuotasForMove(tx, moving.parent, parent.id);
     if (existing) await removeExisting(tx, moving, existing, to);
-    await move(tx, moving, parent.id, target.names.at(-1)!);
+    await moveInode(tx, moving, parent.id, target.names.at(-1)!);
   });
   return {};
 }
@@ -44,6 +44,6 @@ async function removeExisting(tx: Queryable, moving: Inode, existing: Inode, to:
     await removeEmptyDirectory(tx, existing, to);
   } else {
     if (moving.type === 'directory') throw new PanguError('ENOTDIR', `${to} is a file`);
-    await detach(tx, existing);
+    await detachInode(tx, existing);
   }
 }

@@ -2,15 +2,15 @@ import { createMetrics } from '../../../base/metrics.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { PANGU_MASTER_METRICS } from '../../metrics.ts';
 import type { MasterContext, Request } from '../context.ts';
-import { healingMetrics } from '../control/healing-metrics.ts';
+import { repairMetrics } from '../control/repair-metrics.ts';
 import { copyReplica } from '../replicas/copy-replica.ts';
 
 /** Adds a replica to an under-replicated chunk, for the repair workflow. `moveReplica` below serves drain and balance. */
 export async function replicate(context: MasterContext, request: Request<'replicate'>): Promise<CopyOutcome> {
   const result = await copyReplica(context, { ...request, seal: false });
   if (result.outcome === 'done') {
-    healingMetrics.replicasMade.inc();
-    healingMetrics.repairedBytes.inc(result.bytes);
+    repairMetrics.replicasMade.inc();
+    repairMetrics.repairedBytes.inc(result.bytes);
   }
   return result;
 }

@@ -2,11 +2,11 @@ import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
-import { noteAvailable, noteDamaged } from '../chunks/damaged-chunks.ts';
+import { recordChunkAvailable, recordChunkDamaged } from '../chunks/damaged-chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { endOpenLogs } from '../logs/end-open-logs.ts';
-import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
-import { findRandomChunk } from '../random/random-rows.ts';
+import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
+import { dropAlignedReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { findRandomAccessChunk } from '../random/random-rows.ts';
 import { isUnusable, VERIFY_TIMEOUT_MS, verifyReplica } from '../replicas/verify-replica.ts';
 
 /**
@@ -16,24 +16,24 @@ import { isUnusable, VERIFY_TIMEOUT_MS, verifyReplica } from '../replicas/verify
  */
 export async function reportBadReplica(context: MasterContext, { chunk, node, reason }: { chunk: string; node: string; reason: string }) {
   const { db, log } = context;
-  await endOpenLogs(context, sql`c.id = ${chunk}`, `${node}: ${reason}`);
+  await sealOpenLogChunks(context, sql`c.id = ${chunk}`, `${node}: ${reason}`);
   const found = await rows<{ node: string; length: number }>(
     db,
     sql`select r.node, c.length from pangu.chunks c join pangu.replicas r on r.chunk = c.id where c.id = ${chunk}`,
   );
   if (!found.some((replica) => replica.node === node)) return { dropped: false };
-  const random = (await findRandomChunk(db, chunk)) && (await repairReplicas(context, chunk));
-  const stamp = random?.row.stamp;
+  const randomAccess = (await findRandomAccessChunk(db, chunk)) && (await alignReplicas(context, chunk));
+  const stamp = randomAccess?.row.stamp;
   const { length } = found[0]!;
   if (!isUnusable(await verifyReplica(context, chunk, node, length, stamp))) return { dropped: false };
-  let known = true;
+  let allAnswered = true;
   for (const other of found) {
     if (other.node === node) continue;
     const verdict = await verifyReplica(context, chunk, other.node, length, stamp);
-    known &&= verdict.kind !== 'unknown';
+    allAnswered &&= verdict.kind !== 'unknown';
     if (verdict.kind !== 'good') continue;
-    await noteAvailable(db, chunk);
-    if (random) return { dropped: await dropReplicas(context, random, [node], { kind: 'replicaBad', cause: reason }) };
+    await recordChunkAvailable(db, chunk);
+    if (randomAccess) return { dropped: await dropAlignedReplicas(context, randomAccess, [node], { kind: 'replicaBad', cause: reason }) };
     const dropped = await inTransaction(db, async (tx) => {
       // Lock the chunk, so that two reports that each rely on the other's replica cannot both succeed.
       await tx.execute(sql`select id from pangu.chunks where id = ${chunk} for update`);
@@ -48,12 +48,12 @@ export async function reportBadReplica(context: MasterContext, { chunk, node, re
     }
     return { dropped };
   }
-  if (!random && (await repairBlocks(context, chunk, node, found))) {
-    await noteAvailable(db, chunk);
+  if (!randomAccess && (await repairBlocks(context, chunk, node, found))) {
+    await recordChunkAvailable(db, chunk);
     return { dropped: false };
   }
   log.error({ chunk, node, reason }, 'replica.bad.no-good-one');
-  if (known) await noteDamaged(db, chunk, length);
+  if (allAnswered) await recordChunkDamaged(db, chunk, length);
   return { dropped: false };
 }
 

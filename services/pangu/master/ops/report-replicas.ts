@@ -4,11 +4,11 @@ import { inParallel } from '../../../base/in-parallel.ts';
 import type { LedgerKind } from '../../core/ledger.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { healingMetrics } from '../control/healing-metrics.ts';
-import { endOpenLogs } from '../logs/end-open-logs.ts';
-import { dropReplicas, repairReplicas } from '../random/random-replicas.ts';
-import { findRandomChunk } from '../random/random-rows.ts';
-import { confirmedHolders, verifyReplica } from '../replicas/verify-replica.ts';
+import { repairMetrics } from '../control/repair-metrics.ts';
+import { sealOpenLogChunks } from '../logs/end-open-logs.ts';
+import { dropAlignedReplicas, alignReplicas } from '../random/random-replicas.ts';
+import { findRandomAccessChunk } from '../random/random-rows.ts';
+import { nodesConfirmingChunk, verifyReplica } from '../replicas/verify-replica.ts';
 import { reportBadReplica } from './report-bad-replica.ts';
 
 const AT_ONCE = 8;
@@ -23,7 +23,7 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
     lost,
     AT_ONCE,
     () => true,
-    async (chunk) => void (await dropLost(context, chunk, node)),
+    async (chunk) => void (await dropLostReplica(context, chunk, node)),
   );
   await inParallel(
     bad,
@@ -38,13 +38,13 @@ export async function reportReplicas(context: MasterContext, { node, lost, bad }
  * Drops a replica whose file is `missing` or whose disk has failed (`out`), unless it is the last one. Verifying 0 bytes only checks the file. For a
  * random-access file, the other replicas are brought up to date first. `why` goes to the log of losses. @returns whether a row was deleted
  */
-export async function dropLost(context: MasterContext, chunk: string, node: string): Promise<boolean> {
+export async function dropLostReplica(context: MasterContext, chunk: string, node: string): Promise<boolean> {
   if (!['missing', 'out'].includes((await verifyReplica(context, chunk, node, 0)).kind)) return false;
   const why = { kind: 'replicaLost', cause: `its file is no longer on ${node}` } as const;
-  const dropped = (await findRandomChunk(context.db, chunk))
-    ? await dropReplicas(context, await repairReplicas(context, chunk), [node], why)
+  const dropped = (await findRandomAccessChunk(context.db, chunk))
+    ? await dropAlignedReplicas(context, await alignReplicas(context, chunk), [node], why)
     : await dropIfAnotherExists(context, chunk, node, why);
-  if (dropped) healingMetrics.replicasLost.inc();
+  if (dropped) repairMetrics.replicasLost.inc();
   return dropped;
 }
 
@@ -54,9 +54,9 @@ async function dropIfAnotherExists(
   node: string,
   why: { kind: LedgerKind; cause: string },
 ): Promise<boolean> {
-  await endOpenLogs(context, sql`c.id = ${chunk}`, `its replica on ${node} is lost`);
+  await sealOpenLogChunks(context, sql`c.id = ${chunk}`, `its replica on ${node} is lost`);
   const nodes = await rows<{ node: string }>(context.db, sql`select node from pangu.replicas where chunk = ${chunk} and node <> ${node}`);
-  const found = await confirmedHolders(
+  const found = await nodesConfirmingChunk(
     context,
     chunk,
     nodes.map((other) => other.node),

@@ -1,7 +1,7 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
-import { NODES } from '../chunks/chunks.ts';
+import { REPLICA_NODES } from '../chunks/chunks.ts';
 import type { MasterContext, Reply, Request } from '../context.ts';
 import { verifyReplica } from '../replicas/verify-replica.ts';
 
@@ -18,11 +18,11 @@ export async function secureChunk(
 ): Promise<Reply<'secureChunk'>> {
   const [known] = await rows<{ length: number; nodes: string[] }>(
     context.db,
-    sql`select c.length, ${NODES} as nodes from pangu.chunks c where c.id = ${chunk}`,
+    sql`select c.length, ${REPLICA_NODES} as nodes from pangu.chunks c where c.id = ${chunk}`,
   );
   // Another call has already adopted it, or it is being written and must not be sealed.
   if (known) return { ...known, damaged: false };
-  const lengths = await Promise.all(nodes.map((node) => seal(context, chunk, node, wanted)));
+  const lengths = await Promise.all(nodes.map((node) => sealOnNode(context, chunk, node, wanted)));
   const length = wanted ?? Math.max(...lengths);
   const whole = nodes.filter((_, i) => lengths[i]! >= length);
   const damaged: string[] = [];
@@ -36,7 +36,7 @@ export async function secureChunk(
 }
 
 /** @returns the length on this node; 0 if it cannot be used */
-async function seal(context: MasterContext, chunk: string, node: string, length: number | undefined): Promise<number> {
+async function sealOnNode(context: MasterContext, chunk: string, node: string, length: number | undefined): Promise<number> {
   const { chunkServers, chunkServerAt, log } = context;
   const server = chunkServers.get(node);
   if (!server) return 0;

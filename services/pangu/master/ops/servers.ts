@@ -3,7 +3,7 @@ import { inTransaction, rows } from '../../../base/database.ts';
 import { messageOf } from '../../../base/errors.ts';
 import { PanguError } from '../../contract.ts';
 import type { ChunkServerState } from '../../master-contract.ts';
-import { HELD_BYTES } from '../chunks/chunks.ts';
+import { REPLICA_BYTES } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 interface Response {
@@ -18,7 +18,7 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
     rows<{ node: string; replicas: number; bytes: number }>(
       db,
       sql`
-        select r.node, count(*)::int as replicas, coalesce(sum(${HELD_BYTES}), 0)::bigint as bytes
+        select r.node, count(*)::int as replicas, coalesce(sum(${REPLICA_BYTES}), 0)::bigint as bytes
         from pangu.replicas r join pangu.chunks c on c.id = r.chunk join pangu.inodes i on i.id = c.file group by r.node`,
     ),
     rows<{ replicas: number; path: string | null }>(
@@ -43,13 +43,13 @@ export async function servers({ db, chunkServers }: MasterContext): Promise<Resp
       disks: [...disks],
       ...usageOf(usageByNode.get(id)),
     })),
-    ...away.map((row) => ({ ...AWAY, node: row.node, machine: row.node, ...usageOf(row) })),
+    ...away.map((row) => ({ ...DOWN_SERVER, node: row.node, machine: row.node, ...usageOf(row) })),
   ];
   const { replicas: replicasMax = 0, path } = files[0] ?? {};
   return { servers: states.sort((a, b) => (a.node < b.node ? -1 : 1)), replicasMax, ...(path ? { replicasMaxPath: path } : {}) };
 }
 
-const AWAY = { rack: '', up: false, draining: false, freeBytes: 0, totalBytes: 0, disks: [] };
+const DOWN_SERVER = { rack: '', up: false, draining: false, freeBytes: 0, totalBytes: 0, disks: [] };
 
 function usageOf(row: { replicas: number; bytes: number } | undefined): { replicas: number; bytes: number } {
   return { replicas: row?.replicas ?? 0, bytes: row?.bytes ?? 0 };

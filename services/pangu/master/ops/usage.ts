@@ -1,9 +1,9 @@
 import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import type { Usage } from '../../namespace-contract.ts';
-import { HELD_BYTES } from '../chunks/chunks.ts';
+import { REPLICA_BYTES } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
-import { find } from '../tree/inodes.ts';
+import { findInode } from '../tree/inodes.ts';
 
 /**
  * Counts everything at and below a path in one statement, so the result is consistent. Stored bytes include all replicas, as far as they were
@@ -11,7 +11,7 @@ import { find } from '../tree/inodes.ts';
  * tracked.
  */
 export async function usage({ db }: MasterContext, { path }: { path: string }): Promise<Usage> {
-  const { id } = await find(db, path);
+  const { id } = await findInode(db, path);
   const [used] = await rows<Usage>(
     db,
     sql`
@@ -28,7 +28,7 @@ export async function usage({ db }: MasterContext, { path }: { path: string }): 
         coalesce(sum(size), 0)::bigint as "logicalBytes",
         coalesce(sum(stored.bytes), 0)::bigint as "storedBytes"
       from below left join lateral (
-        select sum(${HELD_BYTES} * (select count(*) from pangu.replicas r where r.chunk = c.id)) as bytes
+        select sum(${REPLICA_BYTES} * (select count(*) from pangu.replicas r where r.chunk = c.id)) as bytes
         from pangu.inodes i join pangu.chunks c on c.file = i.id where i.id = below.id offset 0
       ) stored on below.type = 'file'`,
   );

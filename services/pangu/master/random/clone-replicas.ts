@@ -19,7 +19,7 @@ export interface ClonedChunk {
   nodes: string[];
 }
 
-interface Cloning {
+interface CloneRequest {
   /** Path of the source file, for error messages. */
   path: string;
   chunks: readonly ClonedChunk[];
@@ -32,11 +32,11 @@ interface Cloning {
  * Has each chunk server clone its replicas of a random-access file, and returns those that were not made; repair makes them later. Errors: EIO (a
  * chunk has fewer than `minReplicas`, or a server runs a release without clones).
  */
-export async function cloneReplicas(context: MasterContext, cloning: Cloning): Promise<{ chunk: string; node: string }[]> {
-  const { path, chunks, minReplicas } = cloning;
+export async function cloneReplicas(context: MasterContext, clone: CloneRequest): Promise<{ chunk: string; node: string }[]> {
+  const { path, chunks, minReplicas } = clone;
   const nodes = [...new Set(chunks.flatMap(({ nodes }) => nodes))];
   const refusals = await Promise.all(nodes.map((node) => probe(context, node)));
-  const outcomes = await Promise.all(nodes.map((node, i) => cloneOn(context, node, cloning, refusals[i])));
+  const outcomes = await Promise.all(nodes.map((node, i) => cloneOn(context, node, clone, refusals[i])));
   const failures = new Map(nodes.map((node, i) => [node, outcomes[i]!]));
   return chunks.flatMap(({ chunk, from, nodes }) => {
     const lacking = nodes.filter((node) => failures.get(node)!.has(chunk));
@@ -64,9 +64,9 @@ async function probe(context: MasterContext, node: string): Promise<string | und
 }
 
 /** A server that has failed once is not asked again. @returns the reason for each chunk that was not cloned */
-async function cloneOn(context: MasterContext, node: string, cloning: Cloning, refusal: string | undefined): Promise<Map<string, string>> {
+async function cloneOn(context: MasterContext, node: string, clone: CloneRequest, refusal: string | undefined): Promise<Map<string, string>> {
   const failures = new Map<string, string>();
-  const held = cloning.chunks
+  const held = clone.chunks
     .filter(({ nodes }) => nodes.includes(node))
     .map(({ chunk, from, version, stamp }) => ({ chunk, from, version, stampMin: stamp }));
   let serverFailure = refusal;
@@ -78,7 +78,7 @@ async function cloneOn(context: MasterContext, node: string, cloning: Cloning, r
       } catch (error) {
         serverFailure = messageOf(error);
       }
-      await cloning.progressed();
+      await clone.progressed();
     }
     if (serverFailure !== undefined) for (const { chunk } of chunks) failures.set(chunk, serverFailure);
   }

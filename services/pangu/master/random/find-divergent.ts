@@ -1,6 +1,6 @@
-import { sourcesOf } from '../../core/random-replicas.ts';
+import { repairSources } from '../../core/random-replicas.ts';
 import type { MasterContext } from '../context.ts';
-import { findRandomChunk } from './random-rows.ts';
+import { findRandomAccessChunk } from './random-rows.ts';
 import { probeReplicas } from './replica-calls.ts';
 
 /**
@@ -8,11 +8,11 @@ import { probeReplicas } from './replica-calls.ts';
  * reported. Returns, for each node, the nodes whose replicas differ from its own.
  */
 export async function findDivergent(context: MasterContext, chunk: string): Promise<Map<string, string[]>> {
-  const row = await findRandomChunk(context.db, chunk);
+  const row = await findRandomAccessChunk(context.db, chunk);
   if (!row || row.open) return new Map();
-  const sources = sourcesOf((await probeReplicas(context, row)).states, row);
+  const sources = repairSources((await probeReplicas(context, row)).states, row);
   if (new Set(sources.map(({ digest }) => digest)).size <= 1) return new Map();
   // A writer has opened the file meanwhile.
-  if ((await findRandomChunk(context.db, chunk))?.epoch !== row.epoch) return new Map();
+  if ((await findRandomAccessChunk(context.db, chunk))?.epoch !== row.epoch) return new Map();
   return new Map(sources.map(({ node, digest }) => [node, sources.filter((other) => other.digest !== digest).map((other) => other.node)]));
 }

@@ -7,38 +7,38 @@
  */
 import { sql } from 'drizzle-orm';
 import { inTransaction, rows } from '../../../base/database.ts';
-import { messageOf, unless } from '../../../base/errors.ts';
+import { messageOf, ignoreCodes } from '../../../base/errors.ts';
 import { quantity } from '../../../base/units.ts';
 import { placeReplicas } from '../../core/placement.ts';
-import { type ReplicaState, sourcesOf } from '../../core/random-replicas.ts';
+import { type ReplicaState, repairSources } from '../../core/random-replicas.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
 import { cancelCopy, discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
-import { keepReplicas, repairReplicas } from './random-replicas.ts';
-import { findRandomChunk, type RandomRow } from './random-rows.ts';
+import { keepOnlyReplicas, alignReplicas } from './random-replicas.ts';
+import { findRandomAccessChunk, type RandomChunkRow } from './random-rows.ts';
 import { probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
-import { retire } from './retire.ts';
+import { retireReplicas } from './retire.ts';
 
 /** TTL of a row in `copies`, which expires if the writer or the master fails. Until then, the target's file is not treated as garbage. */
 const COPY_MS = 30_000;
 
 /** `row`: the chunk after its existing replicas were brought up to date. */
-type Begun = { outcome: 'begun'; node: string; row: RandomRow } | CopyOutcome;
+type BeginOutcome = { outcome: 'begun'; node: string; row: RandomChunkRow } | CopyOutcome;
 
 /** `from`: this replica will be removed, so a new one is created even if there are enough. */
 export async function beginRandomCopy(
   context: MasterContext,
-  row: RandomRow,
+  row: RandomChunkRow,
   { from, to }: { from?: string; to?: string } = {},
-): Promise<Begun> {
+): Promise<BeginOutcome> {
   if (row.length === 0) return { outcome: 'gone' };
   if (from === undefined ? (await liveNodes(context, row)).length >= row.wanted : !row.nodes.includes(from)) return { outcome: 'gone' };
-  const target = await reserve(context, row, from, to);
+  const target = await reserveTarget(context, row, from, to);
   if (typeof target !== 'string') return target;
   // A replica that does not know the current version would refuse to be read.
-  const aligned = await repairReplicas(context, row.chunk, row.stamp);
+  const aligned = await alignReplicas(context, row.chunk, row.stamp);
   const sources = aligned.current.map(({ node }) => node);
   const pulled = await whileRenewing(context, row.chunk, target, () => pullReplica(context, aligned.row, { node: target }, sources));
   if (!('failure' in pulled)) return { outcome: 'begun', node: target, row: aligned.row };
@@ -49,40 +49,40 @@ export async function beginRandomCopy(
 /** @returns the updated row; undefined if something changed meanwhile, and the copy is garbage */
 export async function commitRandomCopy(
   context: MasterContext,
-  row: RandomRow,
+  row: RandomChunkRow,
   target: string,
   { epoch, from }: { epoch: number; from?: string },
-): Promise<RandomRow | undefined> {
+): Promise<RandomChunkRow | undefined> {
   const { states } = await probeReplicas(context, row);
-  const sources = sourcesOf(states, row).filter(({ version }) => version === row.version);
+  const sources = repairSources(states, row).filter(({ version }) => version === row.version);
   const made = await whileRenewing(context, row.chunk, target, () => tryToCommit(context, row, target, { epoch, from, sources }));
   if (!made) {
     await inTransaction(context.db, (tx) => cancelCopy(tx, row.chunk, target));
     return undefined;
   }
   const current = [...sources.filter(({ node }) => node !== from), { node: target }];
-  await Promise.all([setReplicaVersions(context, made, current), from === undefined ? undefined : retire(context, row.chunk, [from])]);
+  await Promise.all([setReplicaVersions(context, made, current), from === undefined ? undefined : retireReplicas(context, row.chunk, [from])]);
   context.log.info({ chunk: row.chunk, node: target, from, version: made.version }, 'random.replica.made');
   // Drop replicas on dead nodes here: nothing else removes the rows of an open file, so such a node could never be drained.
   const survivors = await liveNodes(context, made);
   if (survivors.length === made.nodes.length || survivors.length < made.wanted) return made;
   const why = { kind: 'replicaLeft', cause: 'its node is dead, and it was replaced' } as const;
   const request = { chunk: made.chunk, version: made.version, survivors, epoch, leastReplicas: made.wanted, why };
-  return (await keepReplicas(context, request).catch(unless('EIO')))?.row ?? made;
+  return (await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO')))?.row ?? made;
 }
 
 /** Nodes whose replicas count, because they are not dead. */
-async function liveNodes(context: MasterContext, { nodes }: RandomRow): Promise<string[]> {
+async function liveNodes(context: MasterContext, { nodes }: RandomChunkRow): Promise<string[]> {
   const dead = await stillDeadNodes(context);
   return nodes.filter((node) => !dead.includes(node));
 }
 
 async function tryToCommit(
   context: MasterContext,
-  row: RandomRow,
+  row: RandomChunkRow,
   target: string,
   { epoch, from, sources }: { epoch: number; from?: string; sources: readonly ReplicaState[] },
-): Promise<RandomRow | undefined> {
+): Promise<RandomChunkRow | undefined> {
   const pulled = await pullReplica(
     context,
     row,
@@ -93,7 +93,7 @@ async function tryToCommit(
   return inTransaction(context.db, async (tx) => {
     await tx.execute(sql`select id from pangu.inodes where id = ${row.file} for share`);
     await tx.execute(sql`select id from pangu.chunks where id = ${row.chunk} for update`);
-    const now = await findRandomChunk(tx, row.chunk);
+    const now = await findRandomAccessChunk(tx, row.chunk);
     const ours = await rows(tx, sql`select 1 from pangu.copies where chunk = ${row.chunk} and node = ${target} for update`);
     if (!now || now.version !== row.version || now.epoch !== epoch || now.open !== row.open || ours.length === 0) return undefined;
     if (from !== undefined && !now.nodes.includes(from)) return undefined;
@@ -105,7 +105,7 @@ async function tryToCommit(
     await noteInLedger(tx, [
       { kind: from === undefined ? 'replicaMade' : 'replicaMoved', chunk: row.chunk, node: target, bytes: row.length, cause },
     ]);
-    return findRandomChunk(tx, row.chunk);
+    return findRandomAccessChunk(tx, row.chunk);
   });
 }
 
@@ -115,7 +115,7 @@ export async function copyRandomReplica(
   chunk: string,
   options: { from?: string; to?: string } = {},
 ): Promise<CopyOutcome> {
-  const row = await findRandomChunk(context.db, chunk);
+  const row = await findRandomAccessChunk(context.db, chunk);
   if (!row) return { outcome: 'gone' };
   // The file's writer manages the replicas, and a draining server waits for it.
   if (row.open) return { outcome: 'open' };
@@ -127,7 +127,7 @@ export async function copyRandomReplica(
       const why = { kind: 'replicaLeft', cause: quantity(staying.length, 'other exists', 'others exist') } as const;
       const request = { chunk, version: row.version, survivors, epoch: row.epoch, leastReplicas: row.wanted, why };
       // If one of the others is stale or does not answer, this replica is copied after all.
-      const kept = await keepReplicas(context, request).catch(unless('EIO'));
+      const kept = await keepOnlyReplicas(context, request).catch(ignoreCodes('EIO'));
       if (kept && !kept.row.nodes.includes(from)) return { outcome: 'done' };
     }
   }
@@ -138,9 +138,9 @@ export async function copyRandomReplica(
   return { outcome: 'done', node: begun.node, bytes: row.chunkBytes };
 }
 
-async function reserve(
+async function reserveTarget(
   { chunkServers, random, db }: MasterContext,
-  row: RandomRow,
+  row: RandomChunkRow,
   from: string | undefined,
   to: string | undefined,
 ): Promise<string | CopyOutcome> {

@@ -15,7 +15,7 @@ import { sql } from 'drizzle-orm';
 import { rows } from '../../../base/database.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
-import { latestOf, type ReplicaState } from '../../core/random-replicas.ts';
+import { latestReplica, type ReplicaState } from '../../core/random-replicas.ts';
 import { mustAwaitServers } from '../../core/recovery.ts';
 import { RANDOM_RETURN_MS } from '../../random-contract.ts';
 import { discardChunks } from '../chunks/chunks.ts';
@@ -26,13 +26,13 @@ import {
   type ExpectedLease,
   type RecoveryOptions,
   type RecoveryOutcome,
-  recordClaimed,
-  unclaim,
+  recordIfStillClaimed,
+  releaseClaim,
 } from '../files/recovery-claim.ts';
 import { stillDeadNodes } from '../replicas/dead-nodes.ts';
-import { ACKNOWLEDGED } from '../tree/quotas.ts';
-import { type Aligned, keepReplicas } from './random-replicas.ts';
-import { RANDOM_COLUMNS, type RandomRow, recordStamps } from './random-rows.ts';
+import { SKIP_QUOTA_LIMITS } from '../tree/quotas.ts';
+import { type AlignedReplicas, keepOnlyReplicas } from './random-replicas.ts';
+import { RANDOM_COLUMNS, type RandomChunkRow, recordStamps } from './random-rows.ts';
 import { probeReplicas, pullReplica } from './replica-calls.ts';
 
 const CLAIM_MS = 60_000;
@@ -50,13 +50,13 @@ interface RecoveredChunk {
 export async function recoverRandomFile(
   context: MasterContext,
   file: string,
-  was: ExpectedLease,
+  expected: ExpectedLease,
   { force = false }: RecoveryOptions = {},
 ): Promise<RecoveryOutcome> {
   await awaitReturningServers(context, file);
-  const claimed = await claimFile(context, { file, kind: 'random', was, force, claimMs: CLAIM_MS });
+  const claimed = await claimFile(context, { file, kind: 'random', was: expected, force, claimMs: CLAIM_MS });
   if (typeof claimed === 'string') return claimed;
-  const chunks = await rows<RandomRow>(
+  const chunks = await rows<RandomChunkRow>(
     context.db,
     sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.file = ${file} order by c.index`,
   );
@@ -88,7 +88,7 @@ export async function recoverRandomFile(
     throw error;
   }
   if (!isPossible) {
-    await unclaim(context, claimed);
+    await releaseClaim(context, claimed);
     return 'missing';
   }
   const unmade = chunks.filter(({ length }) => length === 0).map(({ chunk }) => chunk);
@@ -97,7 +97,7 @@ export async function recoverRandomFile(
   return outcome;
 }
 
-function isEnough({ minReplicas }: RandomRow, count: number, silent: readonly string[], dead: readonly string[]): boolean {
+function isEnough({ minReplicas }: RandomChunkRow, count: number, silent: readonly string[], dead: readonly string[]): boolean {
   return count > 0 && !mustAwaitServers({ count, minReplicas, silent, dead });
 }
 
@@ -122,16 +122,16 @@ async function awaitReturningServers(context: MasterContext, file: string): Prom
 }
 
 /** @returns undefined if the chunk cannot be recovered now */
-async function recoverChunk(context: MasterContext, found: RandomRow, dead: readonly string[]): Promise<RecoveredChunk | undefined> {
+async function recoverChunk(context: MasterContext, found: RandomChunkRow, dead: readonly string[]): Promise<RecoveredChunk | undefined> {
   const { chunk, file, index, length, chunkBytes, epoch } = found;
   try {
-    const fenced = await keepReplicas(context, { chunk, version: found.version, survivors: found.nodes, epoch });
+    const fenced = await keepOnlyReplicas(context, { chunk, version: found.version, survivors: found.nodes, epoch });
     const { row, current, silent } = await makeAllEqual(context, fenced, epoch);
-    const kept = latestOf(current);
+    const kept = latestReplica(current);
     if (!kept || !isEnough(row, current.length, silent, dead)) return undefined;
     const end = Math.min(kept.end, length);
     const ending = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
-    if (length < chunkBytes) return { ...ending, stamp: await cut(context, row, current) };
+    if (length < chunkBytes) return { ...ending, stamp: await completeTruncation(context, row, current) };
     // A silent replica has all acknowledged writes, but perhaps not the latest one.
     return { ...ending, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
   } catch (error) {
@@ -145,9 +145,9 @@ async function recoverChunk(context: MasterContext, found: RandomRow, dead: read
  * Drops replicas that answer and cannot be made equal. Errors: those of `keepOnlyReplicas`, and any if a server has failed meanwhile; the next
  * recovery then starts without it.
  */
-async function makeAllEqual(context: MasterContext, fenced: Aligned, epoch: number): Promise<Aligned> {
+async function makeAllEqual(context: MasterContext, fenced: AlignedReplicas, epoch: number): Promise<AlignedReplicas> {
   const { row, current } = fenced;
-  const kept = latestOf(current);
+  const kept = latestReplica(current);
   if (!kept) return fenced;
   const sources = current.filter((state) => isSame(state, kept)).map(({ node }) => node);
   const others = current.filter((state) => !isSame(state, kept));
@@ -157,7 +157,7 @@ async function makeAllEqual(context: MasterContext, fenced: Aligned, epoch: numb
   const { silent } = await probeReplicas(context, { ...row, nodes: [...sources, ...unequal] });
   if (silent.length > 0) throw new Error(`${silent.join(', ')} failed during the recovery`);
   const survivors = row.nodes.filter((node) => !unequal.includes(node));
-  return keepReplicas(context, { chunk: row.chunk, version: row.version, survivors, epoch });
+  return keepOnlyReplicas(context, { chunk: row.chunk, version: row.version, survivors, epoch });
 }
 
 const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && (a.stamp ?? b.stamp) === (b.stamp ?? a.stamp);
@@ -166,7 +166,7 @@ const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.dig
  * Completes a pending truncation. Throws if a replica cannot be cut; the next recovery continues.
  * @returns the stamp of the cut. A replica that did not answer lacks it, so the bytes after the end never come back
  */
-async function cut({ chunkServers, chunkServerAt }: MasterContext, row: RandomRow, current: readonly ReplicaState[]): Promise<number> {
+async function completeTruncation({ chunkServers, chunkServerAt }: MasterContext, row: RandomChunkRow, current: readonly ReplicaState[]): Promise<number> {
   const { chunk, version, length } = row;
   const stamp = 1 + Math.max(row.stamp, ...current.map((state) => state.stamp ?? 0));
   await Promise.all(
@@ -186,12 +186,12 @@ function record(
   recovered: readonly RecoveredChunk[],
 ): Promise<RecoveryOutcome> {
   const size = recovered.reduce((largest, { end }) => Math.max(largest, end), file.size);
-  return recordClaimed(context, file, async (tx) => {
+  return recordIfStillClaimed(context, file, async (tx) => {
     await discardChunks(tx, unmade);
     await recordStamps(tx, file.id, recovered);
     await tx.execute(sql`update pangu.chunks set length = ${file.chunkBytes} where file = ${file.id} and length > 0`);
     await tx.execute(sql`
       update pangu.inodes set state = 'closed', writer = null, recovery_until = null, size = ${size}, reserved = null, modified_at = now()
-      from ${ACKNOWLEDGED} where id = ${file.id}`);
+      from ${SKIP_QUOTA_LIMITS} where id = ${file.id}`);
   });
 }

@@ -15,14 +15,14 @@ import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { quantity } from '../../../base/units.ts';
 import { PanguError } from '../../contract.ts';
 import type { LedgerKind } from '../../core/ledger.ts';
-import { isComplete, needsNewVersion, type ReplicaState, sourcesOf } from '../../core/random-replicas.ts';
+import { isComplete, needsNewVersion, type ReplicaState, repairSources } from '../../core/random-replicas.ts';
 import { discardReplicas } from '../chunks/chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { MasterContext } from '../context.ts';
 import { assertEpoch } from '../files/lease.ts';
-import { findRandomChunk, type RandomRow, withStamp } from './random-rows.ts';
-import { type Probed, probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
-import { retire } from './retire.ts';
+import { findRandomAccessChunk, type RandomChunkRow, withWriterStamp } from './random-rows.ts';
+import { type ProbeResults, probeReplicas, pullReplica, setReplicaVersions } from './replica-calls.ts';
+import { retireReplicas } from './retire.ts';
 
 export interface BumpRequest {
   chunk: string;
@@ -39,8 +39,8 @@ export interface BumpRequest {
   why?: { kind: LedgerKind; cause: string };
 }
 
-export interface Aligned extends Pick<Probed, 'broken' | 'silent'> {
-  row: RandomRow;
+export interface AlignedReplicas extends Pick<ProbeResults, 'broken' | 'silent'> {
+  row: RandomChunkRow;
   /** The replicas that are complete and have the row's version now. */
   current: ReplicaState[];
 }
@@ -48,8 +48,8 @@ export interface Aligned extends Pick<Probed, 'broken' | 'silent'> {
 const MISSED = { kind: 'replicaMissed', cause: 'it missed a write' } as const;
 
 /** Keeps only `survivors` and raises the chunk's version. Errors: ENOENT, ESTALE, EIO (too few complete replicas answer; nothing was changed). */
-export async function keepReplicas(context: MasterContext, request: BumpRequest): Promise<Aligned> {
-  const before = withStamp(await getRandomChunk(context.db, request.chunk), request.stamp);
+export async function keepOnlyReplicas(context: MasterContext, request: BumpRequest): Promise<AlignedReplicas> {
+  const before = withWriterStamp(await getRandomChunk(context.db, request.chunk), request.stamp);
   assertEpoch(before, request.epoch);
   if (before.version !== request.version) return completeEarlierChange(context, request);
   const nodes = before.nodes.filter((node) => request.survivors.includes(node));
@@ -69,37 +69,37 @@ export async function keepReplicas(context: MasterContext, request: BumpRequest)
 }
 
 /** Makes all replicas current whose servers answer, if one of them is complete. Drops none. Errors: ENOENT. */
-export async function repairReplicas(context: MasterContext, chunk: string, stamp?: number): Promise<Aligned> {
-  const row = withStamp(await getRandomChunk(context.db, chunk), stamp);
+export async function alignReplicas(context: MasterContext, chunk: string, stamp?: number): Promise<AlignedReplicas> {
+  const row = withWriterStamp(await getRandomChunk(context.db, chunk), stamp);
   const probed = await probeReplicas(context, row);
   if (!needsNewVersion(probed.states, row, probed.silent.length > 0)) return align(context, row, probed, row);
   return raiseAndAlign(context, row, probed, { chunk, version: row.version, survivors: row.nodes, stamp });
 }
 
 /** Drops replicas that are damaged or missing, if another one is complete. @returns whether they were dropped */
-export async function dropReplicas(
+export async function dropAlignedReplicas(
   context: MasterContext,
-  { row, current }: Aligned,
+  { row, current }: AlignedReplicas,
   nodes: readonly string[],
   why: BumpRequest['why'],
 ): Promise<boolean> {
   if (current.every(({ node }) => nodes.includes(node))) return false;
   const survivors = row.nodes.filter((node) => !nodes.includes(node));
-  const kept = await keepReplicas(context, { chunk: row.chunk, version: row.version, survivors, leastReplicas: 1, why });
+  const kept = await keepOnlyReplicas(context, { chunk: row.chunk, version: row.version, survivors, leastReplicas: 1, why });
   return !kept.row.nodes.some((node) => nodes.includes(node));
 }
 
-async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomRow> {
-  const row = await findRandomChunk(db, chunk);
+async function getRandomChunk(db: Queryable, chunk: string): Promise<RandomChunkRow> {
+  const row = await findRandomAccessChunk(db, chunk);
   if (!row) throw new PanguError('ENOENT', 'the chunk was removed');
   return row;
 }
 
 /** Completes a version change that another call began, possibly an earlier attempt of this one. Its remaining work must be done before returning. */
-async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpRequest): Promise<Aligned> {
-  const aligned = await repairReplicas(context, chunk, stamp);
+async function completeEarlierChange(context: MasterContext, { chunk, stamp }: BumpRequest): Promise<AlignedReplicas> {
+  const aligned = await alignReplicas(context, chunk, stamp);
   const garbage = await rows<{ node: string }>(context.db, sql`select node from pangu.garbage where chunk = ${chunk}`);
-  await retire(
+  await retireReplicas(
     context,
     chunk,
     garbage.map(({ node }) => node),
@@ -107,17 +107,17 @@ async function completeEarlierChange(context: MasterContext, { chunk, stamp }: B
   return aligned;
 }
 
-async function raiseAndAlign(context: MasterContext, before: RandomRow, probed: Probed, request: BumpRequest): Promise<Aligned> {
+async function raiseAndAlign(context: MasterContext, before: RandomChunkRow, probed: ProbeResults, request: BumpRequest): Promise<AlignedReplicas> {
   const raised = await inTransaction(context.db, (tx) => raise(tx, request));
   if (!raised) return completeEarlierChange(context, request);
   const { row, dropped } = raised;
-  const [aligned] = await Promise.all([align(context, withStamp(row, request.stamp), probed, before), retire(context, row.chunk, dropped)]);
+  const [aligned] = await Promise.all([align(context, withWriterStamp(row, request.stamp), probed, before), retireReplicas(context, row.chunk, dropped)]);
   context.log.info({ chunk: row.chunk, version: row.version, nodes: row.nodes, dropped, silent: aligned.silent }, 'random.version');
   return aligned;
 }
 
 /** @returns undefined if the version has changed */
-async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: RandomRow; dropped: string[] } | undefined> {
+async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: RandomChunkRow; dropped: string[] } | undefined> {
   await tx.execute(sql`select i.id from pangu.inodes i join pangu.chunks c on c.file = i.id where c.id = ${request.chunk} for share of i`);
   await tx.execute(sql`select id from pangu.chunks where id = ${request.chunk} for update`);
   const row = await getRandomChunk(tx, request.chunk);
@@ -137,8 +137,8 @@ async function raise(tx: Queryable, request: BumpRequest): Promise<{ row: Random
  * Brings the replicas to the row's version. `before`: the row at the time of the probe. The sources get the version first. From then on no write can
  * be acknowledged until all replicas have it, so none is overwritten by a pull.
  */
-async function align(context: MasterContext, row: RandomRow, { states, broken, silent }: Probed, before: RandomRow): Promise<Aligned> {
-  const sources = sourcesOf(states, before);
+async function align(context: MasterContext, row: RandomChunkRow, { states, broken, silent }: ProbeResults, before: RandomChunkRow): Promise<AlignedReplicas> {
+  const sources = repairSources(states, before);
   const current = sources[0]?.version === row.version ? sources : await setReplicaVersions(context, row, sources);
   const others = current.length > 0 ? states.filter((state) => !sources.includes(state)) : [];
   const equal = await Promise.all(others.map((state) => makeEqual(context, row, state, { current, isStale: !isComplete(state, before) })));
@@ -154,7 +154,7 @@ async function align(context: MasterContext, row: RandomRow, { states, broken, s
 /** @returns whether the replica may get the row's version */
 async function makeEqual(
   context: MasterContext,
-  row: RandomRow,
+  row: RandomChunkRow,
   state: ReplicaState,
   { current, isStale }: { current: readonly ReplicaState[]; isStale: boolean },
 ): Promise<boolean> {

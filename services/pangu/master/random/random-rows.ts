@@ -1,11 +1,11 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../../base/database.ts';
 import type { RandomLocation } from '../../random-contract.ts';
-import { NODES, toReplica } from '../chunks/chunks.ts';
+import { REPLICA_NODES, toReplica } from '../chunks/chunks.ts';
 import type { MasterContext } from '../context.ts';
 
 /** A chunk of a random-access file, as in the tables. Its `version` and `stamp` (write sequence number) expose stale replicas. */
-export interface RandomRow {
+export interface RandomChunkRow {
   chunk: string;
   file: string;
   index: number;
@@ -24,10 +24,10 @@ export interface RandomRow {
 /** Columns for chunk `c` of file `i`. */
 export const RANDOM_COLUMNS = sql`
   c.id as chunk, c.file, c.index, c.length, c.version, c.stamp, i.replicas as wanted, i.min_replicas as "minReplicas",
-  i.chunk_bytes as "chunkBytes", i.epoch, i.state = 'open' as open, ${NODES} as nodes`;
+  i.chunk_bytes as "chunkBytes", i.epoch, i.state = 'open' as open, ${REPLICA_NODES} as nodes`;
 
-export async function findRandomChunk(db: Queryable, chunk: string): Promise<RandomRow | undefined> {
-  const [row] = await rows<RandomRow>(
+export async function findRandomAccessChunk(db: Queryable, chunk: string): Promise<RandomChunkRow | undefined> {
+  const [row] = await rows<RandomChunkRow>(
     db,
     sql`select ${RANDOM_COLUMNS} from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = ${chunk} and i.kind = 'random'`,
   );
@@ -35,12 +35,12 @@ export async function findRandomChunk(db: Queryable, chunk: string): Promise<Ran
 }
 
 /** Raises the row's stamp to the writer's, because a writer knows of acknowledged writes before the tables do. */
-export function withStamp(row: RandomRow, stamp = 0): RandomRow {
+export function withWriterStamp(row: RandomChunkRow, stamp = 0): RandomChunkRow {
   return { ...row, stamp: Math.max(row.stamp, stamp) };
 }
 
 /** A chunk's location for clients. The server that has run longest comes first: a disk can only be rolled back to a snapshot with a restart. */
-export function locationOf(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomRow): RandomLocation {
+export function toRandomLocation(context: MasterContext, { chunk, index, version, stamp, wanted, nodes }: RandomChunkRow): RandomLocation {
   const since = (node: string): number => context.chunkServers.get(node)?.registration ?? Number.MAX_SAFE_INTEGER;
   const ordered = [...nodes].sort().sort((a, b) => since(a) - since(b));
   return { chunk, index, version, stamp, wanted, replicas: ordered.map((node) => toReplica(context, node)) };

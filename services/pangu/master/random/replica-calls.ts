@@ -2,13 +2,13 @@
 import { hasCode, messageOf } from '../../../base/errors.ts';
 import type { ReplicaState } from '../../core/random-replicas.ts';
 import type { MasterContext } from '../context.ts';
-import type { RandomRow } from './random-rows.ts';
+import type { RandomChunkRow } from './random-rows.ts';
 
 const ASK_TIMEOUT_MS = 3_000;
 const PULL_TIMEOUT_MS = 120_000;
 const BROKEN_CODES = ['NoChunk', 'BadChecksum', 'DiskFailed'];
 
-export interface Probed {
+export interface ProbeResults {
   states: ReplicaState[];
   /** Nodes whose server says that the replica is missing or cannot be opened. */
   broken: string[];
@@ -17,7 +17,7 @@ export interface Probed {
 }
 
 /** Asks for the state of each replica, and changes nothing. */
-export async function probeReplicas(context: MasterContext, row: Pick<RandomRow, 'chunk' | 'version' | 'nodes'>): Promise<Probed> {
+export async function probeReplicas(context: MasterContext, row: Pick<RandomChunkRow, 'chunk' | 'version' | 'nodes'>): Promise<ProbeResults> {
   const answers = await Promise.all(row.nodes.map((node) => probe(context, node, row.chunk, row.version)));
   return {
     states: answers.filter((answer) => typeof answer !== 'string'),
@@ -45,7 +45,7 @@ async function probe(context: MasterContext, node: string, chunk: string, latest
 /** Sets the row's version on replicas that are known to be complete. They then refuse older versions. @returns the replicas that answered */
 export async function setReplicaVersions(
   { chunkServers, chunkServerAt, log }: MasterContext,
-  { chunk, version, stamp }: RandomRow,
+  { chunk, version, stamp }: RandomChunkRow,
   replicas: readonly { node: string }[],
 ): Promise<ReplicaState[]> {
   const calls = replicas.map(async ({ node }): Promise<ReplicaState[]> => {
@@ -68,7 +68,7 @@ export async function setReplicaVersions(
  */
 export async function pullReplica(
   { chunkServers, chunkServerAt, log }: MasterContext,
-  { chunk, version, stamp, chunkBytes }: RandomRow,
+  { chunk, version, stamp, chunkBytes }: RandomChunkRow,
   target: { node: string; version?: number },
   sources: readonly string[],
 ): Promise<{ source: string; digest: number; copiedBytes: number } | { failure: string }> {

@@ -17,7 +17,7 @@ const WAIT_FACTOR = 1.25;
  * waits until no cached location is valid any more. While a backup suspends deletions, a replica stays on disk with the highest possible version, so
  * that it refuses all readers except the backup. A backup that starts later does not need it.
  */
-export async function retire(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
+export async function retireReplicas(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<void> {
   if (nodes.length === 0) return;
   const { db, chunkServers, chunkServerAt } = context;
   const sinceMs = performance.now();

@@ -16,17 +16,17 @@ import { ChunkError } from '../../chunk-contract.ts';
 import { type Placement, placeReplicas } from '../../core/placement.ts';
 import type { ChunkState } from '../../core/states.ts';
 import type { CopyOutcome } from '../../master-contract.ts';
-import { originOf } from '../chunks/chunk-origin.ts';
-import { cancelCopy, discardReplicas, NODES } from '../chunks/chunks.ts';
-import { noteAvailable } from '../chunks/damaged-chunks.ts';
+import { loadChunkOrigin } from '../chunks/chunk-origin.ts';
+import { cancelCopy, discardReplicas, REPLICA_NODES } from '../chunks/chunks.ts';
+import { recordChunkAvailable } from '../chunks/damaged-chunks.ts';
 import { deleteChunksOn } from '../chunks/delete-chunks.ts';
 import { noteInLedger } from '../chunks/ledger.ts';
 import type { ChunkServerInfo, MasterContext } from '../context.ts';
 import { reportBadReplica } from '../ops/report-bad-replica.ts';
 import { copyRandomReplica } from '../random/random-copy.ts';
-import { findRandomChunk } from '../random/random-rows.ts';
-import { DEAD } from './dead-nodes.ts';
-import { confirmedHolders, verifyReplica } from './verify-replica.ts';
+import { findRandomAccessChunk } from '../random/random-rows.ts';
+import { DEAD_NODES } from './dead-nodes.ts';
+import { nodesConfirmingChunk, verifyReplica } from './verify-replica.ts';
 
 export interface CopyRequest {
   chunk: string;
@@ -71,7 +71,7 @@ interface Chunk {
 }
 
 export async function copyReplica(context: MasterContext, options: CopyRequest): Promise<CopyOutcome> {
-  if (await findRandomChunk(context.db, options.chunk)) return copyRandomReplica(context, options.chunk, options);
+  if (await findRandomAccessChunk(context.db, options.chunk)) return copyRandomReplica(context, options.chunk, options);
   for (let attempt = 1; ; attempt++) {
     const outcome = await copyOnce(context, options);
     if (outcome !== 'moved') return outcome;
@@ -89,33 +89,33 @@ async function copyOnce(context: MasterContext, options: CopyRequest): Promise<C
 
   if (from !== undefined && (await dropIfEnough(context, chunk, from))) return { outcome: 'done' };
 
-  const frozen = chunk.state === 'open' ? await freeze(context, chunk, options) : { length: chunk.length };
-  if ('outcome' in frozen) return frozen;
+  const sealed = chunk.state === 'open' ? await sealForMove(context, chunk, options) : { length: chunk.length };
+  if ('outcome' in sealed) return sealed;
   const sources = sourcesOf(context, chunk, options.source ?? from);
   if (sources.length === 0) return { outcome: 'failed', reason: `no replica of chunk ${chunk.id} is on a running server` };
   const { bytesPerSecond } = options;
-  const timeoutMs = COPY_MS_MIN + frozen.length / BYTES_PER_MS_MIN + (bytesPerSecond ? (frozen.length / bytesPerSecond) * 1_000 : 0);
-  const target = await reserve(context, chunk, options, sources.length * timeoutMs + COMMIT_MS, frozen.length);
+  const timeoutMs = COPY_MS_MIN + sealed.length / BYTES_PER_MS_MIN + (bytesPerSecond ? (sealed.length / bytesPerSecond) * 1_000 : 0);
+  const target = await reserveTarget(context, chunk, options, sources.length * timeoutMs + COMMIT_MS, sealed.length);
   if (target === 'moved' || 'outcome' in target) return target;
 
   faultPoint('copy.reserved');
-  const copied = await copyFrom(context, { chunk, target, sources, length: frozen.length, timeoutMs, bytesPerSecond });
+  const copied = await copyFrom(context, { chunk, target, sources, length: sealed.length, timeoutMs, bytesPerSecond });
   if (copied !== undefined) {
     await inTransaction(context.db, (tx) => cancelCopy(tx, chunk.id, target.id));
     return { outcome: 'failed', reason: copied };
   }
-  const outcome = await commitCopy(context, { chunk: chunk.id, from, to: target.id, length: frozen.length, cause: options.cause ?? '' });
-  if (outcome === 'done') await noteAvailable(context.db, chunk.id);
+  const outcome = await commitCopy(context, { chunk: chunk.id, from, to: target.id, length: sealed.length, cause: options.cause ?? '' });
+  if (outcome === 'done') await recordChunkAvailable(context.db, chunk.id);
   context.log.debug({ chunk: chunk.id, from, to: target.id, outcome }, 'replica.copied');
-  return { outcome, bytes: frozen.length, node: target.id };
+  return { outcome, bytes: sealed.length, node: target.id };
 }
 
 async function readChunk({ db }: MasterContext, id: string): Promise<Chunk | undefined> {
   const [chunk] = await rows<Chunk>(
     db,
     sql`
-      select c.id, c.length, c.state, i.chunk_bytes as "chunkBytes", i.replicas as wanted, i.deleted_at is not null as removed, ${NODES} as nodes,
-        (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = c.id and r.node not in ${DEAD}) as counted,
+      select c.id, c.length, c.state, i.chunk_bytes as "chunkBytes", i.replicas as wanted, i.deleted_at is not null as removed, ${REPLICA_NODES} as nodes,
+        (select coalesce(json_agg(r.node), '[]') from pangu.replicas r where r.chunk = c.id and r.node not in ${DEAD_NODES}) as counted,
         (select coalesce(json_agg(g.node), '[]') from pangu.garbage g where g.chunk = c.id) as garbage,
         (select node from pangu.copies where chunk = c.id) as "copyTo"
       from pangu.chunks c join pangu.inodes i on i.id = c.file where c.id = ${id}`,
@@ -127,7 +127,7 @@ async function readChunk({ db }: MasterContext, id: string): Promise<Chunk | und
  * For an open chunk: seals the replica that is to be moved. Every acknowledged byte is on every replica, so the sealed one has all of them. The
  * writer gets an error at its next append and continues in another chunk.
  */
-async function freeze(
+async function sealForMove(
   { chunkServers, chunkServerAt, db }: MasterContext,
   { id, length }: Chunk,
   { from, seal }: CopyRequest,
@@ -154,7 +154,7 @@ async function dropIfEnough(context: MasterContext, { id, state, length, wanted,
     return node !== from && server !== undefined && !server.draining;
   };
   if (state !== 'sealed' || counted.filter(isOtherUsable).length < wanted) return false;
-  const others = await confirmedHolders(context, id, counted.filter(isOtherUsable));
+  const others = await nodesConfirmingChunk(context, id, counted.filter(isOtherUsable));
   // A replica on a disk that was rolled back to a snapshot exists, but may be too short.
   if (others.length < wanted || (await verifyReplica(context, id, others[0]!, length)).kind !== 'good') return false;
   return inTransaction(db, async (tx) => {
@@ -179,7 +179,7 @@ function sourcesOf({ chunkServers }: MasterContext, { nodes, state }: Chunk, fir
 }
 
 /** Chooses the target of the copy and stores it. */
-async function reserve(
+async function reserveTarget(
   context: MasterContext,
   chunk: Chunk,
   options: CopyRequest,
@@ -248,7 +248,7 @@ async function copyFrom(
 ): Promise<string | undefined> {
   const { chunk, target, length, timeoutMs, bytesPerSecond } = copy;
   const { chunkServerAt, log } = context;
-  const origin = await originOf(context, chunk.id);
+  const origin = await loadChunkOrigin(context, chunk.id);
   let reason = '';
   for (const { id: node, address } of copy.sources) {
     try {
@@ -288,7 +288,7 @@ function commitCopy(
     const ours = await rows(tx, sql`select 1 from pangu.copies where chunk = ${copy.chunk} and node = ${to} for update`);
     const held = await rows<{ node: string; dead: boolean }>(
       tx,
-      sql`select node, node in ${DEAD} as dead from pangu.replicas where chunk = ${copy.chunk}`,
+      sql`select node, node in ${DEAD_NODES} as dead from pangu.replicas where chunk = ${copy.chunk}`,
     );
     const left = held.map(({ node }) => node);
     const counted = held.filter(({ dead }) => !dead).length;

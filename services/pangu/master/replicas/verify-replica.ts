@@ -47,7 +47,7 @@ export function isUnusable({ kind }: Verdict): boolean {
 }
 
 /** Returns the nodes that confirm having a file of this sealed chunk. Check this before relying on them to remove another replica. */
-export async function confirmedHolders(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<string[]> {
+export async function nodesConfirmingChunk(context: MasterContext, chunk: string, nodes: readonly string[]): Promise<string[]> {
   const verdicts = await Promise.all(nodes.map((node) => verifyReplica(context, chunk, node, 0)));
   return nodes.filter((_, i) => verdicts[i]!.kind === 'good');
 }

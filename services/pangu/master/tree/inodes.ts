@@ -59,7 +59,7 @@ export function statOf(inode: Inode) {
  * Resolves all paths in one statement. Returns the inodes from the root to the end of each path, or to where it stops existing.
  * The lateral `limit 1`s make the planner use one lookup by key for each name, whatever its statistics say.
  */
-export async function walk(db: Queryable, paths: readonly (readonly string[])[]): Promise<Inode[][]> {
+export async function walkPaths(db: Queryable, paths: readonly (readonly string[])[]): Promise<Inode[][]> {
   const found = await rows<Inode & { path: number; depth: number }>(
     db,
     sql`
@@ -85,18 +85,18 @@ function walkOf(paths: readonly (readonly string[])[]): SQL {
 }
 
 /** The last existing inode of a path. */
-export interface Found<I> {
+export interface LastInode<I> {
   inode: I;
   /** The number of names that were resolved. */
   depth: number;
 }
 
 /** Like `walkPaths`, but only returns the last existing inode of each path. `columns`: more columns of that inode `i`, starting with a comma. */
-export async function walkToEnds<More extends object>(
+export async function resolveLastInodes<More extends object>(
   db: Queryable,
   paths: readonly (readonly string[])[],
   columns: SQL,
-): Promise<Found<Inode & More>[]> {
+): Promise<LastInode<Inode & More>[]> {
   const found = await rows<Inode & More & { path: number; depth: number }>(
     db,
     sql`
@@ -104,13 +104,13 @@ export async function walkToEnds<More extends object>(
       select ends.path, ends.depth, ${INODE_COLUMNS} ${columns}
       from ends cross join lateral (select * from pangu.inodes where inodes.id = ends.id limit 1) i`,
   );
-  const ends: Found<Inode & More>[] = [];
+  const ends: LastInode<Inode & More>[] = [];
   for (const { path, depth, ...inode } of found) ends[path] = { depth, inode: inode as unknown as Inode & More };
   return ends;
 }
 
 /** Returns the inode if the whole path was resolved. Errors: ENOENT, ENOTDIR. */
-export function atEnd<I extends Inode>({ inode, depth }: Found<I>, parsed: ParsedPath, path: string): I {
+export function requireWholePath<I extends Inode>({ inode, depth }: LastInode<I>, parsed: ParsedPath, path: string): I {
   const complete = depth === parsed.names.length;
   if (inode.type === 'file' && (!complete || parsed.directory)) throw new PanguError('ENOTDIR', `${path} is below a file, not a directory`);
   if (!complete) throw new PanguError('ENOENT', `${path} does not exist`);
@@ -118,16 +118,16 @@ export function atEnd<I extends Inode>({ inode, depth }: Found<I>, parsed: Parse
 }
 
 /** Resolves a path. Errors: ENOENT, ENOTDIR, EINVAL, ENAMETOOLONG. */
-export async function find(db: Queryable, path: string): Promise<Inode> {
+export async function findInode(db: Queryable, path: string): Promise<Inode> {
   const parsed = parsePath(path);
-  const [inodes] = await walk(db, [parsed.names]);
-  const inode = endOf(inodes!, parsed, path);
+  const [inodes] = await walkPaths(db, [parsed.names]);
+  const inode = inodeAtPath(inodes!, parsed, path);
   if (!inode) throw new PanguError('ENOENT', `${path} does not exist`);
   return inode;
 }
 
 /** The inode at the end of a path that was resolved with `walkPaths`; undefined if it does not exist. Throws ENOTDIR if a parent is a file. */
-export function endOf<I extends Inode>(inodes: readonly I[], parsed: ParsedPath, path: string): I | undefined {
+export function inodeAtPath<I extends Inode>(inodes: readonly I[], parsed: ParsedPath, path: string): I | undefined {
   const last = inodes.at(-1)!;
   const complete = inodes.length === parsed.names.length + 1;
   if (last.type === 'file' && (!complete || parsed.directory)) throw new PanguError('ENOTDIR', `${path} is below a file, not a directory`);
@@ -144,14 +144,14 @@ export function parentOf(inodes: readonly Inode[], parsed: ParsedPath, path: str
 }
 
 /** Changes the inode at a path with one statement, which must return a row if the inode still exists. Errors: those of `findInode`. */
-export function change(db: Database, path: string, statement: (inode: Inode) => SQL): Promise<void> {
+export function updateInode(db: Database, path: string, statement: (inode: Inode) => SQL): Promise<void> {
   return retryConflicts(async () => {
-    const changed = await rows(db, statement(await find(db, path)));
+    const changed = await rows(db, statement(await findInode(db, path)));
     if (changed.length === 0) throw new TransactionConflict(`${path} was removed`);
   });
 }
 
 /** The chunk size for a new file: the setting of the nearest ancestor directory that has one. */
-export function chunkBytesBelow(above: readonly Inode[]): number {
+export function inheritedChunkBytes(above: readonly Inode[]): number {
   return above.findLast(({ type, chunkBytes }) => type === 'directory' && chunkBytes > 0)?.chunkBytes ?? CHUNK_BYTES_DEFAULT;
 }

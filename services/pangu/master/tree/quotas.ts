@@ -61,12 +61,12 @@ export async function lockTree(tx: Queryable): Promise<void> {
  * Takes the exclusive quota lock if a move changes which quotas apply. Call it with the tree lock, before any row is locked. `to`: null if the
  * directory leaves the tree.
  */
-export async function lockMove(tx: Queryable, from: string | null, to: string | null): Promise<void> {
+export async function lockQuotasForMove(tx: Queryable, from: string | null, to: string | null): Promise<void> {
   await tx.execute(sql`select pangu.lock_move(${from}, ${to})`);
 }
 
 /** Join this in a statement that records bytes already acknowledged: the rest of the transaction counts them, but enforces no limit. */
-export const ACKNOWLEDGED = sql.raw(`(select set_config('pangu.acknowledged', 'on', true) as flag) acknowledged`);
+export const SKIP_QUOTA_LIMITS = sql.raw(`(select set_config('pangu.acknowledged', 'on', true) as flag) acknowledged`);
 
 /** Takes the exclusive quota lock, which blocks usage updates of other transactions. Call it with the tree lock. */
 export async function lockQuotas(tx: Queryable): Promise<void> {
@@ -82,7 +82,7 @@ export async function hasByteQuotas(db: Queryable): Promise<boolean> {
 }
 
 /** Locks the quotas of the directories above until the transaction ends, and returns the one with the fewest remaining bytes. */
-export async function lockTightest(tx: Queryable, directory: string): Promise<{ path: string; max: number; bytes: number } | undefined> {
+export async function lockTightestQuota(tx: Queryable, directory: string): Promise<{ path: string; max: number; bytes: number } | undefined> {
   if (!(await hasByteQuotas(tx))) return undefined;
   // The same locks as in transactions that update usage, in the same order.
   await tx.execute(sql`select pg_advisory_xact_lock_shared(7203683)`);

@@ -1,9 +1,9 @@
 import { sql } from 'drizzle-orm';
 import type { Queryable } from '../../../base/database.ts';
 import { parsePath } from '../../core/path.ts';
-import { growTo } from '../../core/reserve.ts';
-import { type Inode, walk } from './inodes.ts';
-import { lockTightest, overQuota } from './quotas.ts';
+import { nextReservedSize } from '../../core/reserve.ts';
+import { type Inode, walkPaths } from './inodes.ts';
+import { lockTightestQuota, overQuota } from './quotas.ts';
 
 /** The directory whose quotas apply to a file, and the size already counted. For a hidden file (not yet at its path), that of the file it replaces. */
 export async function quotaPositionOf(
@@ -13,7 +13,7 @@ export async function quotaPositionOf(
   if (parent) return { directory: parent, counted: size };
   if (!target) return undefined;
   const { names } = parsePath(target);
-  const [inodes] = await walk(db, [names]);
+  const [inodes] = await walkPaths(db, [names]);
   const directory = inodes![names.length - 1];
   return directory && { directory: directory.id, counted: inodes![names.length]?.size ?? 0 };
 }
@@ -22,13 +22,13 @@ export async function quotaPositionOf(
  * Reserves quota for a log or random-access file that will grow to `wanted` bytes. Call it in a transaction that has locked its row. Returns the size
  * up to which it may grow without another call; undefined if no quota limits its bytes. Errors: EDQUOT.
  */
-export async function reserve(
+export async function reserveQuotaBytes(
   tx: Queryable,
   file: Inode,
   { wanted, lengthMax }: { wanted: number; lengthMax: number },
 ): Promise<number | undefined> {
   const position = await quotaPositionOf(tx, file);
-  const quota = position && (await lockTightest(tx, position.directory));
+  const quota = position && (await lockTightestQuota(tx, position.directory));
   if (!quota) return undefined;
   const counted = Math.max(position.counted, file.reserved ?? 0);
   const leftBytes = quota.max - quota.bytes;
@@ -39,7 +39,7 @@ export async function reserve(
     if (wanted > most) throw refusal();
     return Math.max(wanted, Math.min(most, lengthMax));
   }
-  const reserved = growTo({ counted, wanted, leftBytes, lengthMax });
+  const reserved = nextReservedSize({ counted, wanted, leftBytes, lengthMax });
   if (reserved === undefined) throw refusal();
   if (reserved !== file.reserved) await tx.execute(sql`update pangu.inodes set reserved = ${reserved} where id = ${file.id}`);
   return reserved;

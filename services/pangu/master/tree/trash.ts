@@ -3,10 +3,10 @@ import { inTransaction, type Queryable, rows } from '../../../base/database.ts';
 import { newId } from '../../../base/ids.ts';
 import { bucketTimeMs, isDirectoryOfTrash, TRASH_NAME, trashPaths } from '../../core/trash.ts';
 import type { MasterContext } from '../context.ts';
-import { endRemovedLogs } from '../logs/removed-logs.ts';
-import { type Inode, walk } from './inodes.ts';
-import { lockMove, lockTree } from './quotas.ts';
-import { detach, makeDirectories, move } from './tree.ts';
+import { sealRemovedLogs } from '../logs/removed-logs.ts';
+import { type Inode, walkPaths } from './inodes.ts';
+import { lockQuotasForMove, lockTree } from './quotas.ts';
+import { detachInode, makeDirectories, moveInode } from './tree.ts';
 
 /**
  * Moves an inode to `/.trash/<user>/<time>/…`; for a directory, call `lockTree` first. Files in the trash only count for quotas of the trash's own
@@ -14,10 +14,10 @@ import { detach, makeDirectories, move } from './tree.ts';
  */
 export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly string[], owner: string, nowMs: number): Promise<void> {
   const paths = trashPaths(owner, nowMs, names, newId());
-  const found = await walk(tx, paths);
+  const found = await walkPaths(tx, paths);
   const end = found[0]!.at(-1)!;
   if (end.type === 'file' && isDirectoryOfTrash(paths[0]!.slice(0, found[0]!.length - 1))) {
-    await move(tx, end, end.parent!, `in-the-way-of-trash-${newId()}`);
+    await moveInode(tx, end, end.parent!, `in-the-way-of-trash-${newId()}`);
     return moveToTrash(tx, inode, names, owner, nowMs);
   }
   const free = paths.findIndex((path, i) => found[i]!.length <= path.length && found[i]!.at(-1)!.type === 'directory');
@@ -27,8 +27,8 @@ export async function moveToTrash(tx: Queryable, inode: Inode, names: readonly s
   // Often another file of the same directory was removed in these ten minutes, so the parent already exists.
   const ready = found[chosen]![path.length - 1];
   const parent = ready?.id ?? (await makeDirectories(tx, path.slice(0, -1), owner));
-  if (inode.type === 'directory') await lockMove(tx, inode.parent, parent);
-  await move(tx, inode, parent, path.at(-1)!);
+  if (inode.type === 'directory') await lockQuotasForMove(tx, inode.parent, parent);
+  await moveInode(tx, inode, parent, path.at(-1)!);
 }
 
 interface Bucket {
@@ -43,7 +43,7 @@ interface Bucket {
  */
 export async function emptyTrash(context: MasterContext, { user, beforeMs }: { user?: string; beforeMs: number }): Promise<number> {
   const { db } = context;
-  const [[, trash]] = (await walk(db, [[TRASH_NAME]])) as [Inode[]];
+  const [[, trash]] = (await walkPaths(db, [[TRASH_NAME]])) as [Inode[]];
   if (!trash) return 0;
   const buckets = await rows<Bucket>(
     db,
@@ -56,13 +56,13 @@ export async function emptyTrash(context: MasterContext, { user, beforeMs }: { u
   for (const { user: owner, name, id } of due) {
     const removed = await inTransaction(db, async (tx) => {
       await lockTree(tx);
-      const bucket = (await walk(tx, [[TRASH_NAME, owner, name]]))[0]![3];
+      const bucket = (await walkPaths(tx, [[TRASH_NAME, owner, name]]))[0]![3];
       if (bucket?.id !== id) return undefined; // another master has removed it, or a user has moved it out
-      await lockMove(tx, bucket.parent, null);
-      await detach(tx, bucket);
+      await lockQuotasForMove(tx, bucket.parent, null);
+      await detachInode(tx, bucket);
       return bucket;
     });
-    if (removed) await endRemovedLogs(context, removed);
+    if (removed) await sealRemovedLogs(context, removed);
   }
   return due.length;
 }

@@ -7,13 +7,13 @@ import { type Queryable, rows, TransactionConflict } from '../../../base/databas
 import { newId } from '../../../base/ids.ts';
 import { PanguError } from '../../contract.ts';
 import { formatPath } from '../../core/path.ts';
-import { type Inode, walk } from './inodes.ts';
+import { type Inode, walkPaths } from './inodes.ts';
 
 /**
  * Removes an inode with everything below it from the tree, by changing a single row. The garbage loop deletes it (background/garbage.ts) after a
  * grace time, so that clients that have it open can read on for a while.
  */
-export async function detach(tx: Queryable, inode: Inode): Promise<void> {
+export async function detachInode(tx: Queryable, inode: Inode): Promise<void> {
   const changed = await rows(
     tx,
     sql`
@@ -59,7 +59,7 @@ export async function insertDirectory(tx: Queryable, parent: string, name: strin
 
 /** Creates the missing directories along `names`; returns the last one's id. Errors: ENOTDIR. */
 export async function makeDirectories(tx: Queryable, names: readonly string[], owner: string): Promise<string> {
-  const [inodes] = await walk(tx, [names]);
+  const [inodes] = await walkPaths(tx, [names]);
   const deepest = inodes!.at(-1)!;
   if (deepest.type === 'file') throw new PanguError('ENOTDIR', `${formatPath(names.slice(0, inodes!.length - 1))} is a file`);
   let parent = deepest.id;
@@ -68,7 +68,7 @@ export async function makeDirectories(tx: Queryable, names: readonly string[], o
 }
 
 /** Changes the parent and name of one row, whatever is below it. */
-export async function move(tx: Queryable, inode: Inode, parent: string, name: string): Promise<void> {
+export async function moveInode(tx: Queryable, inode: Inode, parent: string, name: string): Promise<void> {
   const moved = await rows(
     tx,
     sql`

@@ -7,7 +7,7 @@ import type { TableColumn } from '../../../../services/datasets/contract.ts';
 import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { LocalFiles } from '../../../../services/datasets/duckdb/local-files.ts';
 import { openPlanner, type Planner } from '../../../../services/datasets/duckdb/planner.ts';
-import { readsOf } from '../../../../services/datasets/duckdb/query-reads.ts';
+import { derivePushdown } from '../../../../services/datasets/duckdb/query-reads.ts';
 import type { ParquetFile } from '../../../../services/datasets/parquet/parquet-pieces.ts';
 import { sparseTable } from '../../../../services/datasets/parquet/sparse-parquet.ts';
 
@@ -64,7 +64,7 @@ async function ask(files: readonly Buffer[], sql: string, { rowGroups, columns =
   const used = (await localFiles()).begin();
   const tables = files.map((bytes, i) => fileOf(bytes, `/w/${i}.parquet`));
   const table = sparseTable(database.connection, 't', tables, columns, { used, ...(rowGroups ? { rowGroups } : {}) });
-  const reads = await readsOf(planner, database.connection, planned, [table]);
+  const reads = await derivePushdown(planner, database.connection, planned, [table]);
   const { fetch, ...parts } = await table.choose(reads.get('t')!);
   await fetch();
   const answer = await database.connection.runAndReadAll(sql);

@@ -3,7 +3,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { layoutOf } from '../../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../../infra/cluster/layout.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { type RunningAgent, startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import { packDirectory, uploadPackage } from '../../../../services/dayu/client.ts';
@@ -55,7 +55,7 @@ export async function startAgentUnderTest(options: { dataDir?: string } = {}): P
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-dayu-'));
   const eventsFile = join(directory, 'events');
   // As it lies in the directory of a local cluster.
-  const dataDir = options.dataDir ?? layoutOf(directory).dataOf('tubo', 'n1');
+  const dataDir = options.dataDir ?? clusterLayoutOf(directory).dataOf('tubo', 'n1');
   const config: RoleConfig = {
     cluster: cluster.pangu.cluster,
     node: { id: 'n1', rack: 'r1' },

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { compiledTestProgram } from '../../../../infra/bin/compile.mjs';
-import { layoutOf } from '../../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../../infra/cluster/layout.ts';
 import { killContainers } from '../../../../infra/cluster/leftovers.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { killProcessGroup, processStartTime } from '../../../../services/base/process.ts';
-import { findInstances } from '../../../../services/dayu/agent/leftovers.ts';
+import { findInstanceProcesses } from '../../../../services/dayu/agent/leftovers.ts';
 import { startDayuAgent } from '../../../../services/dayu/agent/server.ts';
 import { type Deployment, dayuAgentService, type Instance } from '../../../../services/dayu/contract.ts';
 import { type AgentUnderTest, ask, control, startAgentUnderTest } from './agent-under-test.ts';
@@ -76,7 +76,7 @@ test('an instance whose agent died before it wrote down the pid is found by its 
   expect([pid, typeof startTime]).toEqual([running.pid, 'string']);
   state.instances.web = { ...asBeforeTheStart, healthy: false };
   await writeFile(stateFile(), JSON.stringify(state));
-  expect(await findInstances(node.config.dataDir)).toEqual([{ pid, startTime }]);
+  expect(await findInstanceProcesses(node.config.dataDir)).toEqual([{ pid, startTime }]);
 
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   await expect.poll(async () => (await instances())[0]).toMatchObject({ pid: running.pid, state: 'healthy' });
@@ -85,7 +85,7 @@ test('an instance whose agent died before it wrote down the pid is found by its 
 test('a launcher that ends a node for which no agent lives ends its instances', async () => {
   const { child, running } = await agentProcess(await node.version('1.0.0'));
   await kill(child);
-  const layout = layoutOf(node.directory);
+  const layout = clusterLayoutOf(node.directory);
   await killContainers(layout, 'another');
   expect(await alive(running.pid!)).toBe(true);
   await killContainers(layout, 'n1');
@@ -100,7 +100,7 @@ test('a note of a process that is long gone adopts nobody, and what is wanted is
   // As if the number had been given to another process: this one.
   state.instances.web.pid = process.pid;
   await writeFile(stateFile(), JSON.stringify(state));
-  await killContainers(layoutOf(node.directory), 'n1'); // does not end this process
+  await killContainers(clusterLayoutOf(node.directory), 'n1'); // does not end this process
 
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   // Whoever watches is not told of a failure that was the node's.
@@ -145,7 +145,7 @@ test('an instance that was finishing its requests when its agent was killed ends
   await kill(child);
   const { instances: left, ...state } = JSON.parse(await readFile(stateFile(), 'utf8'));
   await writeFile(stateFile(), JSON.stringify({ ...state, instances: {}, leaving: left }));
-  expect(await findInstances(node.config.dataDir)).toMatchObject([{ pid: running.pid }]);
+  expect(await findInstanceProcesses(node.config.dataDir)).toMatchObject([{ pid: running.pid }]);
 
   node.agent = await startDayuAgent(node.config, { log: silentLogger });
   await expect.poll(async () => (await instances())[0]).toMatchObject({ state: 'healthy' });
@@ -167,7 +167,7 @@ test('an agent that is stopped in good order stops its instances in time, and th
   await stopping;
   await watched;
   expect(performance.now() - startedMs).toBeLessThan(50_000);
-  expect([await alive(slow!.pid!), await node.entry(), await findInstances(node.config.dataDir)]).toEqual([false, undefined, []]);
+  expect([await alive(slow!.pid!), await node.entry(), await findInstanceProcesses(node.config.dataDir)]).toEqual([false, undefined, []]);
   expect((await node.events()).at(-1)).toMatchObject({ event: 'stopped', pid: slow!.pid });
 
   node.agent = await startDayuAgent(node.config, { log: silentLogger });

@@ -11,7 +11,7 @@ import { registerRelease } from '../../../../services/dayu/master/ops/register-r
 import { Routes } from '../../../../services/dayu/master/routes.ts';
 import { deploymentsOf } from '../../../../services/dayu/master/store.ts';
 import { seal, unseal } from '../../../../services/dayu/secrets/seal.ts';
-import { ensureSecretKey, openSecrets, SECRET_KEY_PATH } from '../../../../services/dayu/secrets/secret-key.ts';
+import { ensureSecretKey, decryptSecrets, SECRET_KEY_PATH } from '../../../../services/dayu/secrets/secret-key.ts';
 import { type AgentUnderTest, ask, startAgentUnderTest } from './agent-under-test.ts';
 
 const SECRET = 'correct horse; battery "staple"\n飞天';
@@ -121,6 +121,6 @@ describe('a secret of a service', () => {
       message: expect.stringContaining("the cluster's key cannot decrypt GREETING; set the values again"),
     });
     const keyFile = join(node.directory, 'none/key');
-    await expect(openSecrets(other, { nuwa: node.cluster.cluster.nuwa, keyFile })).rejects.toMatchObject({ code: 'StartFailed' });
+    await expect(decryptSecrets(other, { nuwa: node.cluster.cluster.nuwa, keyFile })).rejects.toMatchObject({ code: 'StartFailed' });
   });
 });

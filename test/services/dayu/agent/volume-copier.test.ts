@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { createMetrics } from '../../../../services/base/metrics.ts';
 import { VolumeCopier } from '../../../../services/dayu/agent/volume-copier.ts';
-import type { HeldSet } from '../../../../services/dayu/agent/volume-sets.ts';
+import type { HeldVolumeSet } from '../../../../services/dayu/agent/volume-sets.ts';
 import { DAYU_AGENT_METRICS } from '../../../../services/dayu/metrics.ts';
 import type { PanguClient } from '../../../../services/pangu/contract.ts';
 
 test('a volume whose copy fails is reported until its instance gives it up', async () => {
   const copier = new VolumeCopier({
     pangu: {} as PanguClient,
-    held: { lost: new AbortController().signal, copies: {}, generation: 1, update: async () => {} } as unknown as HeldSet,
+    held: { lost: new AbortController().signal, copies: {}, generation: 1, update: async () => {} } as unknown as HeldVolumeSet,
     volume: 'data',
     directory: '/nonexistent',
     to: '/copies',

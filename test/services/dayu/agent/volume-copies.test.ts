@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { copyVolume } from '../../../../services/dayu/agent/copy-volume.ts';
-import { readCopy, removeOldCopies } from '../../../../services/dayu/agent/last-copy.ts';
+import { readVolumeCopy, removeOldCopies } from '../../../../services/dayu/agent/last-copy.ts';
 import { restoreVolume } from '../../../../services/dayu/agent/restore-volume.ts';
 import { scanVolume, VOLUME_BYTES_MAX } from '../../../../services/dayu/agent/scan-volume.ts';
 import { type Manifest, NO_COPY } from '../../../../services/dayu/core/volume-copy.ts';
@@ -109,8 +109,8 @@ test('files that no copy needs are removed, but those of the copy before stay, a
 test('a copy that is named but missing is replaced by the newest that is there', async () => {
   await writeFile(join(directory, 'file'), 'x');
   const { manifest } = await copy('1');
-  expect(await readCopy(cluster.pangu, to, '2')).toEqual({ name: '1', manifest });
-  expect(await readCopy(cluster.pangu, '/copies/none', '1')).toBeUndefined();
+  expect(await readVolumeCopy(cluster.pangu, to, '2')).toEqual({ name: '1', manifest });
+  expect(await readVolumeCopy(cluster.pangu, '/copies/none', '1')).toBeUndefined();
 });
 
 test('a volume whose disk is gone is not copied as an empty one', async () => {

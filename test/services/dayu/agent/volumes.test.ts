@@ -9,7 +9,7 @@ import { compiledTestProgram } from '../../../../infra/bin/compile.mjs';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { processStartTime } from '../../../../services/base/process.ts';
 import { type RunningAgent, startDayuAgent } from '../../../../services/dayu/agent/server.ts';
-import { parseSet, takeVolumeSet } from '../../../../services/dayu/agent/volume-sets.ts';
+import { parseVolumeSet, takeVolumeSet } from '../../../../services/dayu/agent/volume-sets.ts';
 import { type Deployment, dayuAgentService, type Instance } from '../../../../services/dayu/contract.ts';
 import type { VolumeSet } from '../../../../services/dayu/core/volumes.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
@@ -53,7 +53,7 @@ async function keeper(role: string, version: string, { copyEveryMs = 60_000, cop
 }
 const ask = async (role: string, name: string, line?: string): Promise<Kept> => askKeeper((await node.entry(role, name))!.address, line);
 const setOf = async (role: string): Promise<VolumeSet> =>
-  parseSet((await node.cluster.cluster.nuwa.get(`/dayu/volumes/hello/${role}/1`)).value);
+  parseVolumeSet((await node.cluster.cluster.nuwa.get(`/dayu/volumes/hello/${role}/1`)).value);
 const alive = async (pid: number): Promise<boolean> => (await processStartTime(pid)) !== undefined;
 
 const configOf = (id: string) => ({ ...node.config, node: { id, rack: 'r1' }, dataDir: join(node.directory, id) });

@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import type { RoleInstance } from '../../../../services/dayu/agent/instance.ts';
-import { watchAnswers } from '../../../../services/dayu/agent/watch-answers.ts';
+import { watchResponses } from '../../../../services/dayu/agent/watch-answers.ts';
 import { ANSWERS_WANTED_PATH, ROUTERS_PATH } from '../../../../services/dayu/answers-contract.ts';
 import { joinCluster } from '../../../../services/nuwa/client.ts';
 import type { NuwaClient } from '../../../../services/nuwa/contract.ts';
 import { reportAnswers } from '../../../../services/router/background/report-answers.ts';
-import type { RecentAnswers } from '../../../../services/router/core/recent-answers.ts';
+import type { RecentResponses } from '../../../../services/router/core/recent-answers.ts';
 import { Harness } from '../../nuwa/harness.ts';
 
 const WEB = {
@@ -35,7 +35,7 @@ afterEach(async () => {
 });
 
 async function startRouter(report: object[]): Promise<void> {
-  const answers = { of: () => report } as unknown as RecentAnswers;
+  const answers = { of: () => report } as unknown as RecentResponses;
   await reportAnswers(await harness.client(address), { answers, signal: over.signal, log: silentLogger });
 }
 
@@ -44,8 +44,8 @@ async function expire({ session }: NuwaClient): Promise<void> {
   await expect.poll(() => session.state).toBe('expired');
 }
 
-const gate = (more: { baked?: AbortSignal; reportsWithinMs?: number } = {}, nuwa: Parameters<typeof watchAnswers>[0] = member.nuwa) =>
-  watchAnswers(nuwa, [WEB], { rolloutMs: 0, baked: AbortSignal.abort(), signal: over.signal, ...more });
+const gate = (more: { baked?: AbortSignal; reportsWithinMs?: number } = {}, nuwa: Parameters<typeof watchResponses>[0] = member.nuwa) =>
+  watchResponses(nuwa, [WEB], { rolloutMs: 0, baked: AbortSignal.abort(), signal: over.signal, ...more });
 
 test('answers are judged after the session of the agent has expired', async () => {
   await startRouter([FAILING]);
@@ -72,7 +72,7 @@ test('the gate fails if a router does not report', async () => {
 });
 
 test('the gate fails if Nuwa stays unavailable, but not for a single error', async () => {
-  const failing = (times: number): Parameters<typeof watchAnswers>[0] => ({
+  const failing = (times: number): Parameters<typeof watchResponses>[0] => ({
     present: (path, value) => member.nuwa.present(path, value),
     list: (path) => (times-- > 0 ? Promise.reject(new Error('no leader')) : member.nuwa.list(path)),
   });

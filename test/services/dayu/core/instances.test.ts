@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Descriptor, Instance, Placement } from '../../../../services/dayu/contract.ts';
-import { foundOf, presentInstances, withoutInstances } from '../../../../services/dayu/core/instances.ts';
+import { runningShareOf, presentInstances, withoutInstances } from '../../../../services/dayu/core/instances.ts';
 import { deploymentOf, factsOf } from '../../../helpers/dayu-workflows.ts';
 
 const resources = { cpu: 0.5, memoryMiB: 64 };
@@ -24,7 +24,7 @@ test.each([
   ['no role that is wanted', { web: 1 }, [instance('web')], 'all'],
   ['nothing', undefined, [], 'none'],
 ] as const)('of what a node should run there is: %s', (_, counts, there, found) => {
-  expect(foundOf(placement(counts), descriptor, there)).toBe(found);
+  expect(runningShareOf(placement(counts), descriptor, there)).toBe(found);
 });
 
 test('a stopped service takes nothing of its nodes, and returns to them', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { judgeAnswers } from '../../../../services/dayu/core/judge-answers.ts';
+import { compareResponses } from '../../../../services/dayu/core/judge-answers.ts';
 
 const answers = (requests: number, errors = 0, medianMs = 10) => [{ requests, errors, medianMs }];
 
@@ -15,12 +15,12 @@ test.each([
   ['is slower, but still quick', answers(20, 0, 200), answers(500), false],
   ['is slow, and has nothing to be compared with', answers(20, 0, 9_000), answers(3), false],
 ])('a new instance that %s', (_, ofNew, ofOld, isWorse) => {
-  expect(judgeAnswers(ofNew, ofOld).isWorse).toBe(isWorse);
+  expect(compareResponses(ofNew, ofOld).isWorse).toBe(isWorse);
 });
 
 test('says when it could not judge, or not compare', () => {
-  expect(judgeAnswers([], []).text).toBe('answers not judged: 0 of 20 requests came');
-  expect(judgeAnswers([...answers(15, 1), ...answers(15, 0, 30)], []).text).toBe(
+  expect(compareResponses([], []).text).toBe('answers not judged: 0 of 20 requests came');
+  expect(compareResponses([...answers(15, 1), ...answers(15, 0, 30)], []).text).toBe(
     '1 of 30 requests got 5xx, median 10 ms; too few requests came before to compare',
   );
 });

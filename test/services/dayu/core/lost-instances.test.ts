@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Application } from '../../../../services/dayu/contract.ts';
-import { isDue, releaseToStart, replacement } from '../../../../services/dayu/core/lost-instances.ts';
+import { isAttemptDue, releaseToStart, replacementRollout } from '../../../../services/dayu/core/lost-instances.ts';
 
 const [V1, V2] = ['1.0.0', '2.0.0'].map((version) => ({ version, configuration: 0 }));
 const on = (node: string, web?: number, release = V1) => ({ node, ...release, ...(web === undefined ? {} : { instances: { web } }) });
@@ -33,11 +33,11 @@ test.each<[string, object, string[], object | undefined]>([
 });
 
 test('attempts are repeated after growing pauses of at most five minutes, and at once when nodes come or go', () => {
-  const due = (count: number, atMs: number, nodes = 'a') => isDue(service(), { nodes: 'a', atMs: 0, count }, { nodes, atMs });
+  const due = (count: number, atMs: number, nodes = 'a') => isAttemptDue(service(), { nodes: 'a', atMs: 0, count }, { nodes, atMs });
   expect([due(1, 4_000), due(1, 5_000), due(3, 19_000), due(3, 20_000), due(2_000, 300_000)]).toEqual([false, true, false, true, true]);
   expect(due(9, 0, 'a,b')).toBe(true);
 });
 
 test('a replacement is not judged by its answers, and gets as long to start as the version got', () => {
-  expect(replacement(service(), V1!, 90_000)).toMatchObject({ ...V1, partly: true, gate: { health: 'none', healthyWithinMs: 90_000 } });
+  expect(replacementRollout(service(), V1!, 90_000)).toMatchObject({ ...V1, partly: true, gate: { health: 'none', healthyWithinMs: 90_000 } });
 });

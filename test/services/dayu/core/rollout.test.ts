@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { describeProblems } from '../../../../services/base/problems.ts';
 import { rolloutDetails } from '../../../../services/dayu/core/details.ts';
 import { plan } from '../../../../services/dayu/core/planner.ts';
-import { judgesAnswers, parseRollout } from '../../../../services/dayu/core/rollout.ts';
+import { gateChecksResponses, parseRollout } from '../../../../services/dayu/core/rollout.ts';
 import { RolloutState } from '../../../../services/dayu/core/rollout-state.ts';
 import { factsOf } from '../../../helpers/dayu-workflows.ts';
 
@@ -164,7 +164,7 @@ it('a new version is judged by its answers also if its rollout sets the number o
       placements: [{ version: from, configuration: 0 }],
       deployment: { release: { version: '2' }, configuration: { version: 0 } },
     };
-    return parsed.ok && judgesAnswers(parsed.rollout, facts as never);
+    return parsed.ok && gateChecksResponses(parsed.rollout, facts as never);
   };
   expect([judges('1'), judges('2')]).toEqual([true, false]);
 });

@@ -5,7 +5,7 @@ import {
   type Manifest,
   nextCopyName,
   packsOf,
-  reusable,
+  reusableBlocks,
 } from '../../../../services/dayu/core/volume-copy.ts';
 
 const fileOf = (path: string, pack: string, bytes = 100): CopiedFile => ({
@@ -27,26 +27,26 @@ test('the names of copies sort by age, and each generation has its own', () => {
 describe('the next copy', () => {
   test('uses the blocks of files that did not change, and reads those that changed just before the last copy', () => {
     const a = fileOf('a', 'one');
-    const { blocksOf, blockWith } = reusable(manifestOf({ one: 200 }, a, fileOf('b', 'one')));
+    const { blocksOf, blockWith } = reusableBlocks(manifestOf({ one: 200 }, a, fileOf('b', 'one')));
     expect(blocksOf(a)).toEqual(a.blocks);
     expect(blocksOf({ ...a, bytes: 101 })).toBeUndefined();
     expect(blocksOf({ ...a, changedAtMs: 6_000 })).toBeUndefined();
     expect(blocksOf(fileOf('c', 'one'))).toBeUndefined();
     expect(blockWith('a in one')).toEqual(a.blocks[0]);
     const late = { ...a, changedAtMs: 9_500 };
-    expect(reusable(manifestOf({ one: 100 }, late)).blocksOf(late)).toBeUndefined();
+    expect(reusableBlocks(manifestOf({ one: 100 }, late)).blocksOf(late)).toBeUndefined();
   });
 
   test('writes blocks anew that are in packs mostly out of use', () => {
     const [a, b] = [fileOf('a', 'old'), fileOf('b', 'good')];
-    const { blocksOf, blockWith } = reusable(manifestOf({ old: 201, good: 200 }, a, b));
+    const { blocksOf, blockWith } = reusableBlocks(manifestOf({ old: 201, good: 200 }, a, b));
     expect([blocksOf(a), blockWith('a in old'), blocksOf(b)]).toEqual([undefined, undefined, b.blocks]);
   });
 
   test('makes one pack of the smaller half if there are too many', () => {
     const files = Array.from({ length: 33 }, (_, i) => fileOf(`f${i}`, `p${i}`, i + 1));
     const packs = Object.fromEntries(files.map(({ bytes }, i) => [`p${i}`, bytes]));
-    const { blocksOf } = reusable(manifestOf(packs, ...files));
+    const { blocksOf } = reusableBlocks(manifestOf(packs, ...files));
     expect(files.filter((file) => blocksOf(file)).map(({ path }) => path)).toEqual(files.slice(17).map(({ path }) => path));
   });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Guest } from '../../../../services/ecs/contract.ts';
-import { containerScriptOf, seedOf } from '../../../../services/ecs/core/first-boot.ts';
+import { containerScriptOf, cloudInitFilesOf } from '../../../../services/ecs/core/first-boot.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 import { guestOf } from './records.ts';
 
@@ -16,7 +16,7 @@ const keysOf = (name: string) => ({
 });
 
 test('the seed has the keys as they were given, and not the private login key', () => {
-  const seed = seedOf(guestOf('dev', { keys: [ODD_KEY] }), keysOf('dev'));
+  const seed = cloudInitFilesOf(guestOf('dev', { keys: [ODD_KEY] }), keysOf('dev'));
   expect(parse(seed['user-data']!).users[0].ssh_authorized_keys).toEqual([keysOf('dev').login.public, ODD_KEY]);
   expect(JSON.stringify(seed)).not.toContain('secret');
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { ENGINES } from '../../../../services/ecs/contract.ts';
-import { enginesAfter, enginesFor, type PlacementRequest, type ProbedNode, placeGuests } from '../../../../services/ecs/core/placement.ts';
+import { enginesForRestart, enginesFor, type PlacementRequest, type ProbedNode, placeGuests } from '../../../../services/ecs/core/placement.ts';
 import { acceleratorOf } from '../../../../services/ecs/core/qemu-arguments.ts';
 
 const node = (id: string, rack: string, more: Partial<ProbedNode> = {}): ProbedNode => ({
@@ -42,7 +42,7 @@ describe('the engine', () => {
   });
 
   test('of a guest can get better at a boot, but never worse', () => {
-    expect(ENGINES.map(enginesAfter)).toEqual([['kvm'], ['container'], ['kvm', 'emulation']]);
+    expect(ENGINES.map(enginesForRestart)).toEqual([['kvm'], ['container'], ['kvm', 'emulation']]);
   });
 
   test('that no node has is refused with what each node lacks', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type InputFile, planSplits, sizeOfSplits } from '../../../../services/fuxi/core/splits.ts';
+import { type InputFile, planSplits, estimateSplitCounts } from '../../../../services/fuxi/core/splits.ts';
 
 const file = (path: string, size: number, splitBytes = 100, nodes: string[] = []): InputFile => ({
   path,
@@ -12,15 +12,15 @@ const file = (path: string, size: number, splitBytes = 100, nodes: string[] = []
 describe('sizeOfSplits', () => {
   it('counts what would be made, without making it', () => {
     const file = { path: '/a', size: 20_000_000_000, splitBytes: 1, chunks: [] };
-    expect(sizeOfSplits([file], 'auto')).toEqual({ instancesMin: 20_000_000_000, rangesMax: 20_000_000_000 });
-    expect(sizeOfSplits([file], 4)).toEqual({ instancesMin: 4, rangesMax: 20_000_000_004 });
+    expect(estimateSplitCounts([file], 'auto')).toEqual({ instancesMin: 20_000_000_000, rangesMax: 20_000_000_000 });
+    expect(estimateSplitCounts([file], 4)).toEqual({ instancesMin: 4, rangesMax: 20_000_000_004 });
   });
 
   it('is never less than what is made', () => {
     const files = [7, 0, 1_000, 64, 65].map((size, i) => ({ path: `/${i}`, size, splitBytes: 64, chunks: [] }));
     for (const instances of ['auto', 1, 3, 50] as const) {
       const { splits } = planSplits(files, instances);
-      const { instancesMin, rangesMax } = sizeOfSplits(files, instances);
+      const { instancesMin, rangesMax } = estimateSplitCounts(files, instances);
       expect(splits.instances.length).toBeGreaterThanOrEqual(instancesMin);
       expect(splits.instances.flat().length).toBeLessThanOrEqual(rangesMax);
     }
@@ -42,7 +42,7 @@ describe('planSplits', () => {
       [0, 0, 250],
       [1, 0, 30],
     ]);
-    expect(sizeOfSplits(files, 'auto')).toEqual({ instancesMin: 2, rangesMax: 4 });
+    expect(estimateSplitCounts(files, 'auto')).toEqual({ instancesMin: 2, rangesMax: 4 });
   });
 
   it('lets small files share an instance up to the split length', () => {
@@ -62,7 +62,7 @@ describe('planSplits', () => {
       Array.from({ length: count }, (_, i) => ({ ...file(`/${i}`, i % 2, 1_000_000), ...(record ? { whole: true, record } : {}) }));
     const instancesOf = (count: number, record = false): number[] => {
       const { splits } = planSplits(files(count, record), 'auto');
-      expect(sizeOfSplits(files(count, record), 'auto').rangesMax).toBeGreaterThanOrEqual(splits.instances.flat().length);
+      expect(estimateSplitCounts(files(count, record), 'auto').rangesMax).toBeGreaterThanOrEqual(splits.instances.flat().length);
       return splits.instances.map(({ length }) => length);
     };
     expect(instancesOf(1_000)).toEqual([500]);

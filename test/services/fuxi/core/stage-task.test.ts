@@ -3,7 +3,7 @@ import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
 import { rangesOfPart, stageProblem } from '../../../../services/fuxi/core/stage-part.ts';
 import { fileAccessesOf } from '../../../../services/fuxi/core/submission.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
+import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/task-io.ts';
 import type { QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 
 const PATH = 'pangu://local/.odps/queries/q1/plan.json';
@@ -73,10 +73,10 @@ describe('the tasks of a query', () => {
       planned: { tasks: { s1: { ...none, instances: 3 }, s2: { ...none, instances: 3 }, s3: { ...none, instances: 1 } } },
     };
     const directory = '/.fuxi/r/s1';
-    expect(outputOf(run, job.tasks.s1!)).toMatchObject({ kind: 'shuffle', directory });
+    expect(taskOutputOf(run, job.tasks.s1!)).toMatchObject({ kind: 'shuffle', directory });
     const winners = () => ({ instances: 3, first: 1, exceptions: {} });
     for (const reader of ['s2', 's3'])
-      expect(inputOf(run, job.tasks[reader]!, winners)).toMatchObject({
+      expect(taskInputOf(run, job.tasks[reader]!, winners)).toMatchObject({
         from: expect.arrayContaining([expect.objectContaining({ directory })]),
       });
   });

@@ -5,7 +5,7 @@ import { allLines, compareRequesters, isWithinMinimum } from '../../../../servic
 import { LOCALITY_WAIT_MS } from '../../../../services/fuxi/core/pool/schedule.ts';
 import type { Pool } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
-import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
+import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 import { nodeOf } from './pool-builders.ts';
@@ -104,7 +104,7 @@ function describe(pool: Pool): string {
   const groups = [...pool.groups.groups].map(
     ({ name, used, settings }) => `${name} uses ${used.get('cpu')} of ${JSON.stringify(settings)}`,
   );
-  return [...nodes, ...groups, ...waiting(pool).map((each) => JSON.stringify(each))].join('\n');
+  return [...nodes, ...groups, ...listWaitingRequests(pool).map((each) => JSON.stringify(each))].join('\n');
 }
 
 function run(seed: number, onStep: (cluster: SharedCluster) => void): SharedCluster {

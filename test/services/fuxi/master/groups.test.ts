@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { explainJob, forecast } from '../../../../services/fuxi/core/pool/explain.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
-import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
+import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import { exchangeOf, nodeOf } from './pool-builders.ts';
 import { SharedCluster } from './shared-cluster.ts';
 
@@ -110,13 +110,13 @@ describe('groups', () => {
     cluster.submit('job', { instances: 100, ms: 1_000, quotaGroup: 'small' });
     cluster.runUntil(5_000);
     expect(cluster.held('job')).toBe(2);
-    expect(waiting(cluster.pool)[0]!.why).toContain('the group small may use at most cpu 2');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toContain('the group small may use at most cpu 2');
   });
 
   test('a maximum that is smaller than one container is named as the reason', () => {
     const cluster = new SharedCluster(nodes(2), { small: { max: { cpu: 0.5 } } });
     cluster.submit('job', { instances: 1, ms: 1_000, quotaGroup: 'small' });
-    expect(waiting(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, but the group small may use at most cpu 0.5, so it can never start');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, but the group small may use at most cpu 0.5, so it can never start');
   });
 
   test('groups whose minima are more than the cluster do not take back from each other', () => {
@@ -222,7 +222,7 @@ describe('gangs', () => {
   test('a gang that can never start says so', () => {
     const cluster = new SharedCluster(nodes(2));
     cluster.submit('gang', { instances: 9, ms: 1_000, gang: true });
-    expect(waiting(cluster.pool)[0]!.why).toContain('for each of 9 instances at once, but all nodes together have capacity for 8');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toContain('for each of 9 instances at once, but all nodes together have capacity for 8');
   });
 
   test.each([
@@ -255,7 +255,7 @@ test('a node with a problem gets no new containers, until it has none', () => {
   cluster.submit('job', { instances: 3, ms: 1_000 });
   expect([...cluster.tasks.get('job')!.running.values()].map(({ node }) => node)).toEqual(['good']);
   cluster.event({ kind: 'nodeUp', node: nodeOf('good', 1, { problem: 'its disk has only 3 MiB free' }) });
-  expect(waiting(cluster.pool)[0]!.why).toContain('no node takes new work: good, because its disk has only 3 MiB free');
+  expect(listWaitingRequests(cluster.pool)[0]!.why).toContain('no node takes new work: good, because its disk has only 3 MiB free');
   cluster.event({ kind: 'nodeUp', node: nodeOf('bad', 4) });
   expect(cluster.held('job')).toBe(3);
 });
@@ -265,7 +265,7 @@ test('requests with labels go to nodes that have them', () => {
   cluster.submit('job', { instances: 5, ms: 1_000, labels: { disk: 'ssd' } });
   expect([...cluster.tasks.get('job')!.running.values()].map(({ node }) => node)).toEqual(['fast', 'fast']);
   cluster.submit('never', { instances: 1, ms: 1_000, labels: { disk: 'tape' } });
-  expect(waiting(cluster.pool).at(-1)!.why).toBe('needs cpu 1, 256 MiB, on a node with the label disk=tape, and there is none');
+  expect(listWaitingRequests(cluster.pool).at(-1)!.why).toBe('needs cpu 1, 256 MiB, on a node with the label disk=tape, and there is none');
 });
 
 test('in a large cluster, the only node with a label is found as well', () => {
@@ -311,7 +311,7 @@ describe('nodes that are reserved for a group', () => {
     const cluster = new SharedCluster([team], { research });
     cluster.submit('job', { instances: 10, ms: 1_000 });
     expect(cluster.held('job')).toBe(0);
-    expect(waiting(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, but team is reserved for other groups');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toBe('needs cpu 1, 256 MiB, but team is reserved for other groups');
     cluster.event({ kind: 'groups', groups: [['research', { nodes: {} }]] });
     expect(cluster.held('job')).toBe(2);
     cluster.event({ kind: 'groups', groups: [['research', research]] });
@@ -338,7 +338,7 @@ test('a drained node gets no new work, also after it restarts, until the drain e
   cluster.event({ kind: 'drained', nodes: [[a!.id, 'new disk']] });
   cluster.runUntil(5_000);
   expect(cluster.tasks.get('job')).toMatchObject({ done: 1, killed: 0 });
-  expect(waiting(cluster.pool)[0]!.why).toContain(`no node takes new work: ${a!.id}, because drained: new disk`);
+  expect(listWaitingRequests(cluster.pool)[0]!.why).toContain(`no node takes new work: ${a!.id}, because drained: new disk`);
   cluster.event({ kind: 'nodeUp', node: { ...a!, incarnation: '2' } });
   expect(cluster.held('job')).toBe(0);
   cluster.event({ kind: 'drained', nodes: [] });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { apply } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { type PresentInstances, placeServices, type ServiceRole } from '../../../../services/fuxi/core/pool/place-services.ts';
 import type { Pool, PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import { ask, nodeOf, poolOf, scheduled } from './pool-builders.ts';
@@ -14,7 +14,7 @@ const running = (count: number): PresentInstances => ({ counts: { web: count }, 
 function cluster(...changes: (Partial<PoolNode> & { id: string })[]): Pool {
   const pool = poolOf({});
   for (const [i, id] of ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'].entries())
-    apply(pool, { kind: 'nodeUp', node: nodeOf(id, 2, { rack: 'abc'[i >> 1]!, ...changes.find((change) => change.id === id) }) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf(id, 2, { rack: 'abc'[i >> 1]!, ...changes.find((change) => change.id === id) }) });
   return pool;
 }
 

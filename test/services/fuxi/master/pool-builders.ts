@@ -1,13 +1,13 @@
 import type { Container } from '../../../../services/fuxi/contract.ts';
-import { apply, type FullExchange, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent, type FullExchange, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
 import { schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool, type Pool, type PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 
 /** A pool that has recovered, with these nodes: name → cpu. */
 export function poolOf(nodes: Record<string, number>, epoch = 1): Pool {
   const pool = createPool(epoch);
-  apply(pool, { kind: 'stopExpecting' });
-  for (const [id, cpu] of Object.entries(nodes)) apply(pool, { kind: 'nodeUp', node: nodeOf(id, cpu) });
+  applyPoolEvent(pool, { kind: 'stopExpecting' });
+  for (const [id, cpu] of Object.entries(nodes)) applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf(id, cpu) });
   return pool;
 }
 
@@ -41,7 +41,7 @@ export function exchangeOf(name: string, overrides: Partial<FullExchange> = {}):
 }
 
 export function ask(pool: Pool, name: string, overrides: Partial<FullExchange> = {}): PoolEffect[] {
-  return apply(pool, { kind: 'exchange', exchange: exchangeOf(name, overrides) });
+  return applyPoolEvent(pool, { kind: 'exchange', exchange: exchangeOf(name, overrides) });
 }
 
 /** What `schedule` decides. */

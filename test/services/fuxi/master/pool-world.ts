@@ -1,7 +1,7 @@
 import type { Random } from '../../../../services/base/random.ts';
 import type { Container } from '../../../../services/fuxi/contract.ts';
 import { containerOrigin } from '../../../../services/fuxi/core/pool/container-id.ts';
-import { apply, type FullExchange, type PoolEffect, type PoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent, type FullExchange, type PoolEffect, type PoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { createPool, type Pool } from '../../../../services/fuxi/core/pool/state.ts';
 import type { ContainersLostSignal, GrantSignal, ResyncSignal } from '../../../../services/fuxi/master-contract.ts';
 import { exchangeOf, nodeOf, scheduled } from './pool-builders.ts';
@@ -207,7 +207,7 @@ export class PoolWorld {
 
   #event(event: PoolEvent): void {
     this.trace.push(JSON.stringify(event));
-    for (const effect of [...apply(this.pool, event), ...scheduled(this.pool)]) this.#queue(effect);
+    for (const effect of [...applyPoolEvent(this.pool, event), ...scheduled(this.pool)]) this.#queue(effect);
   }
 
   #queue(effect: PoolEffect): void {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { containerId, containerOrigin } from '../../../../services/fuxi/core/pool/container-id.ts';
-import { apply, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent, type PoolEffect } from '../../../../services/fuxi/core/pool/events.ts';
 import { LOCALITY_WAIT_MS, PASSED_OVER_MAX, schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
-import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
+import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import { ask, exchangeOf, grantedNodes, grants, nodeOf, poolOf, scheduled } from './pool-builders.ts';
 
 const numbers = (effects: PoolEffect[]) => effects.flatMap((effect) => (effect.kind === 'grant' ? [effect.signal.number] : []));
@@ -60,12 +60,12 @@ describe('who is served', () => {
     const pool = poolOf({ 'node-1': 2, 'node-2': 1 });
     ask(pool, 'a', { want: 2 });
     expect(Object.values(grantedNodes(pool)).flat().sort()).toEqual(['node-1', 'node-2']);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2, { leaving: true }) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2, { leaving: true }) });
     ask(pool, 'b');
     expect(grantedNodes(pool)).toEqual({});
     expect(pool.containers.size).toBe(2);
-    expect(waiting(pool)[0]!.why).not.toContain('node-1');
-    const effects = apply(pool, { kind: 'nodeDown', node: 'node-1', reason: 'it left' });
+    expect(listWaitingRequests(pool)[0]!.why).not.toContain('node-1');
+    const effects = applyPoolEvent(pool, { kind: 'nodeDown', node: 'node-1', reason: 'it left' });
     expect(lost(effects)).toEqual([{ containers: [expect.stringContaining('node-1')], reason: 'it left' }]);
   });
 
@@ -87,7 +87,7 @@ describe('who is served', () => {
     for (let round = 0; round < 2 * PASSED_OVER_MAX; round++) {
       ask(pool, `small-${round}`);
       if (grantedNodes(pool)[`small-${round}`]) served++;
-      apply(pool, { kind: 'gone', taskMaster: { taskWorkflowId: `small-${round}`, taskRunId: `small-${round}-run` } });
+      applyPoolEvent(pool, { kind: 'gone', taskMaster: { taskWorkflowId: `small-${round}`, taskRunId: `small-${round}-run` } });
     }
     expect(served).toBe(PASSED_OVER_MAX);
     ask(pool, 'other', { sequence: 2, want: 0 });
@@ -181,7 +181,7 @@ describe('which node it gets', () => {
     ['a virtual resource that no node has', { cpu: 0.1, memoryMiB: 1, virtual: { fpga: 1 } }, 0],
   ])('as many as fit by %s', (_dimension, resources, count) => {
     const pool = poolOf({});
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 4, { capacity: { cpu: 4, memoryMiB: 3000, virtual: { gpu: 3 } } }) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 4, { capacity: { cpu: 4, memoryMiB: 3000, virtual: { gpu: 3 } } }) });
     ask(pool, 'a', { want: 10, resources });
     expect(grantedNodes(pool).a?.length ?? 0).toBe(count);
   });
@@ -246,7 +246,7 @@ describe('what is held', () => {
     ask(pool, 'a');
     scheduled(pool);
     ask(pool, 'b');
-    apply(pool, { kind: 'gone', taskMaster: { taskWorkflowId: 'a', taskRunId: 'a-run' } });
+    applyPoolEvent(pool, { kind: 'gone', taskMaster: { taskWorkflowId: 'a', taskRunId: 'a-run' } });
     expect(grantedNodes(pool)).toEqual({ b: ['node-1'] });
   });
 
@@ -254,7 +254,7 @@ describe('what is held', () => {
     const pool = poolOf({ 'node-1': 2 });
     ask(pool, 'a', { want: 2 });
     expect(numbers(scheduled(pool))).toEqual([1]);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-2', 1) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-2', 1) });
     ask(pool, 'a', { sequence: 2, want: 3 });
     expect(numbers(scheduled(pool))).toEqual([2]);
   });
@@ -266,7 +266,7 @@ describe('when a node goes', () => {
     ask(pool, 'a', { want: 2 });
     ask(pool, 'b', { want: 1 });
     const { a, b } = grants(scheduled(pool));
-    const effects = apply(pool, { kind: 'nodeDown', node: 'node-1', reason: 'node-1 is gone' });
+    const effects = applyPoolEvent(pool, { kind: 'nodeDown', node: 'node-1', reason: 'node-1 is gone' });
     expect(effects.map((effect) => effect.to.taskWorkflowId)).toEqual(['a', 'b']);
     expect(lost(effects).map((signal) => signal.containers)).toEqual([a!.map(({ id }) => id), b!.map(({ id }) => id)]);
   });
@@ -275,7 +275,7 @@ describe('when a node goes', () => {
     const pool = poolOf({ 'node-1': 1 });
     ask(pool, 'a');
     scheduled(pool);
-    const effects = apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1, { incarnation: '2' }) });
+    const effects = applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1, { incarnation: '2' }) });
     expect(lost(effects)[0]?.reason).toBe('the Tubo of node-1 restarted');
     expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
   });
@@ -284,7 +284,7 @@ describe('when a node goes', () => {
     const pool = poolOf({ 'node-1': 1 });
     ask(pool, 'a', { want: 2 });
     scheduled(pool);
-    expect(apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) })).toEqual([]);
+    expect(applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) })).toEqual([]);
     expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
   });
 });
@@ -305,8 +305,8 @@ describe('after a restart', () => {
 
   test('nothing is granted until all that run have told what they hold', () => {
     const pool = createPool(2);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
-    apply(pool, { kind: 'expect', taskMasters: [exchangeOf('a'), exchangeOf('b')] });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
+    applyPoolEvent(pool, { kind: 'expect', taskMasters: [exchangeOf('a'), exchangeOf('b')] });
     ask(pool, 'a', { epoch: '2', want: 2 });
     expect(scheduled(pool)).toEqual([]);
     ask(pool, 'b', { epoch: '2', want: 1, holding: [mine('1', 1)] });
@@ -315,21 +315,21 @@ describe('after a restart', () => {
 
   test('a job has told when each of its tasks has', () => {
     const pool = createPool(2);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
-    apply(pool, { kind: 'expect', taskMasters: [{ taskWorkflowId: 'job', taskRunId: 'job-run' }] });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
+    applyPoolEvent(pool, { kind: 'expect', taskMasters: [{ taskWorkflowId: 'job', taskRunId: 'job-run' }] });
     ask(pool, 'job', { task: 'a', siblings: ['b'], epoch: '2', want: 2 });
     expect(scheduled(pool)).toEqual([]);
     ask(pool, 'job', { task: 'b', siblings: ['a'], epoch: '2', want: 1, holding: [mine('1', 1)] });
     expect(scheduled(pool)).toMatchObject([{ to: { taskWorkflowId: 'job', task: 'a' }, signal: { task: 'a', number: 1 } }]);
-    apply(pool, { kind: 'gone', taskMaster: { taskWorkflowId: 'job', taskRunId: 'job-run' } });
+    applyPoolEvent(pool, { kind: 'gone', taskMaster: { taskWorkflowId: 'job', taskRunId: 'job-run' } });
     expect(pool.containers.size).toBe(0);
   });
 
   test('words from before the resync are taken down but do not count as told', () => {
     const pool = createPool(2);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 2) });
     ask(pool, 'a', { want: 2 });
-    apply(pool, { kind: 'expect', taskMasters: [exchangeOf('a')] });
+    applyPoolEvent(pool, { kind: 'expect', taskMasters: [exchangeOf('a')] });
     expect(scheduled(pool)).toEqual([]);
     ask(pool, 'a', { sequence: 2, want: 2 });
     expect(scheduled(pool)).toEqual([]);
@@ -342,18 +342,18 @@ describe('after a restart', () => {
     ['one that is silent too long', { kind: 'stopExpecting' }],
   ] as const)('%s is not waited for', (_what, event) => {
     const pool = createPool(2);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1) });
-    apply(pool, { kind: 'expect', taskMasters: [exchangeOf('a'), exchangeOf('b')] });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1) });
+    applyPoolEvent(pool, { kind: 'expect', taskMasters: [exchangeOf('a'), exchangeOf('b')] });
     ask(pool, 'a', { epoch: '2' });
     expect(scheduled(pool)).toEqual([]);
-    apply(pool, event);
+    applyPoolEvent(pool, event);
     expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
   });
 
   test('when none runs it grants at once', () => {
     const pool = createPool(2);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1) });
-    apply(pool, { kind: 'expect', taskMasters: [] });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 1) });
+    applyPoolEvent(pool, { kind: 'expect', taskMasters: [] });
     ask(pool, 'a');
     expect(grantedNodes(pool)).toEqual({ a: ['node-1'] });
   });
@@ -385,7 +385,7 @@ describe('after a restart', () => {
 });
 
 describe('why a request waits', () => {
-  const why = (pool: ReturnType<typeof poolOf>) => waiting(pool).map((entry) => entry.why);
+  const why = (pool: ReturnType<typeof poolOf>) => listWaitingRequests(pool).map((entry) => entry.why);
 
   test('says what it needs, what nodes have, and its position in the queue', () => {
     const pool = poolOf({ 'node-1': 2, 'node-2': 3 });
@@ -418,7 +418,7 @@ describe('why a request waits', () => {
     const pool = poolOf({});
     ask(pool, 'a', { avoid: ['node-1'] });
     expect(why(pool)).toEqual(['needs cpu 1, 256 MiB; the cluster has no nodes']);
-    apply(pool, { kind: 'nodeUp', node: nodeOf('node-1', 4) });
+    applyPoolEvent(pool, { kind: 'nodeUp', node: nodeOf('node-1', 4) });
     expect(why(pool)).toEqual(['needs cpu 1, 256 MiB; it avoids node-1, and no other node is large enough']);
     const fresh = createPool(2);
     ask(fresh, 'a');

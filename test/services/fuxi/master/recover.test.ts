@@ -4,7 +4,7 @@ import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { seededRandom } from '../../../../services/base/random.ts';
 import type { WorkflowPort } from '../../../../services/fuxi/contract.ts';
-import { apply } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { createPool } from '../../../../services/fuxi/core/pool/state.ts';
 import { RECOVERY_MS_MAX, recover } from '../../../../services/fuxi/master/background/recover.ts';
 import type { FuxiMaster } from '../../../../services/fuxi/master/master.ts';
@@ -14,7 +14,7 @@ import { exchangeOf } from './pool-builders.ts';
 function restarted(...jobs: string[]) {
   const pool = createPool(2);
   const clock = new ManualClock();
-  const master = { pool, handle: (event) => void apply(pool, event), resync: async () => {} } as Partial<FuxiMaster> as FuxiMaster;
+  const master = { pool, handle: (event) => void applyPoolEvent(pool, event), resync: async () => {} } as Partial<FuxiMaster> as FuxiMaster;
   const listRunning = async (type: string) => (type === 'fuxiJob' ? jobs.map((name) => ({ workflowId: name, runId: `${name}-run` })) : []);
   const workflows = { listRunning } as Partial<WorkflowPort> as WorkflowPort;
   const ended = recover({ master, workflows, clock, random: seededRandom(1), log: silentLogger, signal: new AbortController().signal });
@@ -32,7 +32,7 @@ function restarted(...jobs: string[]) {
     }
     return times;
   };
-  const answer = (name: string): void => void apply(pool, { kind: 'exchange', exchange: exchangeOf(name, { epoch: '2' }) });
+  const answer = (name: string): void => void applyPoolEvent(pool, { kind: 'exchange', exchange: exchangeOf(name, { epoch: '2' }) });
   return { pool, pass, answer };
 }
 

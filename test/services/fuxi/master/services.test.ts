@@ -8,7 +8,7 @@ import {
 } from '../../../../services/fuxi/core/pool/registration.ts';
 import type { PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
-import { waiting } from '../../../../services/fuxi/core/pool/why.ts';
+import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import { SharedCluster } from './shared-cluster.ts';
 
 const withServices = (cpu: number, memoryMiB: number): PoolNode => {
@@ -52,7 +52,7 @@ describe('what services take of a node', () => {
   test('is named as the reason when nothing is left for a job', () => {
     const cluster = new SharedCluster([withServices(4, 512)]);
     cluster.submit('job', { instances: 1, ms: 1_000 });
-    expect(waiting(cluster.pool)[0]!.why).toContain('services take too much of each node that is large enough');
+    expect(listWaitingRequests(cluster.pool)[0]!.why).toContain('services take too much of each node that is large enough');
   });
 });
 

@@ -1,5 +1,5 @@
 import type { FullExchange, PoolEffect, PoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
-import { apply } from '../../../../services/fuxi/core/pool/events.ts';
+import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { schedule } from '../../../../services/fuxi/core/pool/schedule.ts';
 import { createPool, type Pool, type PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
@@ -61,7 +61,7 @@ export class SharedCluster {
   event(event: PoolEvent): void {
     const startedAtMs = performance.now();
     const usage = process.cpuUsage();
-    const before = apply(this.pool, event);
+    const before = applyPoolEvent(this.pool, event);
     const { effects, wakeAtMs } = schedule(this.pool, this.nowMs);
     const { user, system } = process.cpuUsage(usage);
     const endedAtMs = performance.now();

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { endLeftovers } from '../../../../services/fuxi/runner/end-leftovers.ts';
+import { killLeftoverProcesses } from '../../../../services/fuxi/runner/end-leftovers.ts';
 import { guardGroup, ownPids } from '../../../../services/fuxi/runner/guard.ts';
 
 /** The leader of a process group, with a command that left a process. */
@@ -9,7 +9,7 @@ guardGroup();
 const ends = async (commandPid: number, ranMs: number): Promise<string> => {
   const leftover = spawn('sleep', ['600']);
   const ended = once(leftover, 'exit');
-  endLeftovers(commandPid, ranMs);
+  killLeftoverProcesses(commandPid, ranMs);
   return (await ended)[1];
 };
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { attemptPath, outputDirectory, type Program } from '../../../../services/fuxi/contract.ts';
 import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
+import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/task-io.ts';
 import { type NodeUnderTest, okay, startNodeUnderTest } from './node-under-test.ts';
 
 let node: NodeUnderTest;
@@ -36,8 +36,8 @@ async function through(writer: Program, ...readers: Program[]): Promise<string[]
   const planned = { tasks: Object.fromEntries(job.order.map((name) => [name, { instances: 1 }])) } as PlannedJob;
   for (const task of job.order.map((name) => job.tasks[name]!)) {
     await node.pangu.mkdir(outputDirectory(runId, task.name, 1), { recursive: true });
-    const input = inputOf({ runId, job, planned }, task, () => ({ instances: 1, first: 1, exceptions: {} }));
-    okay(await run({ task: task.name, program: task.program, input, output: outputOf({ runId, job, planned }, task) }));
+    const input = taskInputOf({ runId, job, planned }, task, () => ({ instances: 1, first: 1, exceptions: {} }));
+    okay(await run({ task: task.name, program: task.program, input, output: taskOutputOf({ runId, job, planned }, task) }));
   }
   const files = await Promise.all(names.map((name) => node.pangu.readFile(attemptPath(outputDirectory(runId, name, 0), 0, 1))));
   return files.map((file) => file.toString('latin1'));

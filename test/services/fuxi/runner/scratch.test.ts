@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { readBytesOf, ScratchFile } from '../../../../services/fuxi/runner/local-runs.ts';
+import { readSizePerRun, ScratchFile } from '../../../../services/fuxi/runner/local-runs.ts';
 import { ShuffleOutput } from '../../../../services/fuxi/runner/output-shuffle.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
@@ -49,9 +49,9 @@ test('a run is read in steps of any length, and what was read stays good', () =>
 });
 
 test('runs share the memory there is', () => {
-  expect(readBytesOf(2, 64 << 20)).toBe(256 << 10);
-  expect(readBytesOf(1_000, 64 << 20)).toBe(67_108);
-  expect(readBytesOf(1_000_000, 64 << 20)).toBe(16 << 10);
+  expect(readSizePerRun(2, 64 << 20)).toBe(256 << 10);
+  expect(readSizePerRun(1_000, 64 << 20)).toBe(67_108);
+  expect(readSizePerRun(1_000_000, 64 << 20)).toBe(16 << 10);
 });
 
 // A disk of a megabyte needs leave to mount one.

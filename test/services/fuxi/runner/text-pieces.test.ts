@@ -1,17 +1,17 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import type { Piece } from '../../../../services/datasets/files/input-files.ts';
-import { textPieces } from '../../../../services/datasets/files/text-pieces.ts';
+import type { InputSlice } from '../../../../services/datasets/files/input-files.ts';
+import { checkedText } from '../../../../services/datasets/files/text-pieces.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
 /** The text of a file that is read in pieces of that length. */
 async function read(file: Buffer, pieceBytes: number): Promise<string> {
-  async function* pieces(): AsyncGenerator<Piece> {
+  async function* pieces(): AsyncGenerator<InputSlice> {
     for (let start = 0; start < file.length; start += pieceBytes)
       yield { block: file, start, end: Math.min(start + pieceBytes, file.length), path: '/in/table.csv', first: start === 0 };
   }
   let text = '';
-  for await (const { block, start, end } of textPieces(pieces(), true)) text += Buffer.from(block.subarray(start, end));
+  for await (const { block, start, end } of checkedText(pieces(), true)) text += Buffer.from(block.subarray(start, end));
   return text;
 }
 

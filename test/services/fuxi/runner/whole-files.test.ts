@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { Piece } from '../../../../services/datasets/files/input-files.ts';
+import type { InputSlice } from '../../../../services/datasets/files/input-files.ts';
 import { wholeFiles } from '../../../../services/fuxi/runner/whole-files.ts';
 
-async function* pieces(): AsyncGenerator<Piece> {
-  const piece = (path: string, text: string, first = true): Piece => ({
+async function* pieces(): AsyncGenerator<InputSlice> {
+  const piece = (path: string, text: string, first = true): InputSlice => ({
     block: Buffer.from(text),
     start: 0,
     end: text.length,

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { bufferedRecords } from '../../../../services/fuxi/core/entries.ts';
+import { bufferedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
 import { chooseBounds, rangeOf } from '../../../../services/fuxi/core/key-ranges.ts';
-import { RunCursor } from '../../../../services/fuxi/core/run.ts';
+import { RunCursor } from '../../../../services/fuxi/core/sorted-run.ts';
 import {
   compareKeys,
   decodeSamples,
-  partAround,
+  byteRangeAround,
   positionOf,
   type SampledRun,
   Sampler,
-  thinned,
+  downsample,
 } from '../../../../services/fuxi/core/sampled-file.ts';
 import { encodeShuffle } from '../../../../services/fuxi/core/shuffle-file.ts';
 import { SortBuffer } from '../../../../services/fuxi/core/sort-buffer.ts';
@@ -33,7 +33,7 @@ function samplesOf(file: Buffer): SampledRun {
 /** As a reader does: the samples give a part of the run, and the part gives the position. */
 function cut(file: Buffer, run: SampledRun, bound: Uint8Array | undefined, otherwise: number): number {
   if (!bound) return otherwise;
-  const { offset, length } = partAround(run, bound);
+  const { offset, length } = byteRangeAround(run, bound);
   return offset + positionOf(file.subarray(offset, offset + length), bound);
 }
 
@@ -48,7 +48,7 @@ function keysIn(run: Buffer): Buffer[] {
 function readRanges(files: readonly Buffer[], ranges: number, samplesMax = 1e9): Buffer[][] {
   const runs = files.map(samplesOf);
   const bounds = chooseBounds(
-    runs.map((run) => thinned(run, samplesMax)),
+    runs.map((run) => downsample(run, samplesMax)),
     ranges,
   );
   expect(bounds).toHaveLength(ranges - 1);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BaseCursor, type Cursor } from '../../../../services/datasets/core/cursor.ts';
 import { combineCursor } from '../../../../services/fuxi/core/combine.ts';
-import { Groups } from '../../../../services/fuxi/core/groups.ts';
+import { KeyGroups } from '../../../../services/fuxi/core/key-groups.ts';
 import { mergeCursors } from '../../../../services/fuxi/core/merge.ts';
 
 interface Pair {
@@ -64,7 +64,7 @@ test('groups hold each key once with all its values, however many of them are re
         const hex = Buffer.from(key).toString('hex');
         expected.set(hex, [...(expected.get(hex) ?? []), value]);
       }
-      const groups = new Groups(mergeCursors(lists.map((pairs) => new ListCursor(pairs))));
+      const groups = new KeyGroups(mergeCursors(lists.map((pairs) => new ListCursor(pairs))));
       const keys: string[] = [];
       while (groups.next()) {
         const hex = Buffer.from(groups.key.subarray(groups.keyStart, groups.keyEnd)).toString('hex');

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { summedRecords } from '../../../../services/fuxi/core/entries.ts';
+import { summedRecords } from '../../../../services/fuxi/core/memory-cursors.ts';
 import { partitionOf } from '../../../../services/fuxi/core/partition.ts';
 import { SumTable } from '../../../../services/fuxi/core/sum-table.ts';
 import { seeds } from '../../../helpers/seeds.ts';

@@ -6,7 +6,7 @@ import { hasNeededRows } from '../../../../services/datasets/core/needed-parts.t
 import { type ParquetFooter, type RowGroup, readFooter, readRowGroup } from '../../../../services/datasets/core/parquet-footer.ts';
 import { type Database, openDatabase } from '../../../../services/datasets/duckdb/database.ts';
 import { openPlanner, type Planner } from '../../../../services/datasets/duckdb/planner.ts';
-import { readsOf } from '../../../../services/datasets/duckdb/query-reads.ts';
+import { derivePushdown } from '../../../../services/datasets/duckdb/query-reads.ts';
 
 const GROUPS = 6;
 const GROUP_ROWS = 2048;
@@ -64,7 +64,7 @@ const run = async (sql: string): Promise<unknown[][]> => (await database.connect
 
 /** The row groups that a query on the table `t` reads. */
 async function groupsRead(sql: string): Promise<number[]> {
-  const reads = (await readsOf(planner, database.connection, sql, [{ name: 't', columns: types }])).get('t')!;
+  const reads = (await derivePushdown(planner, database.connection, sql, [{ name: 't', columns: types }])).get('t')!;
   return groups.flatMap((group, i) => (hasNeededRows(group, footer.columns, reads) ? [i] : []));
 }
 

@@ -3,7 +3,7 @@ import { parseJob } from '../../../../services/fuxi/core/document.ts';
 import type { Job } from '../../../../services/fuxi/core/job.ts';
 import type { PlannedJob } from '../../../../services/fuxi/core/planned-job.ts';
 import { queryTasks } from '../../../../services/fuxi/core/query-tasks.ts';
-import { inputOf, outputOf } from '../../../../services/fuxi/core/task-io.ts';
+import { taskInputOf, taskOutputOf } from '../../../../services/fuxi/core/task-io.ts';
 import { QUERIES_DIRECTORY, type QueryPlan } from '../../../../services/fuxi/query-contract.ts';
 import { type NodeUnderTest, okay, type TestJob } from '../runner/node-under-test.ts';
 
@@ -43,8 +43,8 @@ export async function startQuery(
   return {
     async run(stage, { instances = instancesOf(stage), attempt = 1, memoryMiB = 256, signal } = {}) {
       const task = job.tasks[stage]!;
-      const input = inputOf({ runId, job, planned }, task, winners);
-      const output = outputOf({ runId, job, planned }, task);
+      const input = taskInputOf({ runId, job, planned }, task, winners);
+      const output = taskOutputOf({ runId, job, planned }, task);
       const tried = instances.map((instance) => ({ instance, attempt }));
       const results = await testJob.run({ task: stage, program: task.program, input, output, instances: tried, memoryMiB, signal });
       for (const { instance, ok } of results.results) if (ok && attempt > 1) attempts.set(`${stage} ${instance}`, attempt);

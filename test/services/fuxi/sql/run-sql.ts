@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { InputFormat, SplitsFile, TableFormat } from '../../../../services/datasets/contract.ts';
 import type { Cursor } from '../../../../services/datasets/core/cursor.ts';
-import { formatFacts } from '../../../../services/datasets/core/formats.ts';
-import type { Piece } from '../../../../services/datasets/files/input-files.ts';
+import { formatTraits } from '../../../../services/datasets/core/formats.ts';
+import type { InputSlice } from '../../../../services/datasets/files/input-files.ts';
 import type { OpenInput } from '../../../../services/datasets/files/open-input.ts';
-import { textPieces } from '../../../../services/datasets/files/text-pieces.ts';
-import type { AttemptOrder } from '../../../../services/fuxi/runner/messages.ts';
+import { checkedText } from '../../../../services/datasets/files/text-pieces.ts';
+import type { AttemptAssignment } from '../../../../services/fuxi/runner/messages.ts';
 import type { AttemptOutput } from '../../../../services/fuxi/runner/output.ts';
 import { FilesOutput } from '../../../../services/fuxi/runner/output-files.ts';
-import type { RunnerServices } from '../../../../services/fuxi/runner/parts.ts';
+import type { RunnerServices } from '../../../../services/fuxi/runner/runner-services.ts';
 import { prepareSql } from '../../../../services/fuxi/sql/prepare-sql.ts';
 import type { PanguFile } from '../../../../services/pangu/contract.ts';
 
@@ -56,7 +56,7 @@ export async function runSql(
     resources: { cpu: 1, memoryMiB, virtual: {} },
     ...(plan ? { input: { kind: 'files', splits: plan } } : {}),
     output: { kind, directory: '/out', ...format, ...(to === 'partitions' ? { asIs: true } : {}) },
-  } as unknown as AttemptOrder;
+  } as unknown as AttemptAssignment;
   const counts = { bytesIn: 0, recordsIn: 0 };
   try {
     const program = await prepareSql(sql, order, { scratchDirectory, workDirectory } as RunnerServices);
@@ -81,14 +81,14 @@ export function namedFiles(
   contents: readonly (readonly [path: string, content: string | Buffer])[],
 ): OpenInput {
   const format: InputFormat = { kind };
-  async function* piecesOf(content: string | Buffer, path: string): AsyncGenerator<Piece> {
+  async function* piecesOf(content: string | Buffer, path: string): AsyncGenerator<InputSlice> {
     const block = Buffer.from(content as string);
     if (block.length > 0) yield { block, start: 0, end: block.length, path, first: true };
   }
-  async function* pieces(): AsyncGenerator<Piece> {
+  async function* pieces(): AsyncGenerator<InputSlice> {
     for (const [path, content] of contents) {
       const found = piecesOf(content, path);
-      yield* formatFacts(format).text ? textPieces(found, kind === 'lines') : found;
+      yield* formatTraits(format).text ? checkedText(found, kind === 'lines') : found;
     }
   }
   return { kind: 'files', format, pieces: pieces() };

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import type { SplitsFile } from '../../../../services/datasets/contract.ts';
 import { openDatabase } from '../../../../services/datasets/duckdb/database.ts';
-import { planParquet } from '../../../../services/datasets/parquet/plan-parquet.ts';
+import { inferParquetSchema } from '../../../../services/datasets/parquet/infer-parquet-schema.ts';
 import { readingOf, tableFiles } from '../../datasets/table-files.ts';
 import { files, namedFiles, runSql } from './run-sql.ts';
 
@@ -156,14 +156,14 @@ test('long ids in Parquet stay whole beside files with an empty column, as panda
   );
   const connection = (await openDatabase({ threads: 1, memoryMiB: 64, directories: [tmpdir()], spillDirectory: '' })).connection;
   const typeOf = async (...files: number[]) =>
-    (await planParquet(connection, tableFiles(files.map((i) => contents[i]!)), tmpdir())).columns[0]!.type;
+    (await inferParquetSchema(connection, tableFiles(files.map((i) => contents[i]!)), tmpdir())).columns[0]!.type;
   expect([await typeOf(0, 1), await typeOf(0, 3), await typeOf(2, 3)]).toEqual(['BIGINT', 'VARCHAR', 'DOUBLE']);
   for (const [other, value] of [
     [1, ''],
     [3, '1.5'],
   ] as const) {
     const both = [contents[0]!, contents[other]!];
-    const plan = { files: [], instances: [[]], table: await planParquet(connection, tableFiles(both), tmpdir()) };
+    const plan = { files: [], instances: [[]], table: await inferParquetSchema(connection, tableFiles(both), tmpdir()) };
     const { bytes } = await runSql('from input', { input: files('parquet', ...both), plan });
     expect(String(bytes)).toBe(`1234567890123456789\n1234567890123456788\n${value}\n`);
   }

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { FuxiError } from '../../../../services/fuxi/contract.ts';
 import { LOG_BEGINNING_BYTES, LOG_PART_BYTES } from '../../../../services/fuxi/runner/attempt-log.ts';
 import { killUser } from '../../../../services/fuxi/tubo/sandbox.ts';
-import { watchUse } from '../../../../services/fuxi/tubo/watch-use.ts';
+import { enforceLimits } from '../../../../services/fuxi/tubo/watch-use.ts';
 import { lacksRoot } from '../../../helpers/requirements.ts';
 import { failureOf, type NodeUnderTest, okay, startNodeUnderTest } from '../runner/node-under-test.ts';
 
@@ -121,7 +121,7 @@ test.skipIf(lacksRoot())('processes count by their user, wherever they are, and 
     tell = resolve;
   });
   const limited = { directory: '/', pid: process.pid, uid, memoryMiB: 100_000, stopFor: async (reason: string) => tell(reason) };
-  const watch = watchUse(() => [limited], silentLogger, 9);
+  const watch = enforceLimits(() => [limited], silentLogger, 9);
   expect(await told).toBe('it started more than 9 processes');
   await watch.stop();
   await killUser(uid);

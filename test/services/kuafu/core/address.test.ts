@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addressOf, formatAddress, parseAddress } from '../../../../services/kuafu/core/address.ts';
+import { parseAddressAs, formatAddress, parseAddress } from '../../../../services/kuafu/core/address.ts';
 
 test.each([
   ['tcp://10.0.0.1:80', { scheme: 'tcp', host: '10.0.0.1', port: 80 }],
@@ -29,8 +29,8 @@ test.each([
 });
 
 test('an address of another scheme is refused by name', () => {
-  expect(addressOf('tls', 'tls://a:1')).toMatchObject({ port: 1 });
-  expect(() => addressOf('tls', 'tcp://a:1')).toThrow(/not a tls:\/\/ address/);
+  expect(parseAddressAs('tls', 'tls://a:1')).toMatchObject({ port: 1 });
+  expect(() => parseAddressAs('tls', 'tcp://a:1')).toThrow(/not a tls:\/\/ address/);
 });
 
 test('an address is written so that it is read as the same', () => {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { allowsCall, type Breaker, begin, CLOSED, end, isBlank, type Outcome } from '../../../../services/kuafu/core/breaker.ts';
+import { allowsCall, type Breaker, breakerAfterStart, CLOSED, breakerAfterEnd, hasNoRecentFailures, type Outcome } from '../../../../services/kuafu/core/breaker.ts';
 
 /** Each step is an outcome at a time, or the beginning of a call; what is asked is the state it leads to. */
 type Step = [atMs: number, what: Outcome | 'begin'];
 
 function run(steps: readonly Step[], from: Breaker = CLOSED): Breaker {
-  return steps.reduce((breaker, [atMs, what]) => (what === 'begin' ? begin(breaker, atMs) : end(breaker, what, atMs)), from);
+  return steps.reduce((breaker, [atMs, what]) => (what === 'begin' ? breakerAfterStart(breaker, atMs) : breakerAfterEnd(breaker, what, atMs)), from);
 }
 
 const OPEN = run([[0, 'unanswered']]);
@@ -28,16 +28,16 @@ describe('a breaker', () => {
   test('lets nobody pass while it is open, and one when its time is up', () => {
     expect(allowsCall(OPEN, 499)).toBe(false);
     expect(allowsCall(OPEN, 500)).toBe(true);
-    expect(begin(OPEN, 499)).toBe(OPEN); // all were unwell, one was asked all the same
-    const probing = begin(OPEN, 500);
+    expect(breakerAfterStart(OPEN, 499)).toBe(OPEN); // all were unwell, one was asked all the same
+    const probing = breakerAfterStart(OPEN, 500);
     expect(probing).toMatchObject({ kind: 'halfOpen', probing: true });
     expect(allowsCall(probing, 501)).toBe(false);
   });
 
   test('closes when its probe is answered, and lets the next one try when the probe was given up', () => {
-    const probing = begin(OPEN, 500);
-    expect(end(probing, 'answered', 510)).toBe(CLOSED);
-    expect(allowsCall(end(probing, 'abandoned', 510), 510)).toBe(true);
+    const probing = breakerAfterStart(OPEN, 500);
+    expect(breakerAfterEnd(probing, 'answered', 510)).toBe(CLOSED);
+    expect(allowsCall(breakerAfterEnd(probing, 'abandoned', 510), 510)).toBe(true);
   });
 
   test('is left alone twice as long with each probe that fails, up to 8 s', () => {
@@ -45,7 +45,7 @@ describe('a breaker', () => {
     let atMs = 500;
     const lasted: number[] = [];
     for (let i = 0; i < 6; i++) {
-      breaker = end(begin(breaker, atMs), i % 2 ? 'broke' : 'unanswered', atMs);
+      breaker = breakerAfterEnd(breakerAfterStart(breaker, atMs), i % 2 ? 'broke' : 'unanswered', atMs);
       if (breaker.kind !== 'open') throw new Error('not open');
       lasted.push(breaker.untilMs - atMs);
       atMs = breaker.untilMs;
@@ -63,9 +63,9 @@ describe('a breaker', () => {
 
   test('forgets a failure after 10 s', () => {
     const once = run([[0, 'broke']]);
-    expect(isBlank(once, 10_000)).toBe(false);
-    expect(isBlank(once, 10_001)).toBe(true);
-    expect(end(once, 'answered', 10_001)).toBe(CLOSED);
+    expect(hasNoRecentFailures(once, 10_000)).toBe(false);
+    expect(hasNoRecentFailures(once, 10_001)).toBe(true);
+    expect(breakerAfterEnd(once, 'answered', 10_001)).toBe(CLOSED);
   });
 
   test('whatever happens, it lets a call through again within 8 s, and one at a time', () => {
@@ -79,10 +79,10 @@ describe('a breaker', () => {
         const before = breaker.kind;
         if (random.int(2) === 0) {
           const may = allowsCall(breaker, nowMs);
-          breaker = begin(breaker, nowMs);
+          breaker = breakerAfterStart(breaker, nowMs);
           if (may && before !== 'closed') probes++;
           if (may && breaker.kind === 'halfOpen') expect(allowsCall(breaker, nowMs), `seed ${seed}`).toBe(false);
-        } else breaker = end(breaker, (['answered', 'unanswered', 'broke', 'abandoned'] as const)[random.int(4)]!, nowMs);
+        } else breaker = breakerAfterEnd(breaker, (['answered', 'unanswered', 'broke', 'abandoned'] as const)[random.int(4)]!, nowMs);
         if (breaker.kind === 'open') expect(allowsCall(breaker, nowMs + 8_000), `seed ${seed}`).toBe(true);
       }
       expect(probes, `seed ${seed}`).toBeGreaterThan(0);

@@ -7,13 +7,13 @@ import {
   MESSAGE_COST_BYTES,
   ReadWindow,
   SendCredit,
-  type Unread,
+  type UnreadBudget,
   WINDOW_BYTES_MAX,
   WINDOW_BYTES_SHRUNK,
 } from '../../../../services/kuafu/core/credit.ts';
 import { WINDOW_BYTES } from '../../../../services/kuafu/core/messages.ts';
 
-const unreadOf = (bytesMax: number): Unread => ({ bytes: 0, bytesMax });
+const unreadOf = (bytesMax: number): UnreadBudget => ({ bytes: 0, bytesMax });
 
 describe("a writer's credit", () => {
   test('is what was granted in all, less what was sent', () => {

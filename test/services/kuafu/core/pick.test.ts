@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type InstanceFacts, type PickState, pickInstance } from '../../../../services/kuafu/core/pick.ts';
+import { type InstanceStatus, type PickState, pickInstance } from '../../../../services/kuafu/core/pick.ts';
 
-const facts = (given: { tried?: string[]; unwell?: string[] } = {}): InstanceFacts => ({
+const facts = (given: { tried?: string[]; unwell?: string[] } = {}): InstanceStatus => ({
   tried: (address) => given.tried?.includes(address) ?? false,
   isHealthy: (address) => !given.unwell?.includes(address),
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { openingOf, parseOpening } from '../../../../services/kuafu/core/proxy-opening.ts';
-import { byHost, type Endpoint, parseEndpoint, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
+import { proxiesByHost, type Endpoint, parseEndpoint, routeOf, targetProblem } from '../../../../services/kuafu/core/proxy-route.ts';
 
 const place = (address: string): Endpoint => parseEndpoint(address) as Endpoint;
 const own = new Set(['10.0.0.1', 'one']);
-const others = byHost([
+const others = proxiesByHost([
   { node: 'two', address: 'tcp://10.0.0.2:9', hosts: ['10.0.0.2', 'Two.'] },
   { node: 'three', address: 'tcp://10.0.0.3:9', hosts: ['10.0.0.3', 'shared', '10.0.0.1'] },
   { node: 'four', address: 'tcp://10.0.0.4:9', hosts: ['10.0.0.4', 'shared'] },

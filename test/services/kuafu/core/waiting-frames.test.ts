@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { FLAGS, FRAME_KINDS } from '../../../../services/kuafu/core/frame.ts';
-import { type Waiting, WaitingFrames } from '../../../../services/kuafu/core/waiting-frames.ts';
+import { type QueuedFrame, WaitingFrames } from '../../../../services/kuafu/core/waiting-frames.ts';
 
-interface Numbered extends Waiting {
+interface Numbered extends QueuedFrame {
   n: number;
 }
 const { request, data, reply, cancel, credit, end, identify } = FRAME_KINDS;
@@ -23,7 +23,7 @@ test('of what waits high goes first, low last, and equals as they came', () => {
 
 test('large frames and low ones wait, others pass, but never one of their own call', () => {
   const waiting = new WaitingFrames<Numbered>();
-  const small = (id: number, kind: Waiting['kind'] = data, flags = 0): boolean => waiting.mustWait({ kind, id, flags, n: 0 }, false);
+  const small = (id: number, kind: QueuedFrame['kind'] = data, flags = 0): boolean => waiting.mustWait({ kind, id, flags, n: 0 }, false);
   expect(waiting.mustWait({ kind: data, id: 1, n: 0 }, true)).toBe(true);
   expect(small(1)).toBe(false);
   expect(small(1, data, FLAGS.low)).toBe(true);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
 import type { KuafuClient, KuafuServer } from '../../../../services/kuafu/contract.ts';
-import { byHost } from '../../../../services/kuafu/core/proxy-route.ts';
+import { proxiesByHost } from '../../../../services/kuafu/core/proxy-route.ts';
 import type { Identity } from '../../../../services/kuafu/guard-contract.ts';
 import { startProxy } from '../../../../services/kuafu/proxy/proxy.ts';
 import { implement, serve } from '../../../../services/kuafu/server.ts';
@@ -61,7 +61,7 @@ async function start(
   host: string,
   { tls, guard, identity, local = pathOf() }: { tls: TlsMaterial; guard: TestGuard; identity?: Identity; local?: string },
 ): ReturnType<typeof startProxy> {
-  const others = byHost(host === HERE ? [{ node: 'there', address: far.address, hosts: [THERE] }] : []);
+  const others = proxiesByHost(host === HERE ? [{ node: 'there', address: far.address, hosts: [THERE] }] : []);
   const proxy = await startProxy({
     local,
     listen: `tls://${host}:0`,

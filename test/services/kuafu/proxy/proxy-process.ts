@@ -1,4 +1,4 @@
-import { byHost, type RemoteProxy } from '../../../../services/kuafu/core/proxy-route.ts';
+import { proxiesByHost, type RemoteProxy } from '../../../../services/kuafu/core/proxy-route.ts';
 import { totals } from '../../../../services/kuafu/meter.ts';
 import { startProxy } from '../../../../services/kuafu/proxy/proxy.ts';
 import type { FromProxy, ToProxy } from './hosts.ts';
@@ -14,7 +14,7 @@ const say = (message: FromProxy): void => void process.send!(message);
 
 process.on('message', (message: ToProxy) => {
   if ('others' in message) {
-    others = byHost(message.others);
+    others = proxiesByHost(message.others);
     say({ known: others.size });
   } else {
     const { clientConnections, serverConnections } = totals;

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { followService } from '../../../../services/nuwa/client.ts';
-import type { Followed, NuwaNode } from '../../../../services/nuwa/contract.ts';
+import type { FollowUpdate, NuwaNode } from '../../../../services/nuwa/contract.ts';
 
 const storedAs = (address: string): Uint8Array => Buffer.from(JSON.stringify({ address }));
 const nodeAt = (instance: string, address: string, createRevision: number): NuwaNode =>
   ({ path: `/services/echo/${instance}`, value: storedAs(address), createRevision }) as NuwaNode;
 
 /** Follows a service whose news are these, and tells what was reported. */
-async function reportedOf(...news: Followed[]): Promise<string[]> {
+async function reportedOf(...news: FollowUpdate[]): Promise<string[]> {
   const reported: string[] = [];
   const nuwa = {
     async *follow() {

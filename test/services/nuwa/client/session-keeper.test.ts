@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { KuafuError } from '../../../../services/kuafu/contract.ts';
 import type { NuwaRpc } from '../../../../services/nuwa/client/rpc.ts';
-import { SessionKeeper } from '../../../../services/nuwa/client/session-keeper.ts';
+import { ClientSession } from '../../../../services/nuwa/client/session-keeper.ts';
 import { NuwaError } from '../../../../services/nuwa/contract.ts';
 import type { RequestId } from '../../../../services/nuwa/core/tree/command.ts';
 
@@ -11,10 +11,10 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup();
 });
 
-async function newSession(): Promise<SessionKeeper> {
+async function newSession(): Promise<ClientSession> {
   const answer = async () => ({ revision: 1 });
   const rpc = { openSession: answer, keepAlive: answer, closeSession: answer } as unknown as NuwaRpc;
-  const session = new SessionKeeper({ rpc, ttlMs: 600_000, creator: 'test', log: silentLogger });
+  const session = new ClientSession({ rpc, ttlMs: 600_000, creator: 'test', log: silentLogger });
   await session.open(1_000);
   cleanups.push(() => session.close(1_000));
   return session;

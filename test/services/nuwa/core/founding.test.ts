@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { answerClaim, type Claim, type ClaimAnswer, Founding, type FoundingState } from '../../../../services/nuwa/core/founding.ts';
+import { answerClaim, type Claim, type ClaimAnswer, FoundingProgress, type FoundingState } from '../../../../services/nuwa/core/founding.ts';
 
 const MEMBERS = ['a', 'b', 'c'];
 
@@ -36,7 +36,7 @@ describe('a claim', () => {
 
 describe('a founding', () => {
   it('is done when all others answered, not most of them', () => {
-    const founding = new Founding({ id: 'a', members: MEMBERS });
+    const founding = new FoundingProgress({ id: 'a', members: MEMBERS });
     founding.recordAnswer('b', { kind: 'known', birth: 'b1' });
     expect([founding.done, founding.waitsFor]).toEqual([false, ['c']]);
     founding.recordAnswer('c', { kind: 'known', birth: 'c1' });
@@ -44,7 +44,7 @@ describe('a founding', () => {
   });
 
   it('is never done once somebody refused', () => {
-    const founding = new Founding({ id: 'a', members: MEMBERS });
+    const founding = new FoundingProgress({ id: 'a', members: MEMBERS });
     founding.recordAnswer('b', { kind: 'taken' });
     founding.recordAnswer('b', { kind: 'known', birth: 'b1' });
     founding.recordAnswer('c', { kind: 'known', birth: 'c1' });
@@ -52,7 +52,7 @@ describe('a founding', () => {
   });
 
   it('of a group of one is done at once', () => {
-    expect(new Founding({ id: 'a', members: ['a'] }).done).toBe(true);
+    expect(new FoundingProgress({ id: 'a', members: ['a'] }).done).toBe(true);
   });
 });
 
@@ -60,32 +60,32 @@ describe('a founding', () => {
 class Simulated {
   readonly id: string;
   disk: { birth: string; mayVote: boolean; births: Map<string, string> };
-  founding: Founding;
+  founding: FoundingProgress;
 
   constructor(id: string, birth: string) {
     this.id = id;
     this.disk = { birth, mayVote: false, births: new Map() };
-    this.founding = new Founding({ id, members: MEMBERS });
+    this.founding = new FoundingProgress({ id, members: MEMBERS });
   }
   get standing(): FoundingState {
     return { id: this.id, birth: this.disk.birth, mayVote: this.disk.mayVote, members: MEMBERS, births: this.disk.births };
   }
   restart(): void {
-    this.founding = new Founding({ id: this.id, members: MEMBERS });
+    this.founding = new FoundingProgress({ id: this.id, members: MEMBERS });
   }
 }
 
 /** @returns what went wrong, and how many births came to vote. */
 function run(
   seed: number,
-  { answer = answerClaim, done = (founding: Founding) => founding.done } = {},
+  { answer = answerClaim, done = (founding: FoundingProgress) => founding.done } = {},
 ): { problems: string[]; founded: number } {
   const random = seededRandom(seed);
   const pick = <T>(of: readonly T[]): T => of[random.int(of.length)]!;
   let births = 0;
   const problems: string[] = [];
   const servers = new Map(MEMBERS.map((id) => [id, new Simulated(id, `${id}${births++}`)]));
-  const replies: { from: string; to: string; founding: Founding; answer: ClaimAnswer }[] = [];
+  const replies: { from: string; to: string; founding: FoundingProgress; answer: ClaimAnswer }[] = [];
   /** Births that may vote, and who took part with each and still has its files. */
   const voters: { id: string; birth: string; companions: Set<string> }[] = [];
   for (let step = 0; step < 300; step++) {

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { register } from '../../../../infra/cli/nuwa/nuwa.ts';
 import { systemClock } from '../../../../services/base/clock.ts';
 import { nodeFiles } from '../../../../services/nuwa/log/file-system.ts';
-import { nodeHost } from '../../../../services/nuwa/log/host.ts';
+import { systemEnvironment } from '../../../../services/nuwa/log/environment.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import type { NuwaOptions } from '../../../../services/nuwa/server.ts';
 import { eventually } from '../../../helpers/eventually.ts';
@@ -25,7 +25,7 @@ function narrowDisk() {
       return disk.full ? 1_000 : await nodeFiles.freeBytes(dir);
     },
   };
-  const options: NuwaOptions = { open: (opening, log) => openStorage(opening, log, systemClock, { ...nodeHost, files }) };
+  const options: NuwaOptions = { open: (opening, log) => openStorage(opening, log, systemClock, { ...systemEnvironment, files }) };
   return { disk, options };
 }
 

@@ -1,6 +1,6 @@
 import type { NuwaEvent } from '../../../../services/nuwa/contract.ts';
 import { decodeBatch } from '../../../../services/nuwa/core/member/batch.ts';
-import type { DiskWrite, Entry, GroupConfig, HardState, RaftStored, SnapshotMark } from '../../../../services/nuwa/core/raft/types.ts';
+import type { DiskWrite, Entry, GroupConfig, HardState, RaftStored, SnapshotMetadata } from '../../../../services/nuwa/core/raft/types.ts';
 import { applyBatch } from '../../../../services/nuwa/core/tree/apply.ts';
 import { newState } from '../../../../services/nuwa/core/tree/state.ts';
 import { Birth } from '../../../../services/nuwa/log/birth.ts';
@@ -9,7 +9,7 @@ import type { LoadedSnapshot, Storage } from '../../../../services/nuwa/log/port
 import { restoreSnapshot, type Snapshot, takeSnapshot } from '../core/tree/whole-snapshot.ts';
 
 interface Stored {
-  mark: SnapshotMark;
+  mark: SnapshotMetadata;
   tree: Snapshot;
   events: NuwaEvent[];
 }
@@ -27,7 +27,7 @@ export class MemoryStorage implements Storage {
   /** Those after the snapshot. */
   entries: Entry[] = [];
   #snapshot: Buffer;
-  #mark: SnapshotMark;
+  #mark: SnapshotMetadata;
   #writing = false;
   #failure: Error | undefined;
 
@@ -73,7 +73,7 @@ export class MemoryStorage implements Storage {
     }
   }
 
-  async makeSnapshot(index: number): Promise<SnapshotMark> {
+  async makeSnapshot(index: number): Promise<SnapshotMetadata> {
     const { state, events } = this.takeLoaded();
     const { entries } = this;
     let { term, config } = this.#mark;

@@ -4,7 +4,7 @@ import { encodeBatch } from '../../../../services/nuwa/core/member/batch.ts';
 import type { Entry, GroupConfig, HardState } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Command } from '../../../../services/nuwa/core/tree/command.ts';
 import { nodeAt } from '../../../../services/nuwa/core/tree/state.ts';
-import type { StorageHost } from '../../../../services/nuwa/log/host.ts';
+import type { StorageEnvironment } from '../../../../services/nuwa/log/environment.ts';
 import type { Storage, StorageOptions } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import { makeSnapshotFile } from '../../../../services/nuwa/snapshotter/make.ts';
@@ -14,7 +14,7 @@ export const DIR = '/data/nuwa';
 export const CONFIG: GroupConfig = { members: [{ id: 'n1', address: 'tcp://a', role: 'voter' }] };
 
 /** Over files in memory; snapshots are made by the same code, in this process. */
-export const hostOf = (files: MemoryFiles): StorageHost => ({
+export const hostOf = (files: MemoryFiles): StorageEnvironment => ({
   files,
   lock: async () => async () => {},
   makeSnapshot: async (order) => {

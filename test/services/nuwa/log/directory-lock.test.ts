@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { lockDirectory } from '../../../../services/nuwa/log/host.ts';
+import { lockDirectory } from '../../../../services/nuwa/log/environment.ts';
 import { lacksLinux } from '../../../helpers/requirements.ts';
 
 let dir: string;

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { seededRandom } from '../../../../services/base/random.ts';
 import type { GroupConfig } from '../../../../services/nuwa/core/raft/types.ts';
 import type { Storage } from '../../../../services/nuwa/log/port.ts';
-import { restoreFiles } from '../../../../services/nuwa/log/restore.ts';
+import { restoreServerFiles } from '../../../../services/nuwa/log/restore.ts';
 import { RUN_SEED, sample, seeds } from '../../../helpers/seeds.ts';
 import { DIR, entryOf, hostOf, Ledger, openOn } from './crash-run.ts';
 import { type Fate, MemoryFiles } from './memory-files.ts';
@@ -163,7 +163,7 @@ describe('after a crash at every step of a life, whatever of what was not synced
     const restore = (files: MemoryFiles): Promise<unknown> => {
       const read = async (offset: number, bytes: number): Promise<Uint8Array> => foreign.subarray(offset, offset + bytes);
       const order = { dir: DIR, config, index: FOREIGN_INDEX, bytes: foreign.length, read };
-      return restoreFiles(order, silentLogger, new ManualClock(), hostOf(files));
+      return restoreServerFiles(order, silentLogger, new ManualClock(), hostOf(files));
     };
     const whole = async (files: MemoryFiles): Promise<void> => {
       const storage = await openOn(files);

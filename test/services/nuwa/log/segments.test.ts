@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
 import { snapshotFile } from '../../../../services/nuwa/log/files.ts';
-import type { StorageHost } from '../../../../services/nuwa/log/host.ts';
+import type { StorageEnvironment } from '../../../../services/nuwa/log/environment.ts';
 import type { Storage, StorageOptions } from '../../../../services/nuwa/log/port.ts';
 import { openStorage } from '../../../../services/nuwa/log/storage.ts';
 import { eventually } from '../../../helpers/eventually.ts';
@@ -11,7 +11,7 @@ import { MemoryFiles } from './memory-files.ts';
 
 const SEGMENT_BYTES = 2_000;
 
-function openWith(files: MemoryFiles, host: Partial<StorageHost>, clock = new ManualClock()): Promise<Storage> {
+function openWith(files: MemoryFiles, host: Partial<StorageEnvironment>, clock = new ManualClock()): Promise<Storage> {
   const options: StorageOptions = { dir: DIR, initialConfig: CONFIG, aheadBytes: 512, segmentBytesMax: SEGMENT_BYTES };
   return openStorage(options, silentLogger, clock, { ...hostOf(files), ...host });
 }
@@ -33,7 +33,7 @@ async function foreignSnapshot(index: number): Promise<Buffer> {
 }
 
 /** A snapshotter that ends when it is told to. */
-function heldMaker(files: MemoryFiles): StorageHost['makeSnapshot'] & { begun: Promise<void>; end(): void } {
+function heldMaker(files: MemoryFiles): StorageEnvironment['makeSnapshot'] & { begun: Promise<void>; end(): void } {
   let begin = (): void => {};
   let end = (): void => {};
   const begun = new Promise<void>((resolve) => {
@@ -42,7 +42,7 @@ function heldMaker(files: MemoryFiles): StorageHost['makeSnapshot'] & { begun: P
   const ended = new Promise<void>((resolve) => {
     end = resolve;
   });
-  const make: StorageHost['makeSnapshot'] = async (order) => {
+  const make: StorageEnvironment['makeSnapshot'] = async (order) => {
     const mark = await hostOf(files).makeSnapshot(order);
     begin();
     await ended;

@@ -12,7 +12,7 @@ import { applyBatch } from '../../../../services/nuwa/core/tree/apply.ts';
 import { newState } from '../../../../services/nuwa/core/tree/state.ts';
 import { LogDamage } from '../../../../services/nuwa/log/damage.ts';
 import type { LoadedSnapshot } from '../../../../services/nuwa/log/port.ts';
-import { checkSnapshot, loadSnapshot, snapshotMark, writeSnapshot } from '../../../../services/nuwa/log/snapshot-file.ts';
+import { checkSnapshot, loadSnapshot, readSnapshotMetadata, writeSnapshot } from '../../../../services/nuwa/log/snapshot-file.ts';
 import { randomEntries, timeOf } from '../core/tree/random-entries.ts';
 import { bytes, TreeScript } from '../core/tree/script.ts';
 import { restoreSnapshot, takeSnapshot } from '../core/tree/whole-snapshot.ts';
@@ -65,7 +65,7 @@ describe('a snapshot file', () => {
       await writeSnapshot(dir, `s${seed}`, snapshot);
       const loaded = await loadSnapshot(at(`s${seed}`));
       expect(plain(loaded), `seed ${seed}`).toEqual(plain(snapshot));
-      expect(await snapshotMark(at(`s${seed}`))).toEqual(snapshot.mark);
+      expect(await readSnapshotMetadata(at(`s${seed}`))).toEqual(snapshot.mark);
       expect(await checkSnapshot(at(`s${seed}`))).toEqual({
         mark: snapshot.mark,
         revision: snapshot.state.revision,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { EventRing } from '../../../../services/nuwa/core/tree/event-ring.ts';
 import type { NuwaContext } from '../../../../services/nuwa/ops/context.ts';
-import { poll } from '../../../../services/nuwa/ops/poll.ts';
+import { pollHandler } from '../../../../services/nuwa/ops/poll.ts';
 import { Watchers } from '../../../../services/nuwa/watchers.ts';
 
 const EVENTS_MAX = 10;
@@ -10,7 +10,7 @@ const EVENTS_MAX = 10;
 function stage() {
   const events = new EventRing({ eventsMax: EVENTS_MAX, bytesMax: 1_000_000 });
   const watchers = new Watchers();
-  const ask = poll({ group: { events, cutOff: false }, watchers } as unknown as NuwaContext);
+  const ask = pollHandler({ group: { events, cutOff: false }, watchers } as unknown as NuwaContext);
   const context = { signal: new AbortController().signal, remainingMs: () => 60_000 } as CallContext;
   return {
     wait: (path: string, waitMs: number) => ask({ path, recursive: false, afterRevision: events.revision, waitMs }, context),

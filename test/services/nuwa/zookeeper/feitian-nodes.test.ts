@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { admitGuest } from '../../../../services/nuwa/client.ts';
+import { createGuestSubtree } from '../../../../services/nuwa/client.ts';
 import { FEITIAN_PATHS, GUESTS_PATH, type NuwaClient } from '../../../../services/nuwa/contract.ts';
 import { isInternalPath } from '../../../../services/nuwa/zookeeper/feitian-nodes.ts';
 import { startZookeeperListener } from '../../../../services/nuwa/zookeeper/listener.ts';
@@ -91,7 +91,7 @@ describe('what Feitian keeps in the tree', () => {
   test("a guest's node opens only to its login, and no ZooKeeper client can add or delete one", async () => {
     const [own, beside] = [`${GUESTS_PATH}/shop-18`, `${GUESTS_PATH}/shop-19`];
     expect((await zk.create(beside, 'early')).error).toBe(ERRORS.noNode);
-    await admitGuest(nuwa, 'shop-18', 'shop:secret');
+    await createGuestSubtree(nuwa, 'shop-18', 'shop:secret');
     const logIn = (login: string) =>
       zk.request(
         OPS.auth,

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { type FlowBounds, FlowControl } from '../../../../services/nuwa/zookeeper/flow.ts';
 import { Intake } from '../../../../services/nuwa/zookeeper/intake.ts';
-import { RequestQueue, type Slot } from '../../../../services/nuwa/zookeeper/request-queue.ts';
+import { RequestQueue, type QueuedRequest } from '../../../../services/nuwa/zookeeper/request-queue.ts';
 
 const KIB = 1024;
 
@@ -29,7 +29,7 @@ class Client {
     return this.intake.paused;
   }
 
-  asks(bytes: number): Slot {
+  asks(bytes: number): QueuedRequest {
     const slot = this.turns.wait({ isRead: false, bytes, atMs: 0 });
     this.intake.maybePause();
     return slot;
@@ -44,7 +44,7 @@ class Client {
     this.intake.maybePause();
   }
 
-  answers(slot: Slot): void {
+  answers(slot: QueuedRequest): void {
     slot.ready = true;
     this.turns.answerReady();
     this.intake.answered();

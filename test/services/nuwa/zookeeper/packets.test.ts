@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { Packets } from '../../../../services/nuwa/zookeeper/packets.ts';
-import { Malformed } from '../../../../services/nuwa/zookeeper/wire.ts';
+import { MalformedPacket } from '../../../../services/nuwa/zookeeper/wire.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
 function packet(body: Buffer): Buffer {
@@ -49,7 +49,7 @@ describe('packets', () => {
       const head = Buffer.alloc(4);
       head.writeInt32BE(length);
       packets.push(head);
-      expect(() => packets.next(1_000)).toThrow(Malformed);
+      expect(() => packets.next(1_000)).toThrow(MalformedPacket);
     }
   });
 });

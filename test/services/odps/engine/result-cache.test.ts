@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Database, openDatabase } from '../../../../services/datasets/client.ts';
 import { isRepeatable } from '../../../../services/odps/engine/is-repeatable.ts';
 import { ResultCache } from '../../../../services/odps/engine/result-cache.ts';
-import { RESULT } from '../../../../services/odps/engine/run-query.ts';
+import { RESULT_TABLE } from '../../../../services/odps/engine/run-query.ts';
 import { type EngineUnderTest, startEngine } from './engine-under-test.ts';
 
 let directory: string;
@@ -33,9 +33,9 @@ async function ask(sql: string, { version = '1', isFixed = true, ms = 150, rows 
   await results.find(query, [], async () => {
     const endsMs = performance.now() + ms;
     while (performance.now() < endsMs);
-    await connection.run(`create temp table ${RESULT} as select ${++runs} as run, ${value} as value from range(${rows})`);
+    await connection.run(`create temp table ${RESULT_TABLE} as select ${++runs} as run, ${value} as value from range(${rows})`);
   });
-  const answer = await connection.runAndReadAll(`from ${RESULT}`);
+  const answer = await connection.runAndReadAll(`from ${RESULT_TABLE}`);
   connection.closeSync();
   return answer.getRows()[0]![0];
 }

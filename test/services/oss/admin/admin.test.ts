@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { migrateDatabase } from '../../../../infra/database.ts';
-import { createFindKey, KEY_FRESH_MS } from '../../../../services/access-keys/find-key.ts';
+import { createFindKey, KEY_CACHE_TTL_MS } from '../../../../services/access-keys/find-key.ts';
 import { temporaryKey } from '../../../../services/access-keys/temporary-key.ts';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import { openDatabase } from '../../../../services/base/database.ts';
@@ -112,17 +112,17 @@ describe('an access key', () => {
     expect(await find(accessKeyId)).toBeDefined();
     await admin.revokeKey({ accessKeyId });
     expect(await find(accessKeyId)).toBeDefined();
-    clock.advance(KEY_FRESH_MS);
+    clock.advance(KEY_CACHE_TTL_MS);
     expect(await find(accessKeyId)).toBeUndefined();
   });
 
   test('ends the temporary keys that were made of it', async () => {
     const { accessKeyId, secretAccessKey } = await admin.createKey({ name: 'camera', capabilities: [photos] });
-    const key = temporaryKey({ accessKeyId, secret: secretAccessKey }, 'oss', clock.nowMs() + KEY_FRESH_MS + 1);
+    const key = temporaryKey({ accessKeyId, secret: secretAccessKey }, 'oss', clock.nowMs() + KEY_CACHE_TTL_MS + 1);
     const find = createFindKey(database.db, clusterKey, clock);
     expect(await find(key.accessKeyId)).toMatchObject({ secret: key.secretAccessKey });
     await admin.revokeKey({ accessKeyId });
-    clock.advance(KEY_FRESH_MS);
+    clock.advance(KEY_CACHE_TTL_MS);
     expect(await find(key.accessKeyId)).toBeUndefined();
   });
 });

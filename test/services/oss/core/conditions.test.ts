@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkRead, checkRemoval, isRangeWanted, writeCondition } from '../../../../services/oss/core/conditions.ts';
+import { checkReadConditions, checkDeleteConditions, isRangeWanted, writeCondition } from '../../../../services/oss/core/conditions.ts';
 import { S3Error } from '../../../../services/oss/error.ts';
 import type { ObjectVersion } from '../../../../services/oss/store-contract.ts';
 
@@ -49,7 +49,7 @@ describe('a read', () => {
     [{ 'if-none-match': 'x', 'if-modified-since': EXACT }, 'ok'],
     [{ 'if-none-match': 'abc', 'if-unmodified-since': BEFORE }, 'PreconditionFailed'],
   ])('with %o: %s', (headers, expected) => {
-    expect(outcome(() => checkRead(headers, version, NOW))).toBe(expected);
+    expect(outcome(() => checkReadConditions(headers, version, NOW))).toBe(expected);
   });
 });
 
@@ -83,8 +83,8 @@ describe('a write', () => {
 });
 
 test('a removal may expect entity tag, size and time', () => {
-  expect(outcome(() => checkRemoval({ etag: 'abc', size: '3', modifiedAt: EXACT }, version))).toBe('ok');
-  expect(outcome(() => checkRemoval({ size: '4' }, version))).toBe('PreconditionFailed');
-  expect(outcome(() => checkRemoval({ modifiedAt: BEFORE }, version))).toBe('PreconditionFailed');
-  expect(outcome(() => checkRemoval({ etag: 'x' }, undefined))).toBe('ok');
+  expect(outcome(() => checkDeleteConditions({ etag: 'abc', size: '3', modifiedAt: EXACT }, version))).toBe('ok');
+  expect(outcome(() => checkDeleteConditions({ size: '4' }, version))).toBe('PreconditionFailed');
+  expect(outcome(() => checkDeleteConditions({ modifiedAt: BEFORE }, version))).toBe('PreconditionFailed');
+  expect(outcome(() => checkDeleteConditions({ etag: 'x' }, undefined))).toBe('ok');
 });

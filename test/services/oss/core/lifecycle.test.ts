@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { expired, expiredUpload, type LifecycleRule } from '../../../../services/oss/core/lifecycle.ts';
+import { expiredVersions, expiredUpload, type LifecycleRule } from '../../../../services/oss/core/lifecycle.ts';
 import type { ObjectVersion } from '../../../../services/oss/store-contract.ts';
 
 const DAY_MS = 86_400_000;
@@ -18,7 +18,7 @@ const version = (daysAgo: number, more: Partial<ObjectVersion> = {}): ObjectVers
 });
 const rule = (more: Partial<LifecycleRule>): LifecycleRule => ({ id: 'r', enabled: true, ...more });
 const judge = (rules: LifecycleRule[], versions: ObjectVersion[]): string[] =>
-  expired(rules, versions, NOON).map(({ version: { versionId }, how }) => `${how} ${versionId}`);
+  expiredVersions(rules, versions, NOON).map(({ version: { versionId }, how }) => `${how} ${versionId}`);
 
 test('the latest version expires after some days, at midnight', () => {
   expect(judge([rule({ expireDays: 3 })], [version(3)])).toEqual([]);

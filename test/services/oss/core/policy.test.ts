@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkResources, parsePolicy } from '../../../../services/oss/core/parse-policy.ts';
-import { decide, isPublic, type PolicyRequest } from '../../../../services/oss/core/policy.ts';
+import { evaluatePolicy, isPublic, type PolicyRequest } from '../../../../services/oss/core/policy.ts';
 import { matchesWildcards } from '../../../../services/oss/core/wildcards.ts';
 
 const statement = (changes: object = {}) => ({
@@ -31,13 +31,13 @@ describe('a policy', () => {
       }),
       statement({ Effect: 'Deny', Resource: 'arn:aws:s3:::b/ax' }),
     );
-    expect(decide(forAlice, asked({ resource: 'b/ab' }))).toBe('allow');
-    expect(decide(forAlice, asked({ resource: 'b/ax' }))).toBe('deny');
-    expect(decide(forAlice, asked({ resource: 'b/ax', caller: undefined }))).toBe('deny');
-    expect(decide(forAlice, asked({ resource: 'b/abc' }))).toBeUndefined();
-    expect(decide(forAlice, asked({ resource: 'b', action: 's3:ListBucket' }))).toBe('allow');
-    expect(decide(forAlice, asked({ resource: 'b/ab', action: 's3:PutObject' }))).toBeUndefined();
-    expect(decide(forAlice, asked({ resource: 'b/ab', caller: 'carol' }))).toBeUndefined();
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/ab' }))).toBe('allow');
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/ax' }))).toBe('deny');
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/ax', caller: undefined }))).toBe('deny');
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/abc' }))).toBeUndefined();
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b', action: 's3:ListBucket' }))).toBe('allow');
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/ab', action: 's3:PutObject' }))).toBeUndefined();
+    expect(evaluatePolicy(forAlice, asked({ resource: 'b/ab', caller: 'carol' }))).toBeUndefined();
   });
 
   test('is public if it allows something to everyone', () => {
@@ -65,7 +65,7 @@ describe('a policy', () => {
     ['NotIpAddress', { 'aws:SourceIp': '::/0' }, { 'aws:sourceip': '10.0.0.2' }, true],
   ])('can ask for %s %j', (operator, tests, facts, holds) => {
     const policy = policyOf(statement({ Action: 's3:ListBucket', Resource: 'arn:aws:s3:::b', Condition: { [operator]: tests } }));
-    expect(decide(policy, asked({ action: 's3:ListBucket', resource: 'b', facts: (key) => facts[key] }))).toBe(holds ? 'allow' : undefined);
+    expect(evaluatePolicy(policy, asked({ action: 's3:ListBucket', resource: 'b', facts: (key) => facts[key] }))).toBe(holds ? 'allow' : undefined);
   });
 
   test.each<[string, object]>([

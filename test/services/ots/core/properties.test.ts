@@ -2,13 +2,13 @@ import { hash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { OtsError, type Value } from '../../../../services/ots/contract.ts';
-import { holds } from '../../../../services/ots/core/expressions/condition.ts';
+import { conditionHolds } from '../../../../services/ots/core/expressions/condition.ts';
 import { parseCondition } from '../../../../services/ots/core/expressions/parse-condition.ts';
 import { parseUpdate } from '../../../../services/ots/core/expressions/parse-update.ts';
 import { Placeholders } from '../../../../services/ots/core/expressions/placeholders.ts';
 import { applyUpdate } from '../../../../services/ots/core/expressions/update.ts';
 import { Fields } from '../../../../services/ots/core/fields.ts';
-import { calculate, normalizeNumber } from '../../../../services/ots/core/number.ts';
+import { addOrSubtract, normalizeNumber } from '../../../../services/ots/core/number.ts';
 import { compare, typeOf } from '../../../../services/ots/core/value.ts';
 import { itemKey, rangeOf } from '../../../../services/ots/store/keys.ts';
 
@@ -46,7 +46,7 @@ it('the range of a key condition has exactly the keys for which the condition ho
       fc.pre(operator !== 'begins_with' || a.N === undefined);
       const { from, to } = rangeOf({ partition: [], sort: [{ name: 'sk', operator, values: [b] }] });
       const operands = [a, b].map((value) => ({ kind: 'value', value }) as const);
-      return (keyOf(a) >= from && keyOf(a) < to) === holds({ kind: 'test', operator, operands }, undefined);
+      return (keyOf(a) >= from && keyOf(a) < to) === conditionHolds({ kind: 'test', operator, operands }, undefined);
     }),
     SEEDED,
   );
@@ -61,7 +61,7 @@ it('sums are exact', () => {
   const half = fc.bigInt(-(10n ** 37n), 10n ** 37n);
   fc.assert(
     fc.property(half, half, fc.integer({ min: -100, max: 80 }), (a, b, e) => {
-      expect(calculate(normalizeNumber(`${a}e${e}`), '-', normalizeNumber(`${b}e${e}`))).toBe(normalizeNumber(`${a - b}e${e}`));
+      expect(addOrSubtract(normalizeNumber(`${a}e${e}`), '-', normalizeNumber(`${b}e${e}`))).toBe(normalizeNumber(`${a - b}e${e}`));
     }),
     SEEDED,
   );
@@ -75,7 +75,7 @@ it('any sequence of tokens is either understood or refused with a message', () =
   );
   const item = { a: { M: { b: { N: '1' } } }, l: { L: [] } };
   const uses = [
-    (text: string) => holds(parseCondition('FilterExpression', text, placeholders({ ':v': { N: '1' } })), item),
+    (text: string) => conditionHolds(parseCondition('FilterExpression', text, placeholders({ ':v': { N: '1' } })), item),
     (text: string) => applyUpdate(item, parseUpdate(`SET a = ${text}`, placeholders({ ':v': { N: '1' } }))),
   ];
   fc.assert(

@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
-import { EarlySeal } from '../../../../services/pangu/client/early-seal.ts';
+import { EarlySealTimer } from '../../../../services/pangu/client/early-seal.ts';
 
 describe('a chunk that a writer has open', () => {
   let clock: ManualClock;
   let ended: number;
-  let early: EarlySeal;
+  let early: EarlySealTimer;
   beforeEach(() => {
     clock = new ManualClock();
     ended = 0;
-    early = new EarlySeal(clock, () => ended++);
+    early = new EarlySealTimer(clock, () => ended++);
   });
   const endedAfter = async (ms: number): Promise<number> => {
     clock.advance(ms);

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../../services/base/clock.ts';
-import { Hedges } from '../../../../services/pangu/client/hedge.ts';
+import { HedgedReads } from '../../../../services/pangu/client/hedge.ts';
 
 it('a read whose server stands still is answered by another, also when there were too many late ones to pay for', async () => {
-  const hedges = new Hedges(systemClock);
+  const hedges = new HedgedReads(systemClock);
   const read = () =>
     hedges.read<{ node: string }, string, never>({
       replicas: [{ node: 'still' }, { node: 'well' }],

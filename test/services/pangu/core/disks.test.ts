@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
 import { type BalanceDisk, planDiskMove } from '../../../../services/pangu/core/disk-balance.ts';
-import { faultOf, ReadFaults } from '../../../../services/pangu/core/disk-faults.ts';
-import { pickDisk } from '../../../../services/pangu/core/disk-lottery.ts';
+import { classifyDiskError, ReadFaults } from '../../../../services/pangu/core/disk-faults.ts';
+import { pickDisk } from '../../../../services/pangu/core/pick-disk.ts';
 import { disksFromText, disksToText, type MeasuredDisk, totalSpaceOf } from '../../../../services/pangu/core/disk-space.ts';
 
 const MIB = 1024 * 1024;
@@ -26,7 +26,7 @@ describe('what an error means for a disk', () => {
     ['ENOMEM', 'read', 'none'],
     ['BadChecksum', undefined, 'none'],
   ])('%s of %s: %s', (code, syscall, fault) => {
-    expect(faultOf({ code, syscall })).toBe(fault);
+    expect(classifyDiskError({ code, syscall })).toBe(fault);
   });
 
   it('is the end with the third read that fails within ten minutes, not with three in an hour', () => {

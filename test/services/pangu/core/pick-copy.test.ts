@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { Pace } from '../../../../services/pangu/core/pace.ts';
-import { pickCopy, pickMoveApart, splitByFreeSpace } from '../../../../services/pangu/core/pick-copy.ts';
+import { RateLimiter } from '../../../../services/pangu/core/pace.ts';
+import { pickCopy, pickMoveToOtherRack, splitByFreeSpace } from '../../../../services/pangu/core/pick-copy.ts';
 
 const SERVERS = ['n1', 'n2', 'n3', 'n4'].map((id, i) => ({ id, rack: i < 2 ? 'r1' : 'r2', freeBytes: 1_000 }));
 const chunk = (id: string, ...nodes: string[]) => ({ chunk: id, length: 10, nodes });
@@ -31,7 +31,7 @@ it('waits for the rack where the copy belongs, and lets others go first meanwhil
 });
 
 it('moves one of two replicas that share a rack into one that has none, where there is such a rack with space', () => {
-  const apart = (servers: typeof SERVERS, ...nodes: string[]) => pickMoveApart(chunk('a', ...nodes), servers, seededRandom(1));
+  const apart = (servers: typeof SERVERS, ...nodes: string[]) => pickMoveToOtherRack(chunk('a', ...nodes), servers, seededRandom(1));
   expect(apart(SERVERS, 'n1', 'n2')).toEqual({ from: expect.stringMatching(/n1|n2/), to: expect.stringMatching(/n3|n4/) });
   expect(apart(SERVERS, 'n1', 'n3')).toBeUndefined();
   expect(apart(SERVERS, 'n1', 'n2', 'n3')).toBeUndefined();
@@ -61,7 +61,7 @@ it('keeps those for which no server has space out of the way of those that fit',
 });
 
 it('paces bytes: each piece begins when those before it are through, and idle time is not saved up', () => {
-  const pace = new Pace(1_000);
+  const pace = new RateLimiter(1_000);
   expect(pace.take(500, 0)).toBe(0);
   expect(pace.take(500, 0)).toBe(500);
   expect(pace.take(500, 100)).toBe(900);

@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import { seededRandom } from '../../../../services/base/random.ts';
-import { excessBytes, planSpread, type SpreadNode, spreadOf, targetsOf } from '../../../../services/pangu/core/spread.ts';
+import { excessBytes, planBalanceMoves, type SpreadNode, imbalanceOf, targetBytesByNode } from '../../../../services/pangu/core/spread.ts';
 
 const MIB = 1024 * 1024;
 interface Cluster {
@@ -17,7 +17,7 @@ function clusterOf(capacities: Record<string, number>, racks: Record<string, str
   return { nodes, replicas };
 }
 
-function apply({ nodes, replicas }: Cluster, moves: ReturnType<typeof planSpread>): Cluster {
+function apply({ nodes, replicas }: Cluster, moves: ReturnType<typeof planBalanceMoves>): Cluster {
   const changed = replicas.map((replica) => {
     const move = moves.find(({ chunk }) => chunk === replica.chunk);
     return move ? { ...replica, nodes: [...replica.nodes.filter((node) => node !== move.from), move.to] } : replica;
@@ -48,22 +48,22 @@ describe('after an empty node joins four filled ones', () => {
   );
 
   it('all are within five percent, no chunk moves twice, and what moves is what was too much', () => {
-    const moves = planSpread(before);
+    const moves = planBalanceMoves(before);
     const after = apply(before, moves);
-    expect(spreadOf(before.nodes)).toBeGreaterThan(1);
-    expect(spreadOf(after.nodes)).toBeLessThan(0.05);
+    expect(imbalanceOf(before.nodes)).toBeGreaterThan(1);
+    expect(imbalanceOf(after.nodes)).toBeLessThan(0.05);
     expect(new Set(moves.map(({ chunk }) => chunk)).size).toBe(moves.length);
     const bytes = moves.reduce((sum, { length }) => sum + length, 0);
     expect(bytes).toBeLessThanOrEqual(excessBytes(before.nodes) + 5 * 64 * MIB);
     // Done once, it is done.
-    expect(planSpread({ ...after, moved: new Set() })).toEqual([]);
+    expect(planBalanceMoves({ ...after, moved: new Set() })).toEqual([]);
   });
 
   it('the same comes of many short steps, each planned anew, with nothing that moved moving again', () => {
     let now = before;
     const moved = new Set<string>();
     for (let step = 0; step < 100; step++) {
-      const moves = planSpread({ ...now, moved, bytesMax: 512 * MIB });
+      const moves = planBalanceMoves({ ...now, moved, bytesMax: 512 * MIB });
       if (moves.length === 0) break;
       for (const { chunk } of moves) {
         expect(moved.has(chunk)).toBe(false);
@@ -71,7 +71,7 @@ describe('after an empty node joins four filled ones', () => {
       }
       now = apply(now, moves);
     }
-    expect(spreadOf(now.nodes)).toBeLessThan(0.05);
+    expect(imbalanceOf(now.nodes)).toBeLessThan(0.05);
   });
 });
 
@@ -83,11 +83,11 @@ it('moves nothing twice though others write all the while, as only who held too 
     RACKS,
     filled(7, ['n1', 'n2', 'n3', 'n4'], RACKS, 200, () => 8 * MIB),
   );
-  const targets = targetsOf(now.nodes);
+  const targets = targetBytesByNode(now.nodes);
   const givers = new Set(now.nodes.filter(({ id, bytes }) => bytes > targets.get(id)!).map(({ id }) => id));
   const moved: string[] = [];
   for (let step = 0; step < 40; step++) {
-    const moves = planSpread({ ...now, givers, bytesMax: 64 * MIB });
+    const moves = planBalanceMoves({ ...now, givers, bytesMax: 64 * MIB });
     moved.push(...moves.map(({ chunk }) => chunk));
     // All of it to two nodes, so that these become the fullest.
     const written = Array.from({ length: 5 }, (_, i) => ({ chunk: `new-${step}-${i}`, length: 8 * MIB, nodes: ['n5', 'n4'] }));
@@ -104,18 +104,18 @@ it('three disks of 1 TB that hold 300 GB each give an empty disk of 200 GB what 
   );
   const inMib = Object.fromEntries(Object.entries(capacities).map(([id, size]) => [id, size * MIB]));
   const cluster = clusterOf(inMib, { n1: 'r', n2: 'r', n3: 'r', n4: 'r' }, replicas);
-  expect(targetsOf(cluster.nodes).get('n4')! / MIB).toBe(56_250);
-  const after = apply(cluster, planSpread(cluster));
+  expect(targetBytesByNode(cluster.nodes).get('n4')! / MIB).toBe(56_250);
+  const after = apply(cluster, planBalanceMoves(cluster));
   expect(after.nodes.find(({ id }) => id === 'n4')!.bytes / MIB).toBe(56_000);
-  expect(planSpread(after)).toEqual([]);
+  expect(planBalanceMoves(after)).toEqual([]);
 });
 
 it('a disk twice as large gets twice as much', () => {
   const capacities = { n1: 2_000 * MIB, n2: 1_000 * MIB, n3: 1_000 * MIB };
   const replicas = Array.from({ length: 100 }, (_, i) => ({ chunk: `c${i}`, length: 8 * MIB, nodes: ['n2'] }));
   const cluster = clusterOf(capacities, { n1: 'r', n2: 'r', n3: 'r' }, replicas);
-  expect([...targetsOf(cluster.nodes).values()]).toEqual([400 * MIB, 200 * MIB, 200 * MIB]);
-  const after = apply(cluster, planSpread(cluster));
+  expect([...targetBytesByNode(cluster.nodes).values()]).toEqual([400 * MIB, 200 * MIB, 200 * MIB]);
+  const after = apply(cluster, planBalanceMoves(cluster));
   expect(after.nodes.map(({ bytes }) => bytes / MIB)).toEqual([400, 200, 200]);
 });
 
@@ -125,7 +125,7 @@ test.each([
 ])('moves %s', (_, holders, more) => {
   const replicas = holders.map((node, i) => ({ chunk: `c${i}`, length: MIB, nodes: [node] }));
   const cluster = clusterOf({ n1: 100 * MIB, n2: 100 * MIB, n3: 100 * MIB, n4: 100 * MIB }, RACKS, replicas);
-  expect(planSpread({ ...cluster, ...more })).toEqual([]);
+  expect(planBalanceMoves({ ...cluster, ...more })).toEqual([]);
 });
 
 it('fills one node that lacks much, though each of the others holds only a little too much', () => {
@@ -133,19 +133,19 @@ it('fills one node that lacks much, though each of the others holds only a littl
   const replicas = ids.flatMap((node) => Array.from({ length: 20 }, (_, i) => ({ chunk: `${node}-${i}`, length: 65_536, nodes: [node] })));
   const short = Array.from({ length: 15 }, (_, i) => ({ chunk: `n5-${i}`, length: 65_536, nodes: ['n5'] }));
   const cluster = clusterOf({ n1: 100 * MIB, n2: 100 * MIB, n3: 100 * MIB, n4: 100 * MIB, n5: 100 * MIB }, RACKS, [...replicas, ...short]);
-  expect(apply(cluster, planSpread(cluster)).nodes.map(({ bytes }) => bytes / 65_536)).toEqual([19, 19, 19, 20, 18]);
+  expect(apply(cluster, planBalanceMoves(cluster)).nodes.map(({ bytes }) => bytes / 65_536)).toEqual([19, 19, 19, 20, 18]);
 });
 
 it('moves nothing where what is uneven is a few small files', () => {
   const replicas = Array.from({ length: 6 }, (_, i) => ({ chunk: `c${i}`, length: 19, nodes: ['n1'] }));
   const cluster = clusterOf({ n1: 100 * MIB, n2: 100 * MIB, n3: 100 * MIB }, RACKS, replicas);
-  expect([planSpread(cluster), excessBytes(cluster.nodes)]).toEqual([[], 0]);
+  expect([planBalanceMoves(cluster), excessBytes(cluster.nodes)]).toEqual([[], 0]);
 });
 
 it('moves nothing where a chunk would come into one rack with another of its replicas', () => {
   const replicas = Array.from({ length: 20 }, (_, i) => ({ chunk: `c${i}`, length: MIB, nodes: ['n1', 'n3'] }));
   const cluster = clusterOf({ n1: 100 * MIB, n3: 100 * MIB, n4: 100 * MIB }, RACKS, replicas);
-  for (const move of planSpread(cluster)) expect(move).toMatchObject({ from: 'n3', to: 'n4' });
+  for (const move of planBalanceMoves(cluster)) expect(move).toMatchObject({ from: 'n3', to: 'n4' });
 });
 
 it('never makes it worse, never moves twice, never crowds, whatever the cluster (random, from a seed)', () => {
@@ -156,7 +156,7 @@ it('never makes it worse, never moves twice, never crowds, whatever the cluster 
     const replicas = filled(seed, ids.slice(0, 3 + random.int(ids.length - 2)), racks, random.int(150), () => (1 + random.int(64)) * MIB);
     const capacities = Object.fromEntries(ids.map((id) => [id, (10_000 + random.int(20_000)) * MIB]));
     const before = clusterOf(capacities, racks, replicas);
-    const moves = planSpread(before);
+    const moves = planBalanceMoves(before);
     const after = apply(before, moves);
     expect(excessBytes(after.nodes), `seed ${seed}`).toBeLessThanOrEqual(excessBytes(before.nodes));
     expect(new Set(moves.map(({ chunk }) => chunk)).size, `seed ${seed}`).toBe(moves.length);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bucketTimeMs, isInTrash, originOf, TRASH_BUCKET_MS, trashPaths, trashUser } from '../../../../services/pangu/core/trash.ts';
+import { bucketTimeMs, isInTrash, pathBeforeTrash, TRASH_BUCKET_MS, trashPaths, trashUser } from '../../../../services/pangu/core/trash.ts';
 
 const NOW = Date.UTC(2026, 10, 23, 20, 34, 5, 123);
 
@@ -29,7 +29,7 @@ describe('the trash', () => {
 
   it('knows where something stood, and when all in a directory had been removed', () => {
     for (const place of trashPaths('', NOW, ['a', 'b'], 'salt-1')) {
-      expect(originOf(place)).toEqual(['a', 'b']);
+      expect(pathBeforeTrash(place)).toEqual(['a', 'b']);
       expect(bucketTimeMs(place[2]!)! - NOW).toBeGreaterThanOrEqual(0);
       expect(bucketTimeMs(place[2]!)! - NOW).toBeLessThanOrEqual(TRASH_BUCKET_MS);
     }
@@ -40,7 +40,7 @@ describe('the trash', () => {
       'a/u/2026-11-23T20-30Z/b',
       '.trash/u/2026-99-99T99-99Z/a',
     ])
-      expect(originOf(other.split('/'))).toBeUndefined();
+      expect(pathBeforeTrash(other.split('/'))).toBeUndefined();
     expect([isInTrash(['.trash']), isInTrash([]), isInTrash(['a', '.trash'])]).toEqual([true, false, false]);
   });
 });

@@ -6,15 +6,15 @@ import { newId } from '../../../../services/base/ids.ts';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { closeInBatch } from '../../../../services/pangu/master/batch/batch-close.ts';
-import { openQuickDatabase } from '../../../../services/pangu/master/batch/batch-operations.ts';
+import { openBatchDatabase } from '../../../../services/pangu/master/batch/batch-operations.ts';
 import { masterHandlers } from '../../../../services/pangu/master/handlers.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
 
 let metadata: TestMetadata;
-let quick: Awaited<ReturnType<typeof openQuickDatabase>>;
+let quick: Awaited<ReturnType<typeof openBatchDatabase>>;
 beforeAll(async () => {
   metadata = await withMetadata();
-  quick = await openQuickDatabase(metadata.postgres.url);
+  quick = await openBatchDatabase(metadata.postgres.url);
 });
 afterAll(async () => {
   await quick.close();

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { HEALING_DEFAULTS } from '../../../../services/pangu/core/healing.ts';
-import { Pace } from '../../../../services/pangu/core/pace.ts';
-import { findDeviations } from '../../../../services/pangu/master/control/deviations.ts';
+import { RateLimiter } from '../../../../services/pangu/core/pace.ts';
+import { findReplicationProblems } from '../../../../services/pangu/master/control/replication-problems.ts';
 import { repairChunks } from '../../../../services/pangu/master/control/repair-chunks.ts';
 import { fsckChunks } from '../../../../services/pangu/master/ops/fsck.ts';
 import { ledger } from '../../../../services/pangu/master/ops/ledger.ts';
@@ -22,8 +22,8 @@ it('a file that is written with fewer copies than it wants, as disks are full, i
   expect(problems).toMatchObject([{ kind: 'under', path: '/one-copy', detail: '1 of 3 replicas, and no other server has enough space' }]);
   const control = { ...context, holder: 'test', ending: new AbortController().signal, healing: async () => HEALING_DEFAULTS };
   for (let look = 0; look < 2; look++) {
-    const { lacking } = await findDeviations(context, 10);
-    expect(await repairChunks(control, lacking, new Pace(1e9))).toEqual({ made: 0, bytes: 0 });
+    const { lacking } = await findReplicationProblems(context, 10);
+    expect(await repairChunks(control, lacking, new RateLimiter(1e9))).toEqual({ made: 0, bytes: 0 });
   }
   const { entries } = await ledger(context, { limit: 10 });
   expect(entries).toMatchObject([

@@ -6,9 +6,9 @@ import { seededRandom } from '../../../../services/base/random.ts';
 import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { masterHandlers } from '../../../../services/pangu/master/handlers.ts';
-import { find } from '../../../../services/pangu/master/tree/inodes.ts';
+import { findInode } from '../../../../services/pangu/master/tree/inodes.ts';
 import { lockQuotas, lockTree } from '../../../../services/pangu/master/tree/quotas.ts';
-import { move } from '../../../../services/pangu/master/tree/tree.ts';
+import { moveInode } from '../../../../services/pangu/master/tree/tree.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
 import { RUN_SEED } from '../../../helpers/seeds.ts';
 
@@ -196,7 +196,7 @@ describe('a quota', () => {
       const waiting = sql`select 1 from pg_locks where locktype = 'advisory' and not granted`;
       await expect.poll(() => rows(metadata.context.db, waiting)).toHaveLength(1);
       await tx.execute(sql`set local lock_timeout = '200ms'`);
-      await move(tx, await find(tx, at('/d')), (await find(tx, root)).id, 'moved');
+      await moveInode(tx, await findInode(tx, at('/d')), (await findInode(tx, root)).id, 'moved');
     });
     await writing!.catch((error) => expect(error).toMatchObject({ code: 'ENOENT' }));
     await nothingDrifted();

@@ -12,7 +12,7 @@ import { remove } from '../../../../services/pangu/master/ops/remove.ts';
 import { rename } from '../../../../services/pangu/master/ops/rename.ts';
 import { stat } from '../../../../services/pangu/master/ops/stat.ts';
 import { setTrashRetentionMs, trashRetentionMs } from '../../../../services/pangu/master/settings.ts';
-import { find } from '../../../../services/pangu/master/tree/inodes.ts';
+import { findInode } from '../../../../services/pangu/master/tree/inodes.ts';
 import { emptyTrash } from '../../../../services/pangu/master/tree/trash.ts';
 import { type TestMetadata, withMetadata } from '../../../helpers/pangu-metadata.ts';
 
@@ -177,7 +177,7 @@ describe('where the trash has directories', () => {
     if (await metadata.exists(path)) await restore(path, at('/trash-before'));
     const id = await metadata.file(at('/there'));
     await metadata.file(at('/f'));
-    const parent = (await find(metadata.context.db, directory)).id;
+    const parent = (await findInode(metadata.context.db, directory)).id;
     await metadata.context.db.execute(sql`update pangu.inodes set parent = ${parent}, name = ${name} where id = ${id}`);
     await doRemove(at('/f'), 'file', false, 'user/frank');
     expect(await trashOf('user:frank')).toEqual([at('/f')]);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { buildFindings, servesReads } from '../../../../services/rds/core/build-mismatch.ts';
-import { waitingFor } from '../../../../services/rds/core/goals.ts';
+import { buildMismatchFindings, servesReads } from '../../../../services/rds/core/build-mismatch.ts';
+import { waitReasonFor } from '../../../../services/rds/core/goals.ts';
 import type { BuildRecord, Inventory } from '../../../../services/rds/keeper-contract.ts';
 import { primary, shop, standby } from './records.ts';
 
@@ -32,7 +32,7 @@ test('status names each build that does not fit, and subscriptions that ran with
     standby('b', { build: OTHER }),
     standby('c', { build: LACKING }),
   ];
-  expect(buildFindings(shop(), instances).map(({ problem }) => problem)).toEqual([
+  expect(buildMismatchFindings(shop(), instances).map(({ problem }) => problem)).toEqual([
     expect.stringContaining('the subscription orders ran on a before'),
     expect.stringContaining('on b has another version of the collation "de-x-icu", so it serves no reads'),
     expect.stringContaining('on c lacks the extension postgis'),
@@ -41,5 +41,5 @@ test('status names each build that does not fit, and subscriptions that ran with
 
 test('a workflow waits without a limit while a primary rebuilds indexes', () => {
   const instances = [standby('a'), standby('b', { state: 'upgrading', build: OTHER })];
-  expect(waitingFor({ kind: 'ready', nodes: ['a', 'b'] }, shop(), instances)).toMatchObject({ isWork: true });
+  expect(waitReasonFor({ kind: 'ready', nodes: ['a', 'b'] }, shop(), instances)).toMatchObject({ isWork: true });
 });

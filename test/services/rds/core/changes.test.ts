@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { changedSettings, settableOf, stayingNodes } from '../../../../services/rds/core/change.ts';
+import { changedParameterNames, changeableSettingsOf, stayingNodes } from '../../../../services/rds/core/change.ts';
 import { chooseNodes } from '../../../../services/rds/core/choose-nodes.ts';
 import { restoredDraft, sourceOf } from '../../../../services/rds/core/new-database.ts';
 import { passwordOf } from '../../../../services/rds/passwords.ts';
@@ -30,23 +30,23 @@ describe('nodes', () => {
 });
 
 test('more memory changes the buffers, unless a parameter sets them', () => {
-  const changed = (database = shop()) => changedSettings(database, settableOf(database, { memoryMiB: 1_024 }));
+  const changed = (database = shop()) => changedParameterNames(database, changeableSettingsOf(database, { memoryMiB: 1_024 }));
   expect(changed()).toEqual(['shared_buffers', 'effective_cache_size']);
   expect(changed(shop({ parameters: { shared_buffers: '1GB' } }))).toEqual(['effective_cache_size']);
 });
 
 describe('a user', () => {
   test('who is added again does not get the old password', () => {
-    const password = (revision: number) => passwordOf('key', settableOf(shop({ revision }), { users: { report: 'read' } }), 'report');
+    const password = (revision: number) => passwordOf('key', changeableSettingsOf(shop({ revision }), { users: { report: 'read' } }), 'report');
     expect(password(5)).not.toBe(password(7));
   });
 
   test('may have the name of a property of objects', () => {
-    expect(() => settableOf(shop(), { newPasswords: ['constructor'] })).toThrow('shop has no user constructor');
+    expect(() => changeableSettingsOf(shop(), { newPasswords: ['constructor'] })).toThrow('shop has no user constructor');
   });
 
   test('who owns the database cannot be removed', () => {
-    expect(() => settableOf(shop(), { users: { shop: null } })).toThrow('owns the database');
+    expect(() => changeableSettingsOf(shop(), { users: { shop: null } })).toThrow('owns the database');
   });
 });
 

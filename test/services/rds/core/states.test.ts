@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { diskLevel } from '../../../../services/rds/core/disk-level.ts';
 import { dutyOf } from '../../../../services/rds/core/duty.ts';
 import { findingsOf } from '../../../../services/rds/core/findings.ts';
-import { waitingFor } from '../../../../services/rds/core/goals.ts';
-import { isIsolated, noteReplies } from '../../../../services/rds/core/isolation.ts';
+import { waitReasonFor } from '../../../../services/rds/core/goals.ts';
+import { isIsolated, trackReplies } from '../../../../services/rds/core/isolation.ts';
 import { follower, primary, shop, standby } from './records.ts';
 
 const GIB = 1024 ** 3;
@@ -32,11 +32,11 @@ describe('a workflow that waits for a whole database', () => {
       { why: 'b: no memory', isProblem: true },
     ],
   ])('%s', (_, instances, waiting) => {
-    expect(waitingFor(ready, shop(), instances)).toEqual(waiting);
+    expect(waitReasonFor(ready, shop(), instances)).toEqual(waiting);
   });
 
   test('does not take a silent standby for one that has stopped', () => {
-    expect(waitingFor({ kind: 'resting', nodes: ['b', 'c'] }, shop(), [standby('b', { state: 'resting' })])).toEqual({
+    expect(waitReasonFor({ kind: 'resting', nodes: ['b', 'c'] }, shop(), [standby('b', { state: 'resting' })])).toEqual({
       why: 'c has not stopped',
     });
   });
@@ -95,10 +95,10 @@ test('during an upgrade only the primary works, and a keeper without a record re
 });
 
 test('a primary gives up only if no standby replies and one of them can take over', () => {
-  const silent = noteReplies(noteReplies(undefined, 'x', 0), 'x', 8_000);
+  const silent = trackReplies(trackReplies(undefined, 'x', 0), 'x', 8_000);
   const both = [follower('b', true), follower('c')];
   expect(isIsolated(silent, both, 3, 8_000)).toBe(true);
-  expect(isIsolated(noteReplies(silent, 'y', 7_000), both, 3, 8_000)).toBe(false);
+  expect(isIsolated(trackReplies(silent, 'y', 7_000), both, 3, 8_000)).toBe(false);
   expect(isIsolated(silent, [follower('b'), follower('c')], 3, 8_000)).toBe(false);
   expect(isIsolated(silent, both.slice(0, 1), 2, 8_000)).toBe(false);
 });

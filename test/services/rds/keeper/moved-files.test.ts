@@ -6,16 +6,16 @@ import { dirname, join } from 'node:path';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
-import { buildIn } from '../../../../infra/setup/postgres-builds.ts';
+import { suitableBuildIn } from '../../../../infra/setup/postgres-builds.ts';
 import { adoptCollations } from '../../../../services/archive/client.ts';
 import { changedCollations } from '../../../../services/rds/core/build-mismatch.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
-import { inDatabaseAt, type Socket } from '../../../../services/rds/keeper/connect.ts';
+import { inDatabaseAt, type PostgresSocket } from '../../../../services/rds/keeper/connect.ts';
 import { type Home, writePrivateFile } from '../../../../services/rds/keeper/home.ts';
 import { inventoryOf } from '../../../../services/rds/keeper/inventory.ts';
-import { initialize } from '../../../../services/rds/keeper/make-data.ts';
+import { runInitdb } from '../../../../services/rds/keeper/make-data.ts';
 import { applyRoles, renameCopy } from '../../../../services/rds/keeper/owner.ts';
-import { RULES_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
+import { HBA_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
 import { revertUnstartable } from '../../../../services/rds/keeper/startable-settings.ts';
 import { pauseSubscriptions, resumeSubscriptions } from '../../../../services/rds/keeper/subscriptions.ts';
 import { readSystemSettings } from '../../../../services/rds/keeper/system-settings.ts';
@@ -25,7 +25,7 @@ import { shop } from '../core/records.ts';
 
 let home: Home;
 let bin: string;
-let socket: Socket;
+let socket: PostgresSocket;
 let ended: Promise<unknown>;
 const stopping = new AbortController();
 
@@ -37,8 +37,8 @@ beforeAll(async () => {
   bin = dirname(programs.postgres);
   const files = { home, output: { write() {} }, bin, directory: '18', signal: new AbortController().signal };
   // An older version number leaves out the sync of the whole file system.
-  await initialize(files, 16);
-  await writePrivateFile(home, RULES_FILE, 'local all all trust\n');
+  await runInitdb(files, 16);
+  await writePrivateFile(home, HBA_FILE, 'local all all trust\n');
   await new Promise<void>((started, failed) => {
     ended = withPrivatePostgres(files, { ...settingsOf(shop()), fsync: 'off' }, (given) => {
       socket = given;
@@ -159,7 +159,7 @@ test('a setting with which Postgres would not start returns to its last value, a
   await mkdir(join(own, 'data'));
   if (home.runAs) await chown(own, home.runAs.uid, home.runAs.gid);
   const stopped = { ...home, real: own, sockets: own, at: (name: string | number) => join(own, String(name)) };
-  await writePrivateFile(stopped, RULES_FILE, 'local all all trust\n');
+  await writePrivateFile(stopped, HBA_FILE, 'local all all trust\n');
   const files = { home: stopped, output: { write() {} }, bin, directory: 'data', signal: new AbortController().signal };
   const start = async (...lines: string[]) => {
     await writePrivateFile(stopped, 'data/postgresql.auto.conf', lines.join('\n'));
@@ -177,7 +177,7 @@ test('a setting with which Postgres would not start returns to its last value, a
 test('a build is asked for its parameters and extensions', async () => {
   const parameters = { work_mem: '8MB', old_snapshot_threshold: '1h', wal_compression: 'brotli', 'app.mode': "it's" };
   expect(await rejectedParameters(bin, parameters, home.runAs)).toEqual(['old_snapshot_threshold', 'wal_compression']);
-  const withExtensions = (...extensions: string[]) => buildIn(bin, { version: 18, tools: false, extensions, runAs: home.runAs });
+  const withExtensions = (...extensions: string[]) => suitableBuildIn(bin, { version: 18, tools: false, extensions, runAs: home.runAs });
   expect([await withExtensions('citext'), await withExtensions('citext', 'postgis')]).toMatchObject([{ bin }, undefined]);
 });
 

@@ -10,13 +10,13 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { postgresPrograms } from '../../../../infra/setup/postgres.ts';
 import type { Database } from '../../../../services/rds/contract.ts';
 import { settingsOf } from '../../../../services/rds/core/postgres-settings.ts';
-import type { Socket } from '../../../../services/rds/keeper/connect.ts';
+import type { PostgresSocket } from '../../../../services/rds/keeper/connect.ts';
 import { type Home, writePrivateFile } from '../../../../services/rds/keeper/home.ts';
 import { postgresProcesses } from '../../../../services/rds/keeper/kill-postgres.ts';
-import { initialize } from '../../../../services/rds/keeper/make-data.ts';
+import { runInitdb } from '../../../../services/rds/keeper/make-data.ts';
 import { watchActivity } from '../../../../services/rds/keeper/postgres-activity.ts';
-import { stateOf } from '../../../../services/rds/keeper/postmaster-file.ts';
-import { RULES_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
+import { readPostmasterState } from '../../../../services/rds/keeper/postmaster-file.ts';
+import { HBA_FILE, withPrivatePostgres } from '../../../../services/rds/keeper/private-postgres.ts';
 import { keepReadersGranted } from '../../../../services/rds/keeper/readers.ts';
 import { samplePostgres } from '../../../../services/rds/keeper/sample.ts';
 import { applyUsers } from '../../../../services/rds/keeper/users.ts';
@@ -24,7 +24,7 @@ import { lacksLinux } from '../../../helpers/requirements.ts';
 import { shop } from '../core/records.ts';
 
 let home: Home;
-let socket: Socket;
+let socket: PostgresSocket;
 let ended: Promise<unknown>;
 const stopping = new AbortController();
 
@@ -35,8 +35,8 @@ beforeAll(async () => {
   home = { real, sockets: real, at: (name) => join(real, String(name)), runAs, lost: new Promise(() => {}) };
   const files = { home, output: { write() {} }, bin: dirname(programs.postgres), directory: '18', signal: new AbortController().signal };
   // An older version number leaves out the sync of the whole file system.
-  await initialize(files, 16);
-  await writePrivateFile(home, RULES_FILE, 'local all all trust\n');
+  await runInitdb(files, 16);
+  await writePrivateFile(home, HBA_FILE, 'local all all trust\n');
   await new Promise<void>((started, failed) => {
     ended = withPrivatePostgres(files, { ...settingsOf(shop()), fsync: 'off' }, (given) => {
       socket = given;
@@ -156,7 +156,7 @@ describe.skipIf(lacksLinux())('the processes of Postgres', () => {
     const spinning = run('shop', 'do $$ begin loop end loop; end $$').catch(() => {});
     await expect.poll(() => run('postgres', `select 1 from pg_stat_activity where query like 'do $$%' and state = 'active'`)).toBe(1);
     await expect.poll(isBusy).toBe(true);
-    const { pid } = (await stateOf(home.at(18)))!;
+    const { pid } = (await readPostmasterState(home.at(18)))!;
     onTestFinished(async () => {
       process.kill(pid, 'SIGCONT');
       await run('postgres', `select pg_terminate_backend(pid) from pg_stat_activity where usename = 'shop'`);

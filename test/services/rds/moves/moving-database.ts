@@ -6,7 +6,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DatabaseStatus } from '../../../../infra/cli/rds/status.ts';
-import { layoutOf } from '../../../../infra/cluster/layout.ts';
+import { clusterLayoutOf } from '../../../../infra/cluster/layout.ts';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { feitian } from '../../../infra/feitian.ts';
 import { until } from '../hosts.ts';
@@ -199,7 +199,7 @@ export class MovingDatabase {
   }
 
   async #buildFile(id: string, node: string): Promise<string> {
-    const volumes = join(layoutOf(this.#dir).dataOf('tubo', node), `services/rds-${NAME}/volumes/postgres`);
+    const volumes = join(clusterLayoutOf(this.#dir).dataOf('tubo', node), `services/rds-${NAME}/volumes/postgres`);
     const homes = (await readdir(volumes)).sort((a, b) => Number(b) - Number(a)).map((volume) => join(volumes, volume, 'data', id));
     return join(homes.find((home) => existsSync(home))!, 'build.json');
   }

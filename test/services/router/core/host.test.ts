@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { targetOf, wantedBy } from '../../../../services/router/core/host.ts';
+import { targetOf, servicesNamedBy } from '../../../../services/router/core/host.ts';
 
 describe('a host name', () => {
   test.each([
@@ -10,7 +10,7 @@ describe('a host name', () => {
     ['shop.example.com', [{ application: 'example', role: 'shop' }, { application: 'shop' }]],
     ['', [{ application: '' }]],
   ])('%s can stand for %j', (host, wanted) => {
-    expect(wantedBy(host)).toEqual(wanted);
+    expect(servicesNamedBy(host)).toEqual(wanted);
   });
 });
 

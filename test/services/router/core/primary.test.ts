@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { forConnections, isReplaced } from '../../../../services/router/core/primary.ts';
+import { tcpTargetsOf, isNoLongerPrimary } from '../../../../services/router/core/primary.ts';
 import { type Instance, Services } from '../../../../services/router/core/services.ts';
 
 /** Notes what instances say, one after the other, such as `a+`: a is the primary; `a-`: it is not; `a`: it says nothing; `a!`: it has left. */
@@ -14,9 +14,9 @@ function after(...said: string[]) {
   }
   const service = services.find([{ application: 'orders', role: 'sql' }])!;
   return {
-    open: [...forConnections(service)].map(({ host }) => host).join(''),
+    open: [...tcpTargetsOf(service)].map(({ host }) => host).join(''),
     replaced: [...connected.values()]
-      .filter((instance) => isReplaced(instance, service))
+      .filter((instance) => isNoLongerPrimary(instance, service))
       .map(({ host }) => host)
       .join(''),
   };

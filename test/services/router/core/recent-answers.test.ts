@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RecentAnswers } from '../../../../services/router/core/recent-answers.ts';
+import { RecentResponses } from '../../../../services/router/core/recent-answers.ts';
 
 const instance = (port: number) => ({
   application: 'shop',
@@ -13,7 +13,7 @@ const instance = (port: number) => ({
 });
 
 test('an instance that has left keeps its answers, and one that never answers has its open requests', () => {
-  const [answers, old, hanging] = [new RecentAnswers(), instance(1), instance(2)];
+  const [answers, old, hanging] = [new RecentResponses(), instance(1), instance(2)];
   answers.follow([old], 0);
   for (const status of [200, 404, 500]) answers.note(old, status, 10);
   answers.follow([hanging], 1_000);

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { choose } from '../../../../services/router/core/choose.ts';
-import { wantedBy } from '../../../../services/router/core/host.ts';
+import { chooseInstance } from '../../../../services/router/core/choose.ts';
+import { servicesNamedBy } from '../../../../services/router/core/host.ts';
 import { type Instance, Services } from '../../../../services/router/core/services.ts';
 
 let services: Services;
@@ -13,7 +13,7 @@ const at = (application: string, role: string, port: number, pid = 1) => ({
   ...{ host: '127.0.0.1', port, pid },
 });
 const found = (host: string): string | undefined => {
-  const service = services.find(wantedBy(host));
+  const service = services.find(servicesNamedBy(host));
   return service && `${service.application} ${service.role} ${[...service.instances].map(({ port }) => port)}`;
 };
 
@@ -59,9 +59,9 @@ test('requests are split in services that come before and after the shares', () 
   services.set('/a', at('shop', 'api', 1));
   services.setShares('shop', { '2.0.0': 100 });
   services.set('/b', at('shop', 'web', 2));
-  for (const host of ['api.shop.x', 'shop.x']) expect(services.find(wantedBy(host))?.split?.next()('2.0.0')).toBe(true);
+  for (const host of ['api.shop.x', 'shop.x']) expect(services.find(servicesNamedBy(host))?.split?.next()('2.0.0')).toBe(true);
   services.setShares('shop', undefined);
-  for (const host of ['api.shop.x', 'shop.x']) expect(services.find(wantedBy(host))).toMatchObject({ split: undefined });
+  for (const host of ['api.shop.x', 'shop.x']) expect(services.find(servicesNamedBy(host))).toMatchObject({ split: undefined });
 });
 
 describe('the instance for a request', () => {
@@ -73,7 +73,7 @@ describe('the instance for a request', () => {
     ...more,
   });
   const chosen = (instances: Instance[], tried: Instance[] = []) =>
-    choose({ instances: new Set(instances) }, { tried: new Set(tried) }, 10_000)?.port;
+    chooseInstance({ instances: new Set(instances) }, { tried: new Set(tried) }, 10_000)?.port;
 
   test('has the fewest requests under way', () => {
     expect(chosen([instance(1, { underWay: 2 }), instance(2, { underWay: 1 }), instance(3, { underWay: 3 })])).toBe(2);
@@ -94,7 +94,7 @@ describe('the instance for a request', () => {
     const isMeant = (version: string): boolean => version === '2.0.0';
     const [old, canary] = [instance(1), instance(2, { version: '2.0.0', underWay: 9 })];
     const of = (instances: Instance[], tried: Instance[] = []) =>
-      choose({ instances: new Set(instances) }, { tried: new Set(tried), isMeant }, 10_000)?.port;
+      chooseInstance({ instances: new Set(instances) }, { tried: new Set(tried), isMeant }, 10_000)?.port;
     expect(of([old, canary])).toBe(2);
     expect(of([old])).toBe(1);
     expect(of([old, { ...canary, failedAtMs: 9_500 }])).toBe(1);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Split } from '../../../../services/router/core/split.ts';
+import { TrafficSplit } from '../../../../services/router/core/split.ts';
 
 const VERSIONS = ['1.0.0', '2.0.0', '3.0.0'];
 /** How many of so many requests each version may get. */
-const counted = (split: Split, requests: number): number[] => {
+const counted = (split: TrafficSplit, requests: number): number[] => {
   const counts = VERSIONS.map(() => 0);
   for (let i = 0; i < requests; i++) {
     const isMeant = split.next();
@@ -19,12 +19,12 @@ test.each([
   [{ '2.0.0': 0 }, [100, 0, 100]],
   [{ '1.0.0': 70, '2.0.0': 5 }, [70, 5, 25]],
 ])('%j', (shares, of100) => {
-  const split = new Split(shares);
+  const split = new TrafficSplit(shares);
   expect(counted(split, 100)).toEqual(of100);
   expect(counted(split, 1_000)).toEqual(of100.map((count) => count * 10));
 });
 
 test('a small share comes evenly, not in a row', () => {
-  const split = new Split({ '2.0.0': 10 });
+  const split = new TrafficSplit({ '2.0.0': 10 });
   for (let i = 0; i < 20; i++) expect(counted(split, 10)[1]).toBe(1);
 });

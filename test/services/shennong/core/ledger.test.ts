@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { identityOf } from '../../../../services/fuxi/core/run-identity.ts';
-import { judgeSpan } from '../../../../services/shennong/core/ledger.ts';
+import { evaluateSpan } from '../../../../services/shennong/core/ledger.ts';
 import type { LedgerRun } from '../../../../services/shennong/jobs-contract.ts';
 
 type Given = [date: string, outcome?: LedgerRun['outcome'], parameters?: Record<string, string>];
@@ -17,7 +17,7 @@ function judged(
     ...identityOf({ date, parameters: values, timezone: 'Europe/Berlin', schedule: cron && { cron } }, { plannedMs: 0, hasParent: false }),
     ...{ workflowId: `run-${i}`, runId: String(i), outcome, atMs: i },
   }));
-  const answer = judgeSpan(runs, { span, parameters, scheduled });
+  const answer = evaluateSpan(runs, { span, parameters, scheduled });
   return 'run' in answer ? answer.run.workflowId : answer.why;
 }
 
@@ -85,6 +85,6 @@ test('records of older versions are judged by the schedule that the job has now'
   });
   const runs = [old('2025-02-01T02:15', 'failed', 1), old('2025-02-01T00:00', 'done', 2)];
   const question = { parameters: {}, schedule: 'TZ=UTC 15 2 * * *' };
-  expect(judgeSpan(runs, { ...question, span: '2025-02-01' })).toMatchObject({ run: { workflowId: '2025-02-01T00:00' } });
-  expect(judgeSpan(runs, { ...question, span: '2025-02' })).toEqual({ why: expect.stringContaining('no run for 2025-02-02') });
+  expect(evaluateSpan(runs, { ...question, span: '2025-02-01' })).toMatchObject({ run: { workflowId: '2025-02-01T00:00' } });
+  expect(evaluateSpan(runs, { ...question, span: '2025-02' })).toEqual({ why: expect.stringContaining('no run for 2025-02-02') });
 });

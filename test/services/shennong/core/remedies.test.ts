@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { withoutAlert } from '../../../../services/shennong/core/ended-alerts.ts';
+import { recordsOfEndedAlerts } from '../../../../services/shennong/core/ended-alerts.ts';
 import { planRemedy, type RemedyFacts } from '../../../../services/shennong/core/plan-remedy.ts';
 import { troubleOf } from '../../../../services/shennong/core/troubles.ts';
 
@@ -56,5 +56,5 @@ test('a record has ended only if Prometheus has evaluated its rule, and has no s
     { name: 'NodeSick', health: 'unknown', alerts: null },
   ];
   const firing = [record('NodeDown', 'a'), record('NodeDown', 'b'), record('NodeSick', 'a'), record('OfAnotherSender', 'a')];
-  expect(withoutAlert(firing, { data: { groups: [{ rules }] } })).toEqual([firing[1]]);
+  expect(recordsOfEndedAlerts(firing, { data: { groups: [{ rules }] } })).toEqual([firing[1]]);
 });

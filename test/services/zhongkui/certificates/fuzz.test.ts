@@ -3,8 +3,8 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Random, seededRandom } from '../../../../services/base/random.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
-import { proveJoin, proveRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
-import { createRequest, readRequest } from '../../../../services/zhongkui/certificates/request.ts';
+import { signJoin, signRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
+import { createCsr, parseCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { ALGORITHM, cryptoKeysOf, x509 } from '../../../../services/zhongkui/certificates/x509.ts';
 import { ZhongkuiError } from '../../../../services/zhongkui/contract.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
@@ -38,7 +38,7 @@ async function codeOf(work: Promise<unknown>): Promise<string> {
 
 function joinWith(csr: Uint8Array): Promise<string> {
   const { id, secret } = parseJoinToken(token)!;
-  return codeOf(stage.ask.join({ token: id, csr, proof: proveJoin('local', secret, { token: id, csr }) }));
+  return codeOf(stage.ask.join({ token: id, csr, proof: signJoin('local', secret, { token: id, csr }) }));
 }
 
 function mutated(bytes: Uint8Array, { int }: Random): Buffer {
@@ -63,7 +63,7 @@ function mutated(bytes: Uint8Array, { int }: Random): Buffer {
 }
 
 test('a mutated request for a certificate is refused', async () => {
-  const csr = await createRequest(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: ['10.0.0.1', 'fe80::1'] });
+  const csr = await createCsr(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: ['10.0.0.1', 'fe80::1'] });
   for (let i = 0; i < 150; i++) {
     const wrong = mutated(csr, random);
     if (wrong.equals(csr)) continue;
@@ -84,9 +84,9 @@ test('bytes at random, deep nesting and much too much are refused, quickly', asy
 });
 
 test('mutated tokens, ids and proofs are refused', async () => {
-  const csr = await createRequest(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: [] });
+  const csr = await createCsr(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: [] });
   const { id, secret } = parseJoinToken(token)!;
-  const proof = proveJoin('local', secret, { token: id, csr });
+  const proof = signJoin('local', secret, { token: id, csr });
   for (const wrong of ['', id.slice(1), `${id}0`, '../../etc/passwd', `${id}\0`, `${id}.used`, '0'.repeat(1e6), id.toUpperCase()])
     expect(await codeOf(stage.ask.join({ token: wrong, csr, proof }))).toBe('JoinRefused');
   for (let i = 0; i < 60; i++) {
@@ -103,14 +103,14 @@ test('mutated tokens, ids and proofs are refused', async () => {
 
 test('mutated certificates and proofs are no renewal', async () => {
   const current = await stage.joined('node-5', { token: await stage.token() });
-  const csr = await createRequest(newPrivateKeyPem(), { machine: 'node-5', cluster: 'local', addresses: [] });
+  const csr = await createCsr(newPrivateKeyPem(), { machine: 'node-5', cluster: 'local', addresses: [] });
   const der = Buffer.from(current.certificate.replace(/-----[^-]+-----|\s/g, ''), 'base64');
   const pemOf = (bytes: Buffer) => `-----BEGIN CERTIFICATE-----\n${bytes.toString('base64')}\n-----END CERTIFICATE-----\n`;
   for (let i = 0; i < 60; i++) {
     const wrong = mutated(der, random);
     if (wrong.equals(der)) continue;
     const request = { certificate: pemOf(wrong), csr };
-    const proof = proveRenewal('local', current.key, request);
+    const proof = signRenewal('local', current.key, request);
     expect(await codeOf(stage.ask.renew({ ...request, proof })), `seed ${RUN_SEED}, step ${i}`).toBe('CertificateRefused');
   }
   const request = { certificate: current.certificate, csr };
@@ -139,7 +139,7 @@ describe('a well-formed request that asks for what nobody gets', () => {
   }
 
   test('is what the tests below change', async () => {
-    expect(await readRequest(await request(), 'local')).toMatchObject({ machine: 'node-1', names: ['node-1.local'], addresses: [] });
+    expect(await parseCsr(await request(), 'local')).toMatchObject({ machine: 'node-1', names: ['node-1.local'], addresses: [] });
   });
 
   test.each<[string, Parameters<typeof request>[0]]>([
@@ -175,7 +175,7 @@ describe('a well-formed request that asks for what nobody gets', () => {
     ['to sign certificates', { extra: [new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true)] }],
     ['other uses', { extra: [new x509.ExtendedKeyUsageExtension(['1.3.6.1.5.5.7.3.3'])] }],
   ])('%s', async (_, changes) => {
-    expect(await codeOf(readRequest(await request(changes), 'local'))).toBe('CertificateRefused');
+    expect(await codeOf(parseCsr(await request(changes), 'local'))).toBe('CertificateRefused');
   });
 
   test('keys of other kinds', async () => {
@@ -194,7 +194,7 @@ describe('a well-formed request that asks for what nobody gets', () => {
         signingAlgorithm: algorithm,
         extensions: [new x509.SubjectAlternativeNameExtension([dns('node-1.local')])],
       } as never);
-      expect(await codeOf(readRequest(Buffer.from(made.rawData), 'local'))).toBe('CertificateRefused');
+      expect(await codeOf(parseCsr(Buffer.from(made.rawData), 'local'))).toBe('CertificateRefused');
     }
   });
 
@@ -211,7 +211,7 @@ describe('a well-formed request that asks for what nobody gets', () => {
           return true; // no request can be made of it
         }
         try {
-          const read = await readRequest(csr, 'local');
+          const read = await parseCsr(csr, 'local');
           return read.names[0] === `${read.machine}.local` && /^[a-z0-9-]+$/.test(read.machine);
         } catch (error) {
           return error instanceof ZhongkuiError && error.code === 'CertificateRefused';

@@ -6,7 +6,7 @@ import { reflectionService } from '../../../../services/kuafu/reflection-contrac
 import { implement, serve } from '../../../../services/kuafu/server.ts';
 import type { TlsMaterial } from '../../../../services/kuafu/tls-contract.ts';
 import { joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
-import { openCertificateKeeper } from '../../../../services/zhongkui/certificates/keeper.ts';
+import { openCertificateManager } from '../../../../services/zhongkui/certificates/manager.ts';
 import { pinnedTls } from '../../../../services/zhongkui/certificates/pinned-tls.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
 import { joinService } from '../../../../services/zhongkui/join-contract.ts';
@@ -19,7 +19,7 @@ let elsewhere: string;
 const undo: (() => unknown)[] = [];
 
 async function serving(of: AuthorityStage, strangers: boolean): Promise<string> {
-  const keeper = await openCertificateKeeper({ files: of.filesOf('m0') });
+  const keeper = await openCertificateManager({ files: of.filesOf('m0') });
   const server = await serve({
     address: 'tls://127.0.0.1:0',
     implementations: [implement(joinService, of.ask)],
@@ -65,7 +65,7 @@ describe('a host without a certificate', () => {
     const files = stage.filesOf('m1');
     const joined = await joinHost({ token, machine: 'm1', addresses: ['127.0.0.1'], files, ask });
     expect(joined.machine).toBe('m1');
-    const keeper = await openCertificateKeeper({ files, ask: { renew: (request) => renewing(request) } });
+    const keeper = await openCertificateManager({ files, ask: { renew: (request) => renewing(request) } });
     undo.push(() => keeper.close());
     const { renew: renewing } = clientOf(keeper).service(joinService, address);
     await keeper.renewNow();
@@ -121,7 +121,7 @@ describe('a host without a certificate', () => {
 
 test('who shows a certificate of another authority is turned away at the authority’s server too', async () => {
   const other = await authority();
-  const keeper = await openCertificateKeeper({ files: other.filesOf('m0') });
+  const keeper = await openCertificateManager({ files: other.filesOf('m0') });
   undo.push(() => keeper.close());
   const { clientOptions } = keeper;
   const blind: TlsMaterial = {

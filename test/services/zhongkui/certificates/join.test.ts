@@ -6,8 +6,8 @@ import { ManualClock } from '../../../../services/base/clock.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
 import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { joinHost } from '../../../../services/zhongkui/certificates/join-host.ts';
-import { proveJoin } from '../../../../services/zhongkui/certificates/proofs.ts';
-import { createRequest } from '../../../../services/zhongkui/certificates/request.ts';
+import { signJoin } from '../../../../services/zhongkui/certificates/proofs.ts';
+import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
 import { type AuthorityStage, refusalOf, stageAuthority } from './stage.ts';
 
@@ -23,8 +23,8 @@ afterEach(() => stage.close());
 /** A request by a key of its own, without files. */
 async function requestOf(text: string, machine: string, { key = newPrivateKeyPem(), addresses = [] as string[], cluster = 'local' } = {}) {
   const { id, secret } = parseJoinToken(text)!;
-  const request = { token: id, csr: await createRequest(key, { machine, cluster, addresses }) };
-  return { ...request, proof: proveJoin('local', secret, request) };
+  const request = { token: id, csr: await createCsr(key, { machine, cluster, addresses }) };
+  return { ...request, proof: signJoin('local', secret, request) };
 }
 
 describe('a new host', () => {
@@ -122,7 +122,7 @@ describe('a join token', () => {
 
   test('that somebody overheard being used is of no use for another key', async () => {
     const overheard = await requestOf(await stage.token(), 'node-1');
-    const other = await createRequest(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: [] });
+    const other = await createCsr(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: [] });
     expect(await refusalOf(stage.ask.join({ ...overheard, csr: other }))).toMatch(/^JoinRefused/);
   });
 

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { keepOnce } from '../../../../services/zhongkui/background/keep-authority.ts';
+import { maintainOnce } from '../../../../services/zhongkui/background/maintain-authority.ts';
 import { openAuthority } from '../../../../services/zhongkui/certificates/authority.ts';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
 import type { HostCertificate } from '../../../../services/zhongkui/certificates/host-certificate.ts';
-import { loadHostCertificate, nextKey } from '../../../../services/zhongkui/certificates/host-files.ts';
+import { loadHostCertificate, ensureNextKey } from '../../../../services/zhongkui/certificates/host-files.ts';
 import { renewHostCertificate } from '../../../../services/zhongkui/certificates/join-host.ts';
-import { proveRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
-import { createRequest } from '../../../../services/zhongkui/certificates/request.ts';
+import { signRenewal } from '../../../../services/zhongkui/certificates/proofs.ts';
+import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { ROOT_LIFE_MS } from '../../../../services/zhongkui/core/authority-rotation.ts';
 import { type AuthorityStage, refusalOf, stageAuthority } from './stage.ts';
 
@@ -30,8 +30,8 @@ async function renewal(
   current: HostCertificate,
   { machine = current.machine, addresses = current.addresses, cluster = 'local', by = current.key } = {},
 ) {
-  const request = { certificate: current.certificate, csr: await createRequest(newPrivateKeyPem(), { machine, cluster, addresses }) };
-  return stage.ask.renew({ ...request, proof: proveRenewal('local', by, request) });
+  const request = { certificate: current.certificate, csr: await createCsr(newPrivateKeyPem(), { machine, cluster, addresses }) };
+  return stage.ask.renew({ ...request, proof: signRenewal('local', by, request) });
 }
 
 describe('a renewal', () => {
@@ -78,7 +78,7 @@ describe('a crash of the host', () => {
 
   test('before the answer leaves the old certificate with its key; the next try asks with the same new key', async () => {
     const current = await stage.joined('node-1');
-    const key = await nextKey(stage.filesOf('node-1'), current);
+    const key = await ensureNextKey(stage.filesOf('node-1'), current);
     const found = await loadHostCertificate(stage.filesOf('node-1'));
     expect(found.serial).toBe(current.serial);
     expect((await renew(found)).keyPem).toBe(key);
@@ -138,7 +138,7 @@ describe('the authority', () => {
   });
 
   test('announces its next root by itself, hands over, and throws the old key away', async () => {
-    const keep = () => keepOnce({ authority: stage.authority, store: stage.store, clock, log: silentLogger });
+    const keep = () => maintainOnce({ authority: stage.authority, store: stage.store, clock, log: silentLogger });
     const keys = async () => JSON.parse(await readFile(file(), 'utf8')).roots.map(({ key }: { key?: string }) => key !== undefined);
     await keep();
     expect(await keys()).toEqual([true]);

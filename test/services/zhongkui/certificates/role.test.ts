@@ -9,7 +9,7 @@ import { silentLogger } from '../../../../services/base/log.ts';
 import { createKuafuClient } from '../../../../services/kuafu/client.ts';
 import type { RunningRole } from '../../../../services/roles/config-contract.ts';
 import { loadHostCertificate } from '../../../../services/zhongkui/certificates/host-files.ts';
-import { openCertificateKeeper } from '../../../../services/zhongkui/certificates/keeper.ts';
+import { openCertificateManager } from '../../../../services/zhongkui/certificates/manager.ts';
 import { joinService } from '../../../../services/zhongkui/join-contract.ts';
 import { start } from '../../../../services/zhongkui/server.ts';
 
@@ -77,13 +77,13 @@ describe('feitian key', () => {
     expect((await readdir(join(dir, 'machine'))).sort()).toEqual(['machine.crt', 'machine.key']);
 
     const kuafu = createKuafuClient();
-    const keeper = await openCertificateKeeper({ files: told, ask: kuafu.service(joinService, role.address!) });
+    const keeper = await openCertificateManager({ files: told, ask: kuafu.service(joinService, role.address!) });
     const before = keeper.current.serial;
     await role.stop();
     role = await startRole(); // on another port, with the same authority
     await expect(keeper.renewNow()).rejects.toMatchObject({ code: expect.stringMatching(/Unavailable|DeadlineExceeded/) });
     await keeper.close();
-    const again = await openCertificateKeeper({ files: told, ask: kuafu.service(joinService, role.address!) });
+    const again = await openCertificateManager({ files: told, ask: kuafu.service(joinService, role.address!) });
     await again.renewNow();
     expect(again.current.serial).not.toBe(before);
     expect((await loadHostCertificate(told)).serial).toBe(again.current.serial);

@@ -8,7 +8,7 @@ import {
   coveringCapability,
   formatCapability,
   isNarrower,
-  narrow,
+  assertNarrower,
   parseCapability,
 } from '../../../../services/zhongkui/core/capability.ts';
 import { seeds } from '../../../helpers/seeds.ts';
@@ -106,7 +106,7 @@ test('what was narrowed never allows what its parent does not, over three genera
         [children, grandchildren],
       ] as const) {
         try {
-          narrow(parent, child);
+          assertNarrower(parent, child);
         } catch (error) {
           expect(hasCode(error, 'TokenWidened')).toBe(true);
           return;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { newPrivateKeyPem } from '../../../../services/zhongkui/certificates/encodings.ts';
-import { createRequest } from '../../../../services/zhongkui/certificates/request.ts';
+import { createCsr } from '../../../../services/zhongkui/certificates/request.ts';
 import { isDer } from '../../../../services/zhongkui/core/der.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
@@ -29,7 +29,7 @@ test('nothing that is nested without end is', () => {
 });
 
 test('a request for a certificate is, and with any of its lengths altered it is none', async () => {
-  const csr = await createRequest(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: ['10.0.0.1'] });
+  const csr = await createCsr(newPrivateKeyPem(), { machine: 'node-1', cluster: 'local', addresses: ['10.0.0.1'] });
   expect(isDer(csr)).toBe(true);
   for (const delta of [-8, -1, 1, 8]) {
     const wrong = Buffer.from(csr);

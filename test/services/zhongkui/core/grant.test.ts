@@ -3,7 +3,7 @@ import { CLOCK_SKEW_MS_MAX, REVOCATION_FRESH_MS } from '../../../../services/zho
 import { timeRefusal } from '../../../../services/zhongkui/core/grant.ts';
 import { isDelegatedName, isName } from '../../../../services/zhongkui/core/names.ts';
 import { proofText } from '../../../../services/zhongkui/core/proof.ts';
-import { applyRevocations, freshUntilMs, hasEnded, parseRevocation } from '../../../../services/zhongkui/core/revocation.ts';
+import { earliestRevocation, freshUntilMs, isObsolete, parseRevocation } from '../../../../services/zhongkui/core/revocation.ts';
 
 describe('a token in time', () => {
   const grant = { notBeforeMs: 1_000_000, expiresAtMs: 2_000_000 };
@@ -28,10 +28,10 @@ describe('revocations', () => {
       ['parent', { expiresAtMs: 9, reason: 'left', fromMs: 5 }],
       ['key', { expiresAtMs: 9, reason: 'lost', fromMs: 3 }],
     ]);
-    expect(applyRevocations(['id', 'parent', 'key'], list)).toEqual({ of: 'key', fromMs: 3, reason: 'lost' });
-    expect(applyRevocations(['id'], list)).toBeUndefined();
+    expect(earliestRevocation(['id', 'parent', 'key'], list)).toEqual({ of: 'key', fromMs: 3, reason: 'lost' });
+    expect(earliestRevocation(['id'], list)).toBeUndefined();
     list.set('parent', { expiresAtMs: 9, reason: 'left at once' } as never);
-    expect(applyRevocations(['id', 'parent', 'key'], list)).toMatchObject({ of: 'parent', fromMs: Number.NEGATIVE_INFINITY });
+    expect(earliestRevocation(['id', 'parent', 'key'], list)).toMatchObject({ of: 'parent', fromMs: Number.NEGATIVE_INFINITY });
   });
 
   test.each(['', '{', '[]', 'null', '{"expiresAtMs":"1","reason":"x"}', '{"expiresAtMs":1}'])(
@@ -39,14 +39,14 @@ describe('revocations', () => {
     (text) => {
       const revocation = parseRevocation(text);
       expect(revocation.fromMs).toBeUndefined();
-      expect(hasEnded(revocation, Number.MAX_SAFE_INTEGER)).toBe(false);
+      expect(isObsolete(revocation, Number.MAX_SAFE_INTEGER)).toBe(false);
     },
   );
 
   test('are forgotten only when no clock can have a token that they end', () => {
     const revocation = { expiresAtMs: 1_000, reason: 'x' };
-    expect(hasEnded(revocation, 1_000 + CLOCK_SKEW_MS_MAX)).toBe(false);
-    expect(hasEnded(revocation, 1_001 + 2 * CLOCK_SKEW_MS_MAX)).toBe(true);
+    expect(isObsolete(revocation, 1_000 + CLOCK_SKEW_MS_MAX)).toBe(false);
+    expect(isObsolete(revocation, 1_001 + 2 * CLOCK_SKEW_MS_MAX)).toBe(true);
   });
 
   test('are fresh for a stated time', () => {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { addressProblem, certifiedNameOf, hostLabelOf, isLabel, isLoopback } from '../../../../services/zhongkui/core/host-names.ts';
+import { addressProblem, certifiedNameOf, hostLabelOf, isDnsLabel, isLoopback } from '../../../../services/zhongkui/core/host-names.ts';
 import { formatJoinToken, parseJoinToken } from '../../../../services/zhongkui/core/join-token.ts';
 
-test.each(['node-1', 'a', '0', 'x'.repeat(63)])('%s is a name', (name) => expect(isLabel(name)).toBe(true));
+test.each(['node-1', 'a', '0', 'x'.repeat(63)])('%s is a name', (name) => expect(isDnsLabel(name)).toBe(true));
 test.each(['', '-a', 'a-', 'A', 'a.b', '*', 'a_b', 'ä', 'а', 'a\n', 'a\0', 'x'.repeat(64)])('%j is none', (name) =>
-  expect(isLabel(name)).toBe(false),
+  expect(isDnsLabel(name)).toBe(false),
 );
 
 test.each([

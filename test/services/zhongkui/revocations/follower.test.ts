@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ManualClock } from '../../../../services/base/clock.ts';
 import { silentLogger } from '../../../../services/base/log.ts';
-import { type Followed, type NuwaClient, NuwaError, type NuwaNode } from '../../../../services/nuwa/contract.ts';
+import { type FollowUpdate, type NuwaClient, NuwaError, type NuwaNode } from '../../../../services/nuwa/contract.ts';
 import { openGuard } from '../../../../services/zhongkui/client.ts';
 import { REVOCATION_FRESH_MS, REVOCATIONS_PATH } from '../../../../services/zhongkui/contract.ts';
 import { writeTrustFile } from '../../../../services/zhongkui/keys/trust-file.ts';
@@ -14,17 +14,17 @@ import { challengeOf, credentialsOf, Stage } from '../stage.ts';
 
 /** Nuwa as far as the follower sees it: what is told and what is asked, each when the test says so. */
 class FakeNuwa {
-  readonly #told: Followed[] = [];
+  readonly #told: FollowUpdate[] = [];
   #wake: () => void = () => {};
   touchedAt: number | Error = 0;
   asked = 0;
 
-  tell(news: Followed): void {
+  tell(news: FollowUpdate): void {
     this.#told.push(news);
     this.#wake();
   }
 
-  async *follow(_: string, { signal }: { signal?: AbortSignal } = {}): AsyncGenerator<Followed> {
+  async *follow(_: string, { signal }: { signal?: AbortSignal } = {}): AsyncGenerator<FollowUpdate> {
     signal?.addEventListener('abort', () => this.#wake());
     while (!signal?.aborted) {
       const next = this.#told.shift();
@@ -46,7 +46,7 @@ const entry = (name: string, value: object | string): NuwaNode =>
     path: `${REVOCATIONS_PATH}/${name}`,
     value: Buffer.from(typeof value === 'string' ? value : JSON.stringify(value)),
   }) as unknown as NuwaNode;
-const event = (kind: 'created' | 'deleted', name: string, revision: number, value: object = {}): Followed => ({
+const event = (kind: 'created' | 'deleted', name: string, revision: number, value: object = {}): FollowUpdate => ({
   kind: 'event',
   event: {
     kind,

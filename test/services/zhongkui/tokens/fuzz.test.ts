@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { FeitianError } from '../../../../services/base/errors.ts';
 import { createGuard } from '../../../../services/zhongkui/guard.ts';
-import type { Holding } from '../../../../services/zhongkui/tokens/delegate.ts';
+import type { KeyWithToken } from '../../../../services/zhongkui/tokens/delegate.ts';
 import { seeds } from '../../../helpers/seeds.ts';
 import { can, challengeOf, credentialsOf, Stage } from '../stage.ts';
 
@@ -12,7 +12,7 @@ const guard = createGuard({ cluster: 'local', trust: stage.trust, revocations: s
 const challenge = challengeOf();
 
 /** Three chains that share keys, so that their links nearly fit each other. */
-let tokens: Holding[];
+let tokens: KeyWithToken[];
 beforeAll(async () => {
   const root = await stage.issued({ capabilities: [can('pangu://local/', 'read', 'write')] });
   const narrow = await stage.issued({ keyPair: root.keyPair, capabilities: [can('pangu://local/a', 'read')] });

@@ -5,7 +5,7 @@ import { CHAIN_LINKS_MAX, TOKEN_BYTES_MAX } from '../../../../services/zhongkui/
 import { formatLink } from '../../../../services/zhongkui/core/link.ts';
 import { createKeyPair, fingerprintOf, type KeyPair } from '../../../../services/zhongkui/keys/key-pair.ts';
 import { decodeToken, headerOf } from '../../../../services/zhongkui/tokens/decode-token.ts';
-import type { Holding } from '../../../../services/zhongkui/tokens/delegate.ts';
+import type { KeyWithToken } from '../../../../services/zhongkui/tokens/delegate.ts';
 import { signLink } from '../../../../services/zhongkui/tokens/sign-link.ts';
 import { verifyToken } from '../../../../services/zhongkui/tokens/verify-token.ts';
 import { can, HOUR_MS, NOW_MS, Stage } from '../stage.ts';
@@ -15,8 +15,8 @@ const verify = (token: unknown) => verifyToken(token, (fingerprint) => stage.tru
 const refused = (code: string) => expect.objectContaining({ name: 'ZhongkuiError', code });
 const b64 = (text: string | Uint8Array): string => Buffer.from(text as string).toString('base64url');
 
-let alice: Holding & { id: string };
-let laptop: Holding & { id: string };
+let alice: KeyWithToken & { id: string };
+let laptop: KeyWithToken & { id: string };
 beforeAll(async () => {
   alice = await stage.issued({ capabilities: [can('pangu://local/home/alice', 'read', 'write')] });
   laptop = await stage.delegated(alice, { name: 'user/alice/laptop', capabilities: [can('pangu://local/home/alice/books', 'read')] });
@@ -83,7 +83,7 @@ describe('delegation', () => {
   });
 
   test('goes so far and no further', async () => {
-    let at: Holding = alice;
+    let at: KeyWithToken = alice;
     for (let links = 1; links < CHAIN_LINKS_MAX; links++) at = await stage.delegated(at);
     expect((await verify(at.token)).links).toHaveLength(CHAIN_LINKS_MAX);
     await expect(stage.delegated(at)).rejects.toThrow(refused('TokenWidened'));
@@ -99,7 +99,7 @@ describe('delegation', () => {
 
 describe('what no honest holder makes', () => {
   /** As delegate() does it, without its refusals. */
-  const forged = async (from: Holding, change: object, signer: KeyPair = from.keyPair, key = createKeyPair()) => {
+  const forged = async (from: KeyWithToken, change: object, signer: KeyPair = from.keyPair, key = createKeyPair()) => {
     const { links, grant } = decodeToken(from.token);
     const last = links.at(-1)!;
     const link = { ...last, id: 'forged-link', name: grant.name, key: key.x, previous: last.digest, ...change };

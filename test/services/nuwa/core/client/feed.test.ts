@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { seededRandom } from '../../../../../services/base/random.ts';
 import type { NuwaEvent } from '../../../../../services/nuwa/contract.ts';
-import { type Batch, bytesOf, Feed, Follower } from '../../../../../services/nuwa/core/client/feed.ts';
+import { type ChangeBatch, bytesOf, Feed, Follower } from '../../../../../services/nuwa/core/client/feed.ts';
 
 const eventAt = (revision: number): NuwaEvent => ({ kind: 'changed', path: '/a', revision, value: new Uint8Array(3) });
-const batchOf = (revision: number, ...events: number[]): Batch => ({ events: events.map(eventAt), revision });
+const batchOf = (revision: number, ...events: number[]): ChangeBatch => ({ events: events.map(eventAt), revision });
 const takeAll = (follower: Follower): number[] => {
   const taken: number[] = [];
   for (let event = follower.take(); event; event = follower.take()) taken.push(event.revision);
   return taken;
 };
-const told = (feed: Feed, batch: Batch): Follower[] => {
+const told = (feed: Feed, batch: ChangeBatch): Follower[] => {
   const woken: Follower[] = [];
   feed.publish(batch, (follower) => woken.push(follower));
   return woken;
@@ -91,7 +91,7 @@ test('whoever joins when, asks whom and takes how fast: each follower is given a
     /** Revisions that are changes of what is watched. */
     const changes: number[] = [];
     /** As a server that may be behind answers. */
-    const poll = (after: number): Batch => {
+    const poll = (after: number): ChangeBatch => {
       const known = Math.max(after, revision - random.int(4));
       const found = changes.filter((each) => each > after && each <= known);
       return found.length > batchMax ? batchOf(found[batchMax - 1]!, ...found.slice(0, batchMax)) : batchOf(known, ...found);

@@ -9,7 +9,7 @@ import type {
   HardState,
   RaftLimits,
   ServerId,
-  SnapshotMark,
+  SnapshotMetadata,
 } from '../../../../../services/nuwa/core/raft/types.ts';
 import type { Command, Reply } from '../../../../../services/nuwa/core/tree/command.ts';
 import { newState } from '../../../../../services/nuwa/core/tree/state.ts';
@@ -23,7 +23,7 @@ export const PATIENCE_TICKS = 2 * ELECTION_TICKS + 2;
 class MemoryDisk {
   hardState: HardState = { term: 0, vote: undefined };
   entries: Entry[] = [];
-  snapshot: { mark: SnapshotMark; tree: Snapshot; events: NuwaEvent[] };
+  snapshot: { mark: SnapshotMetadata; tree: Snapshot; events: NuwaEvent[] };
   waiting: DiskWrite[] = [];
 
   constructor(config: GroupConfig) {

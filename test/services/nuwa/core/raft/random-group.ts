@@ -3,15 +3,15 @@ import { memberOf, votersOf } from '../../../../../services/nuwa/core/raft/membe
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type {
   DiskWrite,
-  Effects,
+  RaftEffects,
   Entry,
   GroupConfig,
   GroupMember,
   HardState,
-  Outgoing,
+  OutgoingMessage,
   RaftEvent,
   ServerId,
-  SnapshotMark,
+  SnapshotMetadata,
 } from '../../../../../services/nuwa/core/raft/types.ts';
 
 /**
@@ -29,9 +29,9 @@ export interface RandomGroupOptions {
 interface Peer {
   readonly id: ServerId;
   raft: Raft;
-  disk: { hardState: HardState; snapshot: SnapshotMark; entries: Entry[] };
+  disk: { hardState: HardState; snapshot: SnapshotMetadata; entries: Entry[] };
   /** Writes under way, each with what may be sent after it. */
-  writes: { write: DiskWrite | undefined; messages: Outgoing[] }[];
+  writes: { write: DiskWrite | undefined; messages: OutgoingMessage[] }[];
   /** The log as issued: what the disk will hold when all writes are done. */
   log: Entry[];
   appliedIndex: number;
@@ -42,7 +42,7 @@ export class RandomGroup {
   readonly #random: Random;
   readonly #changes: boolean;
   readonly #peers = new Map<ServerId, Peer>();
-  #network: { from: ServerId; to: ServerId; message: Outgoing['message'] }[] = [];
+  #network: { from: ServerId; to: ServerId; message: OutgoingMessage['message'] }[] = [];
   /** By index: what was applied there by anybody, first. */
   readonly #applied: Entry[] = [];
   readonly #leaders = new Map<number, ServerId>();
@@ -273,7 +273,7 @@ export class RandomGroup {
     const { config } = peer.raft.status();
     const learner = config.members.find(({ role }) => role === 'learner');
     const dice = this.#random.int(3);
-    let effects: Effects;
+    let effects: RaftEffects;
     if (learner && dice > 0)
       effects = this.#step(peer, { kind: 'changeMembers', timeMs: this.#now, change: { kind: 'promote', id: learner.id } });
     else if (dice === 0 && votersOf(config).length > 2) {
@@ -291,7 +291,7 @@ export class RandomGroup {
     if (effects.refused === undefined) this.seen.changes++;
   }
 
-  #step(peer: Peer, event: RaftEvent): Effects {
+  #step(peer: Peer, event: RaftEvent): RaftEffects {
     const effects = peer.raft.step(event);
     for (const each of effects.messages) this.#network.push({ from: peer.id, ...each });
     if (effects.write || effects.afterWrite.length > 0) peer.writes.push({ write: effects.write, messages: effects.afterWrite });

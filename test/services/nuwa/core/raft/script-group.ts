@@ -1,12 +1,12 @@
 import { Raft } from '../../../../../services/nuwa/core/raft/raft.ts';
 import type {
   DiskWrite,
-  Effects,
+  RaftEffects,
   Entry,
   GroupConfig,
   GroupMember,
   MemberChange,
-  Outgoing,
+  OutgoingMessage,
   RaftEvent,
   RaftMessage,
   RaftStored,
@@ -187,7 +187,7 @@ class ScriptServer {
   readonly id: ServerId;
   raft: Raft;
   stored: RaftStored;
-  writes: { write: DiskWrite | undefined; messages: Outgoing[] }[] = [];
+  writes: { write: DiskWrite | undefined; messages: OutgoingMessage[] }[] = [];
 
   constructor(id: ServerId, stored: RaftStored) {
     this.id = id;
@@ -241,7 +241,7 @@ class ScriptServer {
   }
 }
 
-function linesOf(server: ScriptServer, before: string, effects: Effects): string[] {
+function linesOf(server: ScriptServer, before: string, effects: RaftEffects): string[] {
   const { id } = server;
   const lines: string[] = [];
   const say = (line: string): void => void lines.push(`${id} ${line}`);

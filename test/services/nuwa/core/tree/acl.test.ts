@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Acl, OPEN_ACL, PERMISSIONS } from '../../../../../services/nuwa/contract.ts';
-import { ACL_ENTRIES_MAX, allows } from '../../../../../services/nuwa/core/tree/acl.ts';
+import { ACL_ENTRIES_MAX, nodeAllows } from '../../../../../services/nuwa/core/tree/acl.ts';
 import type { Change, Check } from '../../../../../services/nuwa/core/tree/command.ts';
 import { EventRing, type TreeEvent } from '../../../../../services/nuwa/core/tree/event-ring.ts';
 import { nodeAt } from '../../../../../services/nuwa/core/tree/state.ts';
@@ -88,11 +88,11 @@ describe('a permission', () => {
   it('to read is told to those who answer reads', () => {
     const { state } = under(PERMISSIONS.read);
     const node = nodeAt(state, '/dir')!;
-    expect(allows(node, PERMISSIONS.read, [ALICE])).toBe(true);
-    expect(allows(node, PERMISSIONS.read, [BOB])).toBe(false);
-    expect(allows(node, PERMISSIONS.write, [ALICE])).toBe(false);
-    expect(allows(node, PERMISSIONS.write, undefined)).toBe(true);
-    expect(allows(nodeAt(state, '/dir/a')!, PERMISSIONS.all, [])).toBe(true);
+    expect(nodeAllows(node, PERMISSIONS.read, [ALICE])).toBe(true);
+    expect(nodeAllows(node, PERMISSIONS.read, [BOB])).toBe(false);
+    expect(nodeAllows(node, PERMISSIONS.write, [ALICE])).toBe(false);
+    expect(nodeAllows(node, PERMISSIONS.write, undefined)).toBe(true);
+    expect(nodeAllows(nodeAt(state, '/dir/a')!, PERMISSIONS.all, [])).toBe(true);
   });
 });
 
@@ -147,7 +147,7 @@ describe('an ACL', () => {
     expect(nodeAt(script.state, '/c')!.container).toBe(true);
     expect(nodeAt(script.state, '/t')!.ttlMs).toBe(5_000);
     for (const path of ['/e', '/c', '/t']) script.write({ kind: 'setAcl', path, acl: OPEN_ACL });
-    expect(allows(nodeAt(script.state, '/e')!, PERMISSIONS.write, [])).toBe(true);
+    expect(nodeAllows(nodeAt(script.state, '/e')!, PERMISSIONS.write, [])).toBe(true);
     expect(nodeAt(script.state, '/e')).toMatchObject({ ephemeralOwner: 's1', aclVersion: 2 });
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { childProblem, isUnder, parsePath } from '../../../../../services/nuwa/core/tree/path.ts';
+import { childNameProblem, isUnder, parsePath } from '../../../../../services/nuwa/core/tree/path.ts';
 
 describe('a path', () => {
   it.each([
@@ -47,8 +47,8 @@ describe('a path', () => {
 
   it('is judged alike where only its last name is new', () => {
     for (const name of ['\x01', '\ud83d', '.', '..', '', 'x\x7f'])
-      expect(childProblem(`/a/b/${name}`, name)).toBe(parsePath(`/a/b/${name}`).problem);
-    expect(childProblem('/a/b/fine', 'fine')).toBeUndefined();
+      expect(childNameProblem(`/a/b/${name}`, name)).toBe(parsePath(`/a/b/${name}`).problem);
+    expect(childNameProblem('/a/b/fine', 'fine')).toBeUndefined();
   });
 
   it('lies under another only by whole segments', () => {

@@ -1,0 +1,48 @@
+import type { Logger } from './log.ts';
+
+/** Maximum number of lines between two flushes. */
+const LINES_MAX = 500;
+/** The first lines of each kind are logged; further ones are only counted. */
+const REPEATS_MAX = 3;
+
+/**
+ * Rate-limits log lines that clients can trigger at will, so that they can't fill the disk. The first lines of each kind are logged. The rest are
+ * counted, and the counts are logged by `flush`, which the owner must call regularly.
+ */
+export class RateLimitedLog {
+  readonly #event: string;
+  readonly #log: Logger;
+  #kinds = new Map<string, { level: 'info' | 'warn'; fields: Record<string, unknown>; count: number }>();
+  #lines = 0;
+  #others = 0;
+
+  constructor(event: string, log: Logger) {
+    this.#event = event;
+    this.#log = log;
+  }
+
+  record(kind: string, level: 'info' | 'warn', fields: Record<string, unknown>): void {
+    let known = this.#kinds.get(kind);
+    if (!known) {
+      if (this.#lines >= LINES_MAX) {
+        this.#others++;
+        return;
+      }
+      this.#kinds.set(kind, (known = { level, fields, count: 0 }));
+    }
+    known.count++;
+    known.fields = fields;
+    if (known.count > REPEATS_MAX || this.#lines >= LINES_MAX) return;
+    this.#lines++;
+    this.#log[level](fields, this.#event);
+  }
+
+  flush(): void {
+    for (const { level, fields, count } of this.#kinds.values())
+      if (count > REPEATS_MAX) this.#log[level]({ ...fields, more: count - REPEATS_MAX }, `${this.#event} and ${count - REPEATS_MAX} more`);
+    if (this.#others > 0) this.#log.warn({ more: this.#others }, `${this.#event} by others, ${this.#others} times`);
+    this.#kinds = new Map();
+    this.#lines = 0;
+    this.#others = 0;
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * Hints for columns of dates or numbers that are text because of a non-SQL format or a stray word. Comparing them as text would silently give wrong
+ * answers, so the user is told how to convert them.
+ */
+import type { TableColumn } from '../contract.ts';
+import { sqlName } from './sql-name.ts';
+
+const DAY = /^(\d{1,2})([./-])(\d{1,2})\2(\d{4}|\d\d)(?:([ T]+)(\d{1,2}:\d\d)(:\d\d)?( ?[ap]m)?)?$/i;
+const NAMED_MONTHS: readonly [RegExp, format: string][] = [
+  [/^\d{1,2}([ -])[a-z]{3}\1\d{4}$/i, '%d$1%b$1%Y'],
+  [/^\d{1,2} [a-z]{4,} \d{4}$/i, '%d %B %Y'],
+  [/^[a-z]{3} \d{1,2}, \d{4}$/i, '%b %d, %Y'],
+  [/^[a-z]{4,} \d{1,2}, \d{4}$/i, '%B %d, %Y'],
+];
+const MONTHS = ['January', 'February', 'March', 'April', 'May', 'June', 'July', 'August', 'September', 'October', 'November', 'December'];
+
+interface ConversionHint {
+  is: string;
+  /** SQL conversions for the user to write, with `?` for the column; several if the format is ambiguous. `is` describes the value. */
+  write: string[];
+}
+
+/** Placeholders for missing values, and labels of total rows. */
+const NO_VALUE = /^(#?n[/.]?a\.?|#\w+[!?/]*\w*|null|none|nil|unknown|missing|[-?.]+|(grand |sub)?total:?|sum|summe|gesamt|合计|总计)$/i;
+
+/** Stands in `because` (why a column is text), instead of an example value, for a column such as `1.000`. */
+export const AMBIGUOUS_DOTS = 'its dots, which can separate thousands or decimals in a table with decimal commas';
+const DOTS_HINT: ConversionHint = { is: '', write: ["replace(?, '.', '')::double", '?::double'] };
+
+/** @param because why the column is text, as in `"1,5" in /a.csv, row 2` @param before the type of the values before that one */
+export function conversionNote(column: string, because: string, before?: 'DOUBLE' | 'TIMESTAMP'): string | undefined {
+  if (because === AMBIGUOUS_DOTS) return `${column}: text, because of ${because}; to compare it, write ${conversionsOf(column, DOTS_HINT)}`;
+  const value = exampleIn(because);
+  const hint = dateHint(value) ?? numberHint(value) ?? (before && NO_VALUE.test(value) ? strayWordHint(because, before) : undefined);
+  if (!hint) return undefined;
+  return `${column}: text, because ${because} ${hint.is}; to compare it, write ${conversionsOf(column, hint)}`;
+}
+
+/** Explains why a query can't calculate with a text column, and suggests a conversion. */
+export function explainTextColumn({ name, because = '' }: TableColumn, wanted: 'DOUBLE' | 'TIMESTAMP'): string {
+  const value = exampleIn(because);
+  const hint = dateHint(value) ?? numberHint(value);
+  const cause = `${name} is text because of ${because}`;
+  if (because === AMBIGUOUS_DOTS) return `${cause}; write ${conversionsOf(name, DOTS_HINT)}`;
+  if (hint) return `${cause}, which ${hint.is}; write ${conversionsOf(name, hint)}`;
+  return NO_VALUE.test(value) ? `${cause}; to read it as null, write ${conversionsOf(name, strayWordHint(because, wanted))}` : cause;
+}
+
+const conversionsOf = (column: string, { write }: ConversionHint): string =>
+  write.map((conversion) => conversion.replace('?', () => sqlName(column))).join(' or ');
+
+/** Extracts the example value. @param because a quoted value and its location */
+export const exampleIn = (because: string): string => valueIn(because).trim();
+
+function valueIn(because: string): string {
+  const [quoted] = /^"(?:[^"\\]|\\.)*"/s.exec(because) ?? [];
+  return quoted === undefined ? '' : (JSON.parse(quoted) as string);
+}
+
+export const looksLikeDate = (value: string): boolean => dateHint(value) !== undefined;
+
+/** Suggests `nullif` rather than `try_cast`, which would also silently drop numbers in another format. */
+const strayWordHint = (because: string, type: 'DOUBLE' | 'TIMESTAMP'): ConversionHint => ({
+  is: `is none of the ${type === 'DOUBLE' ? 'numbers' : 'dates'} above it`,
+  write: [`nullif(?, '${valueIn(because)}')::${type.toLowerCase()}`],
+});
+
+function dateHint(value: string): ConversionHint | undefined {
+  const named = NAMED_MONTHS.find(([pattern]) => pattern.test(value));
+  const word = /[a-z]+/.exec(value.toLowerCase())?.[0];
+  if (named && MONTHS.some((month) => [month, month.slice(0, 3)].some((name) => name.toLowerCase() === word)))
+    return { is: 'is a date with a name in it', write: [`strptime(?, '${value.replace(...named)}')`] };
+  const [, first, separator, second, year, gap = '', clock, seconds, amPm] = DAY.exec(value) ?? [];
+  // With dots and a two-digit year, it may be a version number.
+  if (!first || !second || !year || (year.length === 2 && separator !== '/')) return undefined;
+  const [a, b] = [Number(first), Number(second)];
+  const time = clock ? `${gap}${amPm ? '%I' : '%H'}:%M${seconds ? ':%S' : ''}${amPm ? amPm.replace(/[ap]m/i, '%p') : ''}` : '';
+  const conversion = (...parts: string[]): string => `strptime(?, '${[...parts, year.length === 2 ? '%y' : '%Y'].join(separator)}${time}')`;
+  const [dayFirst, monthFirst] = [conversion('%d', '%m'), conversion('%m', '%d')];
+  const [canBeDay, canBeMonth] = [isDay(a, b), isDay(b, a)];
+  if (canBeDay && canBeMonth && a !== b)
+    return { is: `can be ${a} ${MONTHS[b - 1]} or ${b} ${MONTHS[a - 1]}`, write: [dayFirst, monthFirst] };
+  if (canBeDay && canBeMonth) return { is: 'is a date, and does not show whether the day comes first', write: [dayFirst, monthFirst] };
+  if (canBeDay) return { is: 'is a date with the day first', write: [dayFirst] };
+  return canBeMonth ? { is: 'is a date with the month first', write: [monthFirst] } : undefined;
+}
+
+const isDay = (day: number, month: number): boolean => day >= 1 && day <= 31 && month >= 1 && month <= 12;
+
+const COMMA = "replace(?, ',', '.')::double";
+const NO_COMMAS = "replace(?, ',', '')::double";
+/** Removes only separators that precede three digits, so that a stray 1.5 does not become 15. */
+const GROUPS_AND_COMMA = "replace(regexp_replace(?, '[^0-9,+-]([0-9]{3})', '\\1', 'g'), ',', '.')::double";
+
+function numberHint(value: string): ConversionHint | undefined {
+  const number = value.replace(/^[-+]/, '');
+  if (/^[1-9]\d{0,2},\d{3}$/.test(number))
+    return { is: `can be ${number.replace(',', '.')} or ${number.replace(',', '')}`, write: [COMMA, NO_COMMAS] };
+  if (/^\d+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [COMMA] };
+  if (/^\d{1,3}(,\d{3})+(\.\d+)?$/.test(number)) return { is: 'has commas between thousands', write: [NO_COMMAS] };
+  if (/^\d{1,3}([.'\s]\d{3})+,\d+$/.test(number)) return { is: 'has a decimal comma', write: [GROUPS_AND_COMMA] };
+  return undefined;
+}

@@ -1,0 +1,28 @@
+import { inParallel } from '../../base/in-parallel.ts';
+import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
+import { type CsvInspection, csvReading } from '../core/csv-reading.ts';
+import { inspectCsv } from './inspect-csv.ts';
+import { samplesOf, type TableFile } from './samples.ts';
+
+const FILES_AT_ONCE = 8;
+
+/** Infers from samples how to read CSV files as one table. `named` has the columns that the query references, which help to detect a header. */
+export async function inferCsv(files: readonly TableFile[], named: ReadonlySet<string>, options: TableOptions): Promise<TableReading> {
+  const samples = samplesOf(files);
+  const inspections: (CsvInspection | undefined)[] = [];
+  await inParallel(
+    files.entries(),
+    FILES_AT_ONCE,
+    () => true,
+    async ([i, file]) => {
+      inspections[i] = await inspectCsv(file, i, samples[i]!, named, options);
+    },
+  );
+  const result = csvReading(
+    inspections.filter((inspection) => inspection !== undefined),
+    files.length,
+    options,
+  );
+  if (!result.ok) throw new DatasetError('InputCorrupt', result.problem);
+  return samples.every(({ isWhole }) => isWhole) ? result.reading : { ...result.reading, sampled: true };
+}

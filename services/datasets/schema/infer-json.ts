@@ -1,0 +1,83 @@
+import { messageOf } from '../../base/errors.ts';
+import { inParallel } from '../../base/in-parallel.ts';
+import { DatasetError, type TableOptions, type TableReading } from '../contract.ts';
+import { ROW_BYTES_MAX } from '../core/csv-rows.ts';
+import { jsonColumns } from '../core/json-reading.ts';
+import { JsonShape, parseKeepingDigits } from '../core/json-shape.ts';
+import { JsonValues } from '../core/json-values.ts';
+import { renamedNotes } from '../core/unique-names.ts';
+import { toUtf8, isUtf8Fragment, notUtf8 } from './encodings.ts';
+import { type Sample, samplesOf, type TableFile } from './samples.ts';
+
+const FILES_AT_ONCE = 8;
+/** Less than for CSV, because parsing JSON takes three times as long. */
+const SAMPLED_BYTES = 24 << 20;
+
+/** Infers from samples how to read JSON files as one table. `uncut` lists the files that can't be split between instances. */
+export async function inferJson(files: readonly TableFile[], options: TableOptions): Promise<TableReading> {
+  const samples = samplesOf(files, SAMPLED_BYTES);
+  const shapes: JsonShape[] = [];
+  const uncut: number[] = [];
+  await inParallel(
+    files.entries(),
+    FILES_AT_ONCE,
+    () => true,
+    async ([i, file]) => {
+      const shape = new JsonShape();
+      if (!(await inspectJson(file, samples[i]!, shape, options))) uncut.push(i);
+      shapes[i] = shape;
+    },
+  );
+  const all = new JsonShape();
+  for (const shape of shapes) all.merge(shape);
+  const columns = all.fields.size > 0 ? jsonColumns(all) : [];
+  const isWhole = samples.every((sample) => sample.isWhole);
+  const nested = isWhole ? [] : columns.flatMap(({ name, type }) => (type.startsWith('STRUCT') && !options.types?.[name] ? [name] : []));
+  const notes = [
+    ...renamedNotes(
+      columns.map(({ name, key }) => key || name),
+      columns.map(({ name }) => name),
+    ),
+    ...(nested.length > 0 ? [`${nested.join(', ')}: keys that no sample of the files had are left out; the type json keeps all`] : []),
+  ];
+  return {
+    columns,
+    ...(uncut.length > 0 ? { uncut: uncut.sort((a, b) => a - b) } : {}),
+    ...(isWhole ? {} : { sampled: true }),
+    ...(notes.length > 0 ? { notes } : {}),
+  };
+}
+
+/** Adds a file's sampled objects to `shape`. @returns whether each object is on its own line, so that the file can be split */
+async function inspectJson(file: TableFile, sample: Sample, shape: JsonShape, { encoding }: TableOptions): Promise<boolean> {
+  let count = 0;
+  const values = new JsonValues((text) => {
+    count++;
+    try {
+      shape.add(parseKeepingDigits(text));
+    } catch (error) {
+      throw new DatasetError('InputCorrupt', `${file.path}, object ${count}: ${messageOf(error)}`, { cause: error });
+    }
+  });
+  let bytes = 0;
+  for await (const part of toUtf8(file.read(0, sample.bytes), encoding)) {
+    if (!isUtf8Fragment(part)) throw notUtf8(file.path);
+    if (!values.push(part, ROW_BYTES_MAX))
+      throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1} is longer than 64 MiB, or never ends`);
+    bytes += part.length;
+    if (bytes >= sample.bytes) break;
+  }
+  if (values.isOpen && bytes < sample.bytes) throw new DatasetError('InputCorrupt', `${file.path}, object ${count + 1}: it has no end`);
+  if (count === 0 && !values.isBlank && !values.isList)
+    throw new DatasetError('InputCorrupt', `${file.path} has no objects, such as {"id": 1}, which would be rows`);
+  // Sampling the middle of a file relies on each object starting a line.
+  if (values.areLines) for (const position of sample.parts) await samplePart(file, position, sample.partBytes, shape);
+  return values.areLines;
+}
+
+async function samplePart(file: TableFile, position: number, length: number, shape: JsonShape): Promise<void> {
+  const parts: Uint8Array[] = [];
+  for await (const part of file.read(position, length)) parts.push(part);
+  const lines = Buffer.concat(parts).toString().split('\n').slice(1, -1);
+  for (const line of lines) if (line.trim() !== '') shape.add(parseKeepingDigits(line));
+}

@@ -1,0 +1,37 @@
+import type { TableColumn, TableOptions, TableReading, TextFormat } from '../contract.ts';
+import { inferCsv } from './infer-csv.ts';
+import { inferJson } from './infer-json.ts';
+import type { TableFile } from './samples.ts';
+
+/** Infers the schema and dialect of CSV or JSON files. @param named the query's column names in lowercase, which help to tell a header from data */
+export async function inferTable(
+  files: readonly TableFile[],
+  format: TextFormat,
+  named: ReadonlySet<string> = new Set(),
+  { encoding, ...others }: TableOptions = {},
+): Promise<TableReading> {
+  // Drop an explicit UTF-8, because a decoder would silently replace invalid bytes.
+  const options: TableOptions = encoding === undefined || /^utf-?8$/i.test(encoding) ? others : { ...others, encoding };
+  const reading = format === 'csv' ? await inferCsv(files, named, options) : await inferJson(files, options);
+  return withTypes(options.encoding === undefined ? reading : { ...reading, encoding: options.encoding }, options, format);
+}
+
+const typeOf = (type: string): Pick<TableColumn, 'type' | 'isMixed'> =>
+  type.toLowerCase() === 'mixed' ? { type: 'VARCHAR', isMixed: true } : { type };
+
+/** Applies the user's types, which override inference. For JSON, they also add columns for keys that the samples lacked. */
+function withTypes(reading: TableReading, { types = {} }: TableOptions, format: TextFormat): TableReading {
+  const given = new Map(
+    Object.entries(types).map(([name, type]) => [name.toLowerCase(), { name, ...typeOf(type), isGiven: true as const }]),
+  );
+  const columns = reading.columns.map((column) => {
+    const override = given.get(column.name.toLowerCase());
+    given.delete(column.name.toLowerCase());
+    const { name, key, written } = column;
+    return override ? { ...override, name, ...(key === undefined ? {} : { key }), ...(written ? { written } : {}) } : column;
+  });
+  if (format === 'json') return { ...reading, columns: [...columns, ...given.values()] };
+  const unknown = [...given.values()].map(({ name }) => name);
+  const notes = unknown.length > 0 ? [`"types" names ${unknown.join(', ')}, which no file has`] : [];
+  return { ...reading, columns, ...(notes.length > 0 ? { notes: [...(reading.notes ?? []), ...notes] } : {}) };
+}

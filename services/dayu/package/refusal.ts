@@ -1,7 +1,0 @@
-import { describeProblems } from '../../base/problems.ts';
-import { DayuError, type Problem } from '../contract.ts';
-
-/** The error for a directory that cannot be packed. */
-export function refusal(code: 'InvalidDescriptor' | 'BadPackage', where: string, problems: Problem[], cause?: unknown): DayuError {
-  return new DayuError(code, `${where}: ${describeProblems(problems)}`, { details: { problems }, cause });
-}

@@ -1,0 +1,30 @@
+import { messageOf } from '../../../base/errors.ts';
+import { inParallel } from '../../../base/in-parallel.ts';
+import type { RateLimiter } from '../../core/pace.ts';
+import { pickMoveToOtherRack, type UnderReplicatedChunk } from '../../core/pick-copy.ts';
+import type { ControlContext } from './context.ts';
+import { copyAtPace } from './copy-at-pace.ts';
+
+const MOVES_AT_ONCE = 2;
+
+/**
+ * Moves replicas that share a rack to other racks that have space now. They share one if they were re-created while a rack was down.
+ * @returns the number of moved replicas
+ */
+export async function spreadOverRacks(control: ControlContext, crowded: readonly UnderReplicatedChunk[], pace: RateLimiter): Promise<number> {
+  const { chunkServers, random, ending, log } = control;
+  let moved = 0;
+  const move = async (chunk: UnderReplicatedChunk): Promise<void> => {
+    const picked = pickMoveToOtherRack(chunk, chunkServers.list(), random);
+    if (!picked) return;
+    try {
+      const request = { chunk: chunk.chunk, ...picked, cause: 'another replica is in the same rack' };
+      const { outcome } = await copyAtPace(control, { pace, atOnce: MOVES_AT_ONCE, length: chunk.length }, request);
+      if (outcome === 'done') moved++;
+    } catch (error) {
+      if (!ending.aborted) log.warn({ chunk: chunk.chunk, error: messageOf(error) }, 'chunk.moving-apart.failed');
+    }
+  };
+  await inParallel(crowded, MOVES_AT_ONCE, () => !ending.aborted, move);
+  return moved;
+}

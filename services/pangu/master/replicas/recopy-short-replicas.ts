@@ -1,0 +1,38 @@
+import { messageOf } from '../../../base/errors.ts';
+import { loadChunkOrigin } from '../chunks/chunk-origin.ts';
+import { deleteChunksOn } from '../chunks/delete-chunks.ts';
+import type { MasterContext } from '../context.ts';
+
+interface CopyRequest {
+  chunk: string;
+  chunkBytes: number;
+  length: number;
+  from: string;
+  to: readonly string[];
+}
+
+const TIMEOUT_MS = 10_000;
+
+/**
+ * Deletes the too short replicas `to` of a sealed chunk and copies them again, one at a time, so that there is always a second replica. Returns the
+ * nodes where this succeeded.
+ */
+export async function recopyShortReplicas(context: MasterContext, { chunk, chunkBytes, length, from, to }: CopyRequest): Promise<string[]> {
+  const { chunkServers, chunkServerAt, log } = context;
+  const whole: string[] = [];
+  for (const node of to) {
+    const [source, target] = [chunkServers.get(from), chunkServers.get(node)];
+    if (!source || !target) continue;
+    const call = chunkServerAt(target.address);
+    try {
+      const origin = await loadChunkOrigin(context, chunk);
+      await deleteChunksOn(context, { node, address: target.address }, [chunk], TIMEOUT_MS);
+      const request = { node, chunk, capacityBytes: chunkBytes, length, from: { node: from, address: source.address }, origin };
+      await call.copy(request, { timeoutMs: TIMEOUT_MS });
+      whole.push(node);
+    } catch (error) {
+      log.warn({ chunk, from, node, error: messageOf(error) }, 'chunk.not-copied-whole');
+    }
+  }
+  return whole;
+}
